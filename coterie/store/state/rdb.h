@@ -1,0 +1,73 @@
+// The framing of what DUMP and FUNCTION DUMP of Redis give out: numbers and strings as its RDB files
+// have them, then the version of the format and a checksum (docs/formats/dump.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace coterie::state::rdb {
+
+// Redis takes payloads up to its own version.
+inline constexpr uint16_t version_of_redis_6 = 9;
+inline constexpr uint16_t version_of_redis_7_0 = 10;
+inline constexpr uint16_t version_of_redis_7_4 = 12;
+inline constexpr uint16_t version_max = 13;  // that is read: Redis 8.6
+
+// Of all compressed strings of a payload together, when they are expanded.
+inline constexpr uint64_t expanded_bytes_max = uint64_t{256} << 20;
+
+class Writer {
+ public:
+  void byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
+  void raw(std::string_view bytes) { out_.append(bytes); }
+  void little_endian(uint64_t value, size_t bytes);
+  void big_endian(uint64_t value, size_t bytes);
+  void length(uint64_t value);          // any unsigned number, in 1 to 9 bytes
+  void string(std::string_view bytes);  // never compressed
+
+  size_t size() const { return out_.size(); }
+  // What was written; the writer is empty afterwards. A payload ends with version and checksum.
+  std::string take();
+  std::string take_payload(uint16_t version);
+
+ private:
+  std::string out_;
+};
+
+// What stands before version and checksum. None: the version is too new or the checksum wrong.
+std::optional<std::string_view> body_of(std::string_view payload);
+
+// Reads bytes that may be malformed, and that outlive it. The first failure is latched: later reads
+// give zeros and empty strings. So a loop over a count that was read must ask ok().
+class Reader {
+ public:
+  explicit Reader(std::string_view bytes) : rest_(bytes) {}
+
+  bool ok() const { return ok_; }
+  bool too_large() const { return too_large_; }  // the failure is expanded_bytes_max
+  size_t remaining() const { return rest_.size(); }
+  // Latches a failure unless the condition holds. Returns ok().
+  bool require(bool condition);
+
+  uint8_t byte() { return static_cast<uint8_t>(little_endian(1)); }
+  std::string_view raw(uint64_t bytes);
+  // REQUIRES: 1 <= bytes <= 8
+  uint64_t little_endian(size_t bytes);
+  int64_t signed_little_endian(size_t bytes);
+  uint64_t big_endian(size_t bytes);
+  uint64_t length() { return length_from(byte()); }
+  std::string string();  // plain, an integer, or compressed
+
+ private:
+  uint64_t length_from(uint8_t first);
+  std::string compressed_string();
+
+  std::string_view rest_;
+  uint64_t expanded_bytes_ = 0;
+  bool ok_ = true;
+  bool too_large_ = false;
+};
+
+}  // namespace coterie::state::rdb
