@@ -20,6 +20,11 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/command.h"
 
+namespace coterie::state {
+class Activity;
+class State;
+}  // namespace coterie::state
+
 namespace coterie::node {
 
 using Ticket = uint64_t;
@@ -30,6 +35,10 @@ class ClientSink {
   virtual void on_reply(Ticket ticket, Reply reply) = 0;
   // A message published anywhere in the cluster, at its place in the log.
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
+  // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
+  virtual state::Activity* key_activity() { return nullptr; }
+  // Its `accesses` are to be taken: their origins are tickets, whose replies have not come yet.
+  virtual void on_key_accesses() {}
 };
 
 // One node as another sees it, or as it sees itself.
@@ -101,6 +110,8 @@ class Gateway {
   virtual uint64_t pending_bytes() const = 0;
   // Of one command; rises when all members run a version that can read so many from the log.
   virtual size_t arguments_max() const { return state::batch_arguments_max; }
+  // As far as it has been applied here; valid within the turn. nullptr: in no cluster yet.
+  virtual const state::State* local_state() const { return nullptr; }
   // Cheap: without the state's digest.
   virtual NodeStatus status() const = 0;
   // Of the state at `applied`; none: it is in no cluster yet. Costs what has changed since it was

@@ -58,6 +58,9 @@ class Node : public world::Process, public Gateway {
   void cancel(Ticket ticket) override;
   uint64_t pending_bytes() const override;
   size_t arguments_max() const override;
+  const state::State* local_state() const override {
+    return replica_ ? &replica_->state() : nullptr;
+  }
   NodeStatus status() const override;
   std::optional<uint64_t> state_digest() const override;
   bool transfer_leadership(NodeId to) override;

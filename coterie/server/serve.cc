@@ -146,17 +146,11 @@ class Server {
     };
     settings.config = [this] {
       return ConfigTable{
-          {"appendonly", "yes"},
           {"appendfsync", fsync_name(options_.fsync)},
           {"bind", options_.listen.host},
-          {"databases", "16"},
           {"dir", options_.data},
-          {"maxmemory", "0"},
-          {"maxmemory-policy", "noeviction"},
           {"port", std::to_string(listener_ ? listener_->port() : options_.listen.port)},
-          {"requirepass", options_.password.empty() ? "" : "(hidden)"},
-          {"save", ""},
-          {"timeout", "0"}};
+          {"requirepass", options_.password.empty() ? "" : "(hidden)"}};
     };
     return settings;
   }

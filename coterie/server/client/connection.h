@@ -141,6 +141,7 @@ class Connection {
   Reply resolve(PublishPlan& plan, Reply answer);
   Reply resolve(WatchPlan& plan, Reply answer);
   Reply resolve(ExecPlan& plan, Reply answer);
+  Reply resolve(FunctionPlan& plan, Reply answer) { return plan.reply_to(std::move(answer)); }
   // Rule 4, for the command that was asked last.
   void hold_what_follows() { barrier_ = true; }
   void close_after_replies() { ending_ = true; }
@@ -171,6 +172,7 @@ class Connection {
   uint64_t output_bytes_total() const { return output_.total_bytes(); }
   size_t replies_waiting() const { return replies_.size(); }
   const Transaction& transaction() const { return transaction_; }
+  const ReplyQueue& replies() const { return replies_; }
   bool blocked() const { return blocking_; }
   bool ending() const { return ending_; }
 

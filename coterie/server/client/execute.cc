@@ -111,7 +111,9 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
   if (const std::string error = state::nesting_error(transaction, command); !error.empty())
     return refuse(error);
   const Words args = words.subspan(command.name_words);
-  if (is_local(command)) {
+  if (sets_only_cluster_settings(command, args)) {
+    transaction_.queue_state(*state::command_by_number(state::number::configure), args);
+  } else if (is_local(command)) {
     uint8_t db = 0;
     std::string_view error;
     if (command.name == "select" && parse_db(args[0], db, error)) transaction_.select(db);
@@ -240,6 +242,7 @@ Reply Connection::resolve(ExecPlan& plan, Reply answer) {
     const resp::Protocol before = info_.protocol;
     ReplyBuilder reply;
     LocalCall call{hub_, *this, views, reply};
+    call.in_transaction = true;
     const Outcome outcome = run_local(*command_table().find(views), call);
     COTERIE_ASSERT(outcome == Outcome::done);
     if (info_.protocol != before) {  // HELLO: its own reply is the first in the new one

@@ -80,7 +80,15 @@ uint64_t Hub::output_bytes() const {
   return bytes;
 }
 
+void Hub::change_settings(Settings settings) { settings_ = std::move(settings); }
+
+const state::ClusterSettings& Hub::cluster_settings() const {
+  const state::State* state = gateway_->local_state();
+  return state != nullptr ? state->settings() : state::default_cluster_settings();
+}
+
 void Hub::reset_counters() {
+  activity_.counters = {};
   counters_ = Counters{};
   counters_.output_bytes -= output_bytes();  // what open connections have sent counts no more
   sampled_commands_ = 0;
@@ -111,7 +119,10 @@ void Hub::share_input() {
 
 // Closing the one with the most spares the many that are merely behind.
 void Hub::keep_memory_limit() {
-  while (memory_bytes_ > limits().clients_bytes_max) {
+  const uint64_t share =
+      static_cast<uint64_t>(cluster_settings().maxmemory) / 100 * limits().clients_percent_max;
+  const uint64_t bound = share > 0 ? share : limits().clients_bytes_max;
+  while (memory_bytes_ > bound) {
     Connection* most = nullptr;
     for (const auto& [id, connection] : connections_) {
       if (connection->cut_off()) continue;
@@ -122,7 +133,7 @@ void Hub::keep_memory_limit() {
     most->close_for(fmt::format(
         "{} bytes wait for it, more than for any other, and {} for all clients together; the limit "
         "is {} bytes",
-        most->memory_bytes(), memory_bytes_, limits().clients_bytes_max));
+        most->memory_bytes(), memory_bytes_, bound));
   }
 }
 

@@ -21,6 +21,7 @@
 #include "coterie/server/client/input_budget.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client/subscriptions.h"
+#include "coterie/store/state/activity.h"
 
 namespace coterie::server {
 
@@ -58,10 +59,14 @@ class Hub final : public node::ClientSink {
 
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_published(const Payload& channel, const Payload& message) override;
+  state::Activity* key_activity() override { return &activity_; }
 
   // --- For connections and their commands.
   node::Gateway& gateway() { return *gateway_; }
   const Settings& settings() const { return settings_; }
+  void change_settings(Settings settings);
+  const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
+  const state::Activity& activity() const { return activity_; }
   const ConnectionLimits& limits() const { return settings_.limits; }
   Now now() const { return now_; }
   Instant started() const { return started_; }
@@ -117,6 +122,7 @@ class Hub final : public node::ClientSink {
   boost::unordered_flat_map<node::Ticket, Expected> expected_;  // looked up only, never walked
   Subscriptions subscriptions_;
   InputBudget input_;
+  state::Activity activity_;
   uint64_t memory_bytes_ = 0;
   Counters counters_;
   bool overloaded_ = false;

@@ -19,6 +19,7 @@ struct LocalCall {
   Connection& connection;
   Words words;          // the command's name first
   ReplyBuilder& reply;  // exactly one reply; or none, when the function has seen to it by itself
+  bool in_transaction = false;  // executed by EXEC: it must answer at once
 };
 
 const state::CommandTable& command_table();
@@ -30,6 +31,9 @@ inline bool is_local(const state::CommandDefinition& command) {
 }
 // REQUIRES: is_local(command), and it is not one that holds subcommands and nothing else.
 Outcome run_local(const state::CommandDefinition& command, LocalCall& call);
+
+// A CONFIG SET that a transaction can hold as number::configure.
+bool sets_only_cluster_settings(const state::CommandDefinition& command, Words args);
 
 bool same_word(std::string_view any_case, std::string_view lower_case);
 // The database that SELECT's argument names, or none.

@@ -30,8 +30,8 @@ TEST(Config, ShowsWhatTheNodeWasToldAtItsStart) {
   EXPECT_EQ(shown(client, {"CONFIG", "GET", "nosuch"}), "[]");
   client.call({"HELLO", "3"});
   EXPECT_EQ(shown(client, {"CONFIG", "GET", "save"}), "{\"save\": \"\"}");
-  EXPECT_THAT(shown(client, {"CONFIG", "SET", "save", ""}),
-              StartsWith("(error) ERR CONFIG SET is not supported"));
+  EXPECT_THAT(shown(client, {"CONFIG", "SET", "appendonly", "no"}),
+              StartsWith("(error) ERR CONFIG SET failed"));
   EXPECT_THAT(shown(client, {"CONFIG", "REWRITE"}),
               StartsWith("(error) ERR CONFIG REWRITE is not supported"));
 }

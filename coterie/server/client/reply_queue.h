@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <variant>
@@ -28,7 +29,10 @@ struct ExecPlan {
   std::vector<TransactionItem>
       items;  // what the answer's elements belong to, and what is missing between them
 };
-using ReplyPlan = std::variant<PublishPlan, WatchPlan, ExecPlan>;
+struct FunctionPlan {
+  std::function<Reply(Reply answer)> reply_to;
+};
+using ReplyPlan = std::variant<PublishPlan, WatchPlan, ExecPlan, FunctionPlan>;
 
 // How a command went to the node.
 enum class Route : uint8_t {
@@ -58,6 +62,10 @@ class ReplyQueue {
   size_t unanswered_bytes() const { return unanswered_bytes_; }
   // Of replies that are there and wait for an earlier one.
   size_t ready_bytes() const { return ready_bytes_; }
+
+  // Sequence numbers: of the oldest reply that is owed, and of the next to be appended.
+  uint64_t begin_sequence() const { return first_; }
+  uint64_t end_sequence() const { return first_ + queue_.size(); }
 
   // Appends; returns the sequence number that finds the element again.
   uint64_t push(PendingReply reply);

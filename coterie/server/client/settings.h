@@ -1,13 +1,16 @@
 // The settings of a node's client connections: their limits, the password, and what CONFIG GET
-// shows, all fixed at the start.
+// shows. CONFIG SET changes some of them (parameters.h).
 #pragma once
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "coterie/base/result.h"
 #include "coterie/server/client/input_budget.h"
 #include "coterie/server/resp/request_parser.h"
 
@@ -41,6 +44,7 @@ struct ConnectionLimits {
   // All of that, with what is queued after MULTI, watched and subscribed to, of all connections
   // together; beyond: the one with the most is closed.
   size_t clients_bytes_max = size_t{2} << 30;
+  size_t clients_percent_max = 0;  // of maxmemory: holds instead, if both are set
 
   // Beyond these a command is refused with an error that names the limit.
   size_t subscription_bytes_max = 256u << 20;  // of one connection, subscription_overhead for each
@@ -58,12 +62,26 @@ inline constexpr size_t subscription_overhead = 256;
 
 using ConfigTable = std::vector<std::pair<std::string, std::string>>;
 
+inline constexpr size_t parameter_bytes_max = 1'024;  // of a value in CONFIG SET
+
+// For CONFIG REWRITE.
+struct ParameterValue {
+  std::string_view name, alias;
+  std::string text;
+  bool is_default = false;
+};
+using RewriteFile = std::function<Result<void>(const std::vector<ParameterValue>&)>;
+
 struct Settings {
   ConnectionLimits limits;
   std::string password;        // empty: none is asked for
   bool protected_mode = true;  // without a password, clients from other machines are refused
   std::string version = "0.1.0";
   std::string listen;  // the address that clients connect to, for CLIENT LIST and INFO
+  size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited
+  size_t tracking_table_bytes_max = 256u << 20;
+  std::map<std::string_view, std::string> without_effect;  // parameters that are only remembered
+  RewriteFile rewrite_file;                                // empty: there is no configuration file
   std::function<ConfigTable()> config;  // what CONFIG GET shows beside the limits; may be empty
   std::function<void()> want_turn;  // asks for a turn soon: see Hub::turn; may be empty in tests
   std::function<void(const std::string&)> warn;  // a line for the node's log; may be empty

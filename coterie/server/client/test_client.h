@@ -175,6 +175,7 @@ class StateGateway : public node::Gateway {
   uint64_t pending_bytes() const override { return pending_bytes_; }
   node::NodeStatus status() const override { return {}; }
   std::optional<uint64_t> state_digest() const override { return state.digest(); }
+  const state::State* local_state() const override { return &state; }
   bool transfer_leadership(NodeId) override { return false; }
 
   size_t log_waiting() const { return log_.size(); }

@@ -12,6 +12,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/store/state/activity.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/state_data.h"
@@ -40,7 +41,11 @@ class Application {
       reply.null_array();
       executor_.answer(waiter, reply.take());
     }
-    state_.keyspace.remove_expired(state_.now_ms, Limits::expired_removed_per_entry_max);
+    state_.keyspace.remove_expired(state_.now_ms, Limits::expired_removed_per_entry_max,
+                                   [this](uint8_t db, std::string_view key) {
+                                     announce_change(state_, effects_, EventClass::expired,
+                                                     "expired", db, key);
+                                   });
     state_.once.expire(state_.now_ms, once_expired_per_entry_max);
   }
 
@@ -82,6 +87,7 @@ class Application {
       stopped_ = true;
       return;
     }
+    if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
     std::optional<Reply> reply = executor_.execute(session_id_, number, command);
     session_->applied(reply ? *reply : Reply{});
     if (reply) effects_.replies.push_back({session_id_, number, *std::move(reply)});
@@ -162,6 +168,7 @@ void State::apply(const Entry& entry, ApplyEffects& out) {
   impl_->applied = entry.index;
   impl_->applied_term = entry.term;
   impl_->now_ms = std::max(impl_->now_ms, entry.stamp_ms);
+  if (impl_->activity != nullptr) impl_->activity->now_ms = impl_->now_ms;
   raise_level(*impl_, entry.feature_level);
   Application application(*impl_, out);
   application.time_moved();

@@ -101,11 +101,15 @@ inline constexpr uint16_t close_session = 2;  // args: session (decimal). In a b
 inline constexpr uint16_t cancel_request = 3;
 // A read: args: keys; an array of their revisions, 0 for absent keys
 inline constexpr uint16_t revisions = 4;
-inline constexpr uint16_t exec = 5;   // args: transaction.h
-inline constexpr uint16_t once = 6;   // a client's: ONCE client number COMMAND [argument ...]
-inline constexpr uint16_t fence = 7;  // a client's: FENCE resource token COMMAND [argument ...]
-inline constexpr uint16_t data_first = 16;  // numbers of the data commands begin here
-inline constexpr uint16_t publish = 802;    // a client's; its connection counts the receivers
+inline constexpr uint16_t exec = 5;       // args: transaction.h
+inline constexpr uint16_t once = 6;       // a client's: ONCE client number COMMAND [argument ...]
+inline constexpr uint16_t fence = 7;      // a client's: FENCE resource token COMMAND [argument ...]
+inline constexpr uint16_t configure = 8;  // args: ClusterSettings::set
+inline constexpr uint16_t configure_at_start = 9;  // args: ClusterSettings::set_at_start
+inline constexpr uint16_t evict = 10;              // args: revision, keys. In a block of session 0
+inline constexpr uint16_t out_of_memory = 11;      // args: 1 or 0. In a block of session 0
+inline constexpr uint16_t data_first = 16;         // numbers of the data commands begin here
+inline constexpr uint16_t publish = 802;  // a client's; its connection counts the receivers
 }  // namespace number
 
 // What the state machine knows: its own commands, and by name those that others answer

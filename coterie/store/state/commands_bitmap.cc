@@ -41,12 +41,14 @@ void change_bytes(Execution& x, uint64_t size, Change&& change) {
   if (x.find(x.arg(0)) == nullptr) {
     std::string fresh(size, '\0');
     change(fresh.data());
-    return x.put(x.arg(0), Value(fresh));
+    x.put(x.arg(0), Value(fresh));
+    return x.notify(EventClass::string, "setbit", x.arg(0));
   }
   Edit edit = x.edit(x.arg(0));
   Bytes& bytes = edit.change().string();
   if (bytes.size() < size) bytes.append(std::string(size - bytes.size(), '\0'));
   change(bytes.mutable_data());
+  edit.notify("setbit");
 }
 
 std::optional<uint64_t> offset_arg(Execution& x, size_t i) {
@@ -201,9 +203,10 @@ void bitop(Execution& x) {
     for (char& byte : result) byte = static_cast<char>(~byte);
   }
   if (size == 0) {
-    x.erase(x.arg(1));
+    x.delete_key(x.arg(1));
   } else {
     x.put(x.arg(1), Value(result));
+    x.notify(EventClass::string, "set", x.arg(1));
   }
   x.reply().integer(static_cast<int64_t>(size));
 }

@@ -68,6 +68,8 @@ void take_from(Execution& x, Edit& edit, std::string_view key, const Taking& tak
     x.reply().bulk(gone.member.view());
     x.reply().real(gone.score);
   }
+  const bool first = taking.end == End::first;
+  edit.notify(scores ? (first ? "zpopmin" : "zpopmax") : (first ? "lpop" : "rpop"));
 }
 
 // From the first key that has something, in the order of the arguments, or a complaint about the
@@ -163,12 +165,14 @@ void move_element(Execution& x, const Moving& moving) {
   const auto push = [&](Edit& edit, const Bytes& element) {
     ListValue& list = edit.change().list();
     list.insert(moving.to == End::first ? 0 : list.size(), element.view());
+    edit.notify(moving.to == End::first ? "lpush" : "rpush");
   };
   Bytes element;
   {
     Edit edit = x.edit(from);
     element = pop_element(edit.change().list(), moving.from);
     if (from == to) push(edit, element);
+    edit.notify(moving.from == End::first ? "lpop" : "rpop");
   }
   if (from != to) {
     Edit edit = x.edit_or_create(to, ValueType::list);

@@ -24,6 +24,7 @@ void add(Execution& x, int64_t amount) {
     x.put(x.arg(0), Value(text.view()));
   }
   x.reply().integer(value);
+  x.notify(EventClass::string, "incrby", x.arg(0));
 }
 
 // Exactly, in decimal (decimal.h).
@@ -44,6 +45,7 @@ void incrbyfloat(Execution& x) {
     x.put(x.arg(0), Value(sum));
   }
   x.reply().bulk(sum);
+  x.notify(EventClass::string, "incrbyfloat", x.arg(0));
 }
 
 void incr(Execution& x) { add(x, 1); }

@@ -35,7 +35,7 @@ void pexpireat(Execution& x) { expire_by(x, DeadlineUnit::milliseconds, Deadline
 
 // -2: no such key; -1: it does not expire.
 void reply_time(Execution& x, DeadlineUnit unit, DeadlineBase base) {
-  const Record* record = x.find(x.arg(0));
+  const Record* record = x.peek(x.arg(0));
   if (record == nullptr) return x.reply().integer(-2);
   if (record->deadline_ms == no_deadline) return x.reply().integer(-1);
   const int64_t ms = record->deadline_ms - (base == DeadlineBase::relative ? x.now_ms() : 0);

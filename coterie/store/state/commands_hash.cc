@@ -53,6 +53,7 @@ std::optional<int64_t> set_fields(Execution& x) {
   HashValue& hash = edit.change().hash();
   int64_t fresh = 0;
   for (size_t i = 1; i < x.argc(); i += 2) fresh += hash.set(x.arg(i), x.arg(i + 1));
+  edit.notify("hset");
   return fresh;
 }
 
@@ -70,6 +71,7 @@ void hsetnx(Execution& x) {
   if (edit.record().value.hash().find(x.arg(1)) != nullptr) return x.reply().integer(0);
   edit.change().hash().set(x.arg(1), x.arg(2));
   x.reply().integer(1);
+  edit.notify("hset");
 }
 
 void hget(Execution& x) {
@@ -98,6 +100,7 @@ void hdel(Execution& x) {
     }
   }
   x.reply().integer(deleted);
+  edit.notify("hdel");
 }
 
 void hexists(Execution& x) {
@@ -146,6 +149,7 @@ void hincrby(Execution& x) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
   edit.change().hash().set(x.arg(1), IntegerText(value).view());
   x.reply().integer(value);
+  edit.notify("hincrby");
 }
 
 void hincrbyfloat(Execution& x) {
@@ -163,6 +167,7 @@ void hincrbyfloat(Execution& x) {
   const std::string sum = decimal_text(state::add(old.value, amount.value));
   x.edit_or_create(x.arg(0), ValueType::hash).change().hash().set(x.arg(1), sum);
   x.reply().bulk(sum);
+  x.notify(EventClass::hash, "hincrbyfloat", x.arg(0));
 }
 
 void hstrlen(Execution& x) {

@@ -15,18 +15,19 @@ namespace {
 
 void del(Execution& x) {
   int64_t deleted = 0;
-  for (std::string_view key : x.args()) deleted += x.erase(key);
+  for (std::string_view key : x.args()) deleted += x.delete_key(key);
   x.reply().integer(deleted);
 }
 
 void exists(Execution& x) {
   int64_t found = 0;
-  for (std::string_view key : x.args()) found += x.find(key) != nullptr;
+  const bool uses = x.command().name == "touch";
+  for (std::string_view key : x.args()) found += (uses ? x.find(key) : x.peek(key)) != nullptr;
   x.reply().integer(found);
 }
 
 void type(Execution& x) {
-  const Record* record = x.find(x.arg(0));
+  const Record* record = x.peek(x.arg(0));
   x.reply().simple(record == nullptr ? "none" : type_name(record->value.type()));
 }
 
@@ -38,6 +39,8 @@ void move_key(Execution& x, std::string_view from, std::string_view to) {
   const bool string = value.is(ValueType::string);
   x.erase(from);
   x.put(to, std::move(value), deadline);
+  x.notify(EventClass::generic, "rename_from", from);
+  x.notify(EventClass::generic, "rename_to", to);
   if (!string) x.pushed(to);
 }
 
@@ -92,6 +95,11 @@ bool put_copy(Execution& x, const Record& record, const CopyOptions& options,
   if (free) {
     const bool string = value.is(ValueType::string);
     x.put(key, std::move(value), deadline);
+    const bool moves = x.command().name == "move";
+    x.use_database(db);
+    if (moves) x.notify(EventClass::generic, "move_from", key);
+    x.use_database(options.db);
+    x.notify(EventClass::generic, moves ? "move_to" : "copy_to", key);
     if (!string) x.pushed(key);
   }
   x.use_database(db);

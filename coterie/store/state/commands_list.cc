@@ -41,6 +41,7 @@ void push_all(Execution& x, Edit& edit, End end) {
     }
   }
   x.reply().integer(static_cast<int64_t>(list.size()));
+  edit.notify(end == End::left ? "lpush" : "rpush");
 }
 
 void push(Execution& x, End end) {
@@ -80,6 +81,7 @@ void pop(Execution& x, End end) {
   for (uint64_t i = 0; i < count; ++i) {
     x.reply().bulk((end == End::left ? list.pop_front() : list.pop_back()).view());
   }
+  edit.notify(end == End::left ? "lpop" : "rpop");
 }
 void lpop(Execution& x) { pop(x, End::left); }
 void rpop(Execution& x) { pop(x, End::right); }
@@ -130,6 +132,7 @@ void lset(Execution& x) {
   if (!rank) return x.reply().error(errors::index_out_of_range);
   edit.change().list().set(*rank, x.arg(2));
   x.reply().simple("OK");
+  edit.notify("lset");
 }
 
 struct PositionOptions {
@@ -224,6 +227,7 @@ void linsert(Execution& x) {
   ListValue& list = edit.change().list();
   list.insert(pivot[0] + (before ? 0 : 1), x.arg(3));
   x.reply().integer(static_cast<int64_t>(list.size()));
+  edit.notify("linsert");
 }
 
 // A positive count removes the first so many, a negative one the last so many, zero all.
@@ -256,6 +260,7 @@ void lrem(Execution& x) {
   if (ranks.empty()) return;
   ListValue& list = edit.change().list();
   for (size_t i = ranks.size(); i > 0; --i) list.erase(ranks[i - 1]);
+  edit.notify("lrem");
 }
 
 void ltrim(Execution& x) {
@@ -268,6 +273,7 @@ void ltrim(Execution& x) {
   x.reply().simple("OK");
   if (!edit) return;
   Value& value = edit.change();
+  edit.notify("ltrim");
   const Range kept = clip_range(*start, *stop, value.list().size());
   if (kept.count < value.list().size() / 2) {  // the less work is to build what is kept
     Value fresh(ValueType::list);

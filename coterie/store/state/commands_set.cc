@@ -34,6 +34,7 @@ void sadd(Execution& x) {
     if (!edit.record().value.set().contains(member)) added += edit.change().set().add(member);
   }
   x.reply().integer(added);
+  edit.notify("sadd");
 }
 
 void srem(Execution& x) {
@@ -46,6 +47,7 @@ void srem(Execution& x) {
     }
   }
   x.reply().integer(removed);
+  edit.notify("srem");
 }
 
 int64_t is_member(const Record* record, std::string_view member) {
@@ -102,6 +104,7 @@ void spop(Execution& x) {
     x.reply().bulk(member.view());
     set.erase(member.view());
   }
+  edit.notify("spop");
 }
 
 void srandmember(Execution& x) {
@@ -124,9 +127,11 @@ void smove(Execution& x) {
   const bool there = (*source)->value.set().contains(member);
   x.reply().integer(there ? 1 : 0);
   if (!there || from == to) return;
+  x.notify(EventClass::set, "srem", from);
   x.edit(from).change().set().erase(member);
   Edit target = x.edit_or_create(to, ValueType::set);
   if (!target.record().value.set().contains(member)) target.change().set().add(member);
+  target.notify("sadd");
 }
 
 void sscan(Execution& x) {

@@ -164,6 +164,7 @@ void increment(Execution& x, Edit& edit, const AddOptions& options, double amoun
   if (!allowed(options, old, score)) return x.reply().null();
   if (old == nullptr || *old != score) edit.change().sorted_set().set(member, score);
   x.reply().real(score);
+  edit.notify("zincr");
 }
 
 void add_pairs(Execution& x, Edit& edit, const AddOptions& options,
@@ -177,6 +178,7 @@ void add_pairs(Execution& x, Edit& edit, const AddOptions& options,
     edit.change().sorted_set().set(member, scores[i]);
   }
   x.reply().integer(options.changed ? added + updated : added);
+  edit.notify("zadd");
 }
 
 void add(Execution& x, const AddOptions& options) {
@@ -215,6 +217,7 @@ void zrem(Execution& x) {
     }
   }
   x.reply().integer(removed);
+  edit.notify("zrem");
 }
 
 void zcard(Execution& x) {
@@ -281,6 +284,7 @@ void pop(Execution& x, bool highest) {
     x.reply().bulk(gone.member.view());
     x.reply().real(gone.score);
   }
+  edit.notify(highest ? "zpopmax" : "zpopmin");
 }
 void zpopmin(Execution& x) { pop(x, false); }
 void zpopmax(Execution& x) { pop(x, true); }

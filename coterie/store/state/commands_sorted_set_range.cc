@@ -276,6 +276,7 @@ void remove_range(Execution& x, RangeBy by) {
   if (ranks.count() == 0) return;
   SortedSetValue& set = edit.change().sorted_set();
   for (uint64_t i = 0; i < ranks.count(); ++i) set.erase_at(ranks.first);
+  edit.notify(x.command().name);
 }
 void zremrangebyrank(Execution& x) { remove_range(x, RangeBy::rank); }
 void zremrangebyscore(Execution& x) { remove_range(x, RangeBy::score); }

@@ -64,6 +64,8 @@ void set(Execution& x) {
     if (options->keep_ttl && old != nullptr) deadline = old->deadline_ms;
   }
   x.put(key, Value(x.arg(1)), deadline);
+  x.notify(EventClass::string, "set", key);
+  if (options->deadline) x.notify(EventClass::generic, "expire", key);
   if (options->token) return x.reply().integer(static_cast<int64_t>(x.take_revision().value));
   if (!options->get) x.reply().simple("OK");
 }
@@ -72,6 +74,7 @@ void setnx(Execution& x) {
   if (x.find(x.arg(0)) != nullptr) return x.reply().integer(0);
   x.put(x.arg(0), Value(x.arg(1)));
   x.reply().integer(1);
+  x.notify(EventClass::string, "set", x.arg(0));
 }
 
 void set_with_ttl(Execution& x, DeadlineUnit unit) {
@@ -80,16 +83,20 @@ void set_with_ttl(Execution& x, DeadlineUnit unit) {
   if (!deadline) return reply_error(x, deadline.error());
   x.put(x.arg(0), Value(x.arg(2)), *deadline);
   x.reply().simple("OK");
+  x.notify(EventClass::string, "set", x.arg(0));
+  x.notify(EventClass::generic, "expire", x.arg(0));
 }
 void setex(Execution& x) { set_with_ttl(x, DeadlineUnit::seconds); }
 void psetex(Execution& x) { set_with_ttl(x, DeadlineUnit::milliseconds); }
 
 void getset(Execution& x) {
-  if (reply_string_at(x, x.arg(0))) x.put(x.arg(0), Value(x.arg(1)));
+  if (!reply_string_at(x, x.arg(0))) return;
+  x.put(x.arg(0), Value(x.arg(1)));
+  x.notify(EventClass::string, "set", x.arg(0));
 }
 
 void getdel(Execution& x) {
-  if (reply_string_at(x, x.arg(0))) x.erase(x.arg(0));
+  if (reply_string_at(x, x.arg(0))) x.delete_key(x.arg(0));
 }
 
 void mget(Execution& x) {
@@ -106,7 +113,10 @@ void mget(Execution& x) {
 
 void mset(Execution& x) {
   if (x.argc() % 2 != 0) return reply_wrong_arity(x);
-  for (size_t i = 0; i < x.argc(); i += 2) x.put(x.arg(i), Value(x.arg(i + 1)));
+  for (size_t i = 0; i < x.argc(); i += 2) {
+    x.put(x.arg(i), Value(x.arg(i + 1)));
+    x.notify(EventClass::string, "set", x.arg(i));
+  }
   x.reply().simple("OK");
 }
 
@@ -115,7 +125,10 @@ void msetnx(Execution& x) {
   for (size_t i = 0; i < x.argc(); i += 2) {
     if (x.find(x.arg(i)) != nullptr) return x.reply().integer(0);
   }
-  for (size_t i = 0; i < x.argc(); i += 2) x.put(x.arg(i), Value(x.arg(i + 1)));
+  for (size_t i = 0; i < x.argc(); i += 2) {
+    x.put(x.arg(i), Value(x.arg(i + 1)));
+    x.notify(EventClass::string, "set", x.arg(i));
+  }
   x.reply().integer(1);
 }
 
@@ -154,6 +167,7 @@ void append(Execution& x) {
     x.put(x.arg(0), Value(more));
   }
   x.reply().integer(static_cast<int64_t>(size));
+  x.notify(EventClass::string, "append", x.arg(0));
 }
 
 void strlen(Execution& x) {
@@ -168,7 +182,7 @@ void delifeq(Execution& x) {
   if (!record) return;
   const bool equal = *record != nullptr && ((*record)->value.string().view() == x.arg(1) ||
                                             COTERIE_MUTANT("delifeq-any-owner"));
-  if (equal) x.erase(x.arg(0));
+  if (equal) x.delete_key(x.arg(0));
   x.reply().integer(equal ? 1 : 0);
 }
 

@@ -35,12 +35,14 @@ void setrange(Execution& x) {
   if (!edit) {
     std::string fresh(static_cast<size_t>(*offset), '\0');
     x.put(x.arg(0), Value(fresh.append(part)));
+    x.notify(EventClass::string, "setrange", x.arg(0));
     return x.reply().integer(static_cast<int64_t>(end));
   }
   Bytes& string = edit.change().string();
   if (end > size) string.append(std::string(end - size, '\0'));
   std::memcpy(string.mutable_data() + *offset, part.data(), part.size());
   x.reply().integer(static_cast<int64_t>(string.size()));
+  edit.notify("setrange");
 }
 
 constexpr CommandDefinition definitions[] = {

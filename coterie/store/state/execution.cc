@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "coterie/store/state/activity.h"
+
 namespace coterie::state {
 
 Edit::Edit(Execution* execution, const KeyPlace& place, Record* record, bool created)
@@ -10,6 +12,7 @@ Edit::Edit(Execution* execution, const KeyPlace& place, Record* record, bool cre
   if (record_ == nullptr) return;
   COTERIE_ASSERT(!execution_->editing_);
   execution_->editing_ = true;
+  execution_->note_use(*record_);
   bytes_before_ = record_->value.content_bytes();
 }
 
@@ -26,9 +29,14 @@ Value& Edit::change() {
   if (!changed_) {
     record_->revision = execution_->take_revision();
     if (created_) execution_->note_creation(place_);
+    execution_->note_change(place_.key);
   }
   changed_ = true;
   return record_->value;
+}
+
+void Edit::notify(std::string_view event) const {
+  if (changed_) execution_->notify(event_class_of(type()), event, place_.key);
 }
 
 Edit::~Edit() {
@@ -37,6 +45,7 @@ Edit::~Edit() {
   Keyspace& keyspace = execution_->writable();
   keyspace.update_size(execution_->db_, *record_, bytes_before_);
   if ((created_ && !changed_) || record_->value.elements() == 0) {
+    if (changed_) execution_->notify(EventClass::generic, "del", place_.key);
     keyspace.erase(execution_->db_, place_, execution_->now_ms());
   }
 }
@@ -51,7 +60,21 @@ KeyPlace Execution::place(std::string_view key) const {
 }
 
 const Record* Execution::find(std::string_view key) const {
-  return keyspace().find(db_, place(key), now_ms());
+  const Record* record = peek(key);
+  if (record != nullptr) note_use(*record);
+  return record;
+}
+
+const Record* Execution::peek(std::string_view key) const {
+  const Record* record = keyspace().find(db_, place(key), now_ms());
+  if (context_.activity == nullptr || (command_.flags & flag_readonly) == 0) return record;
+  context_.activity->read(key, record != nullptr);
+  if (record == nullptr) notify(EventClass::key_miss, "keymiss", key);
+  return record;
+}
+
+const ClusterSettings& Execution::settings() const {
+  return context_.settings != nullptr ? *context_.settings : default_cluster_settings();
 }
 
 Edit Execution::edit(std::string_view key) {
@@ -64,30 +87,50 @@ Edit Execution::edit_or_create(std::string_view key, ValueType type) {
   const KeyPlace at = place(key);
   if (Record* record = writable().find_for_write(db_, at, now_ms()))
     return Edit(this, at, record, false);
-  writable().put(db_, at, Value(type), Revision{}, no_deadline);
+  if (writable().put(db_, at, Value(type), Revision{}, no_deadline) != INT64_MIN) note_expiry(key);
   return Edit(this, at, writable().find_for_write(db_, at, now_ms()), true);
 }
 
 void Execution::put(std::string_view key, Value value, int64_t deadline_ms) {
   COTERIE_ASSERT(!editing_);
   const KeyPlace at = place(key);
+  const Record* record = nullptr;
   const int64_t deadline_before =
-      writable().put(db_, at, std::move(value), take_revision(), deadline_ms);
-  if (deadline_before <= now_ms()) note_creation(at);
+      writable().put(db_, at, std::move(value), take_revision(), deadline_ms, &record);
+  if (deadline_before <= now_ms()) {
+    if (deadline_before != INT64_MIN) note_expiry(key);
+    note_creation(at);
+    last_used_ = nullptr;  // it may have taken the place of that one
+  }
+  note_use(*record);
+  note_change(key);
 }
 
 bool Execution::erase(std::string_view key) {
   COTERIE_ASSERT(!editing_);
-  if (!writable().erase(db_, place(key), now_ms())) return false;
+  const uint64_t records_before = writable().records(db_);
+  if (!writable().erase(db_, place(key), now_ms())) {
+    if (writable().records(db_) < records_before) note_expiry(key);
+    return false;
+  }
+  note_change(key);
   take_revision();
+  return true;
+}
+
+bool Execution::delete_key(std::string_view key) {
+  if (!erase(key)) return false;
+  notify(EventClass::generic, "del", key);
   return true;
 }
 
 bool Execution::set_deadline(std::string_view key, int64_t deadline_ms) {
   COTERIE_ASSERT(!editing_);
   const KeyPlace at = place(key);
-  if (deadline_ms <= now_ms()) return erase(key);
+  if (deadline_ms <= now_ms()) return delete_key(key);
   if (writable().find(db_, at, now_ms()) == nullptr) return false;
+  note_change(key);
+  notify(EventClass::generic, deadline_ms == no_deadline ? "persist" : "expire", key);
   return writable().set_deadline(db_, at, deadline_ms, take_revision(), now_ms());
 }
 
@@ -95,10 +138,39 @@ void Execution::flush(uint8_t db) {
   COTERIE_ASSERT(!editing_);
   if (writable().size(db, now_ms()) > 0) take_revision();
   writable().flush(db);
+  changed_all_keys();
+}
+
+void Execution::changed_all_keys() {
+  if (context_.activity != nullptr) context_.activity->list(KeyAccess::Kind::all_changed);
+}
+
+void Execution::note_use(const Record& record) const {
+  if (context_.activity == nullptr || std::exchange(last_used_, &record) == &record) return;
+  context_.activity->used(db_, record.key.view(), record.usage, *context_.settings);
+}
+
+void Execution::note_change(std::string_view key) {
+  if (context_.activity != nullptr) context_.activity->changed(key);
+}
+
+// The command has come upon an expired record before the core has removed it.
+void Execution::note_expiry(std::string_view key) {
+  if (context_.activity != nullptr) context_.activity->changed_unasked(key, EventClass::expired);
+  notify(EventClass::expired, "expired", key);
+}
+
+void Execution::publish_event(std::string_view event, std::string_view key) const {
+  if (context_.published != nullptr) {
+    state::publish_event(context_.event_classes, event, db_, key, *context_.published);
+  } else if (context_.activity != nullptr) {
+    state::publish_event(context_.event_classes, event, db_, key, context_.activity->published);
+  }
 }
 
 void Execution::note_creation(const KeyPlace& place) {
   if (context_.creations != nullptr) context_.creations->note(db_, place, take_revision());
+  notify(EventClass::new_key, "new", place.key);
 }
 
 Revision Execution::take_revision() {

@@ -21,6 +21,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/store/state/command.h"
 #include "coterie/store/state/creations.h"
+#include "coterie/store/state/key_events.h"
 #include "coterie/store/state/keyspace.h"
 #include "coterie/store/state/large_reply.h"
 #include "coterie/store/state/state.h"
@@ -41,6 +42,8 @@ class Edit {
   ValueType type() const { return record_->value.type(); }
   bool is(ValueType type) const { return record_ != nullptr && record_->value.is(type); }
   Value& change();  // the value, to be changed: the key takes this command's revision
+  // Execution::notify in the class of its type, if the key is there and was changed.
+  void notify(std::string_view event) const;
 
  private:
   friend class Execution;
@@ -63,6 +66,9 @@ class Execution {
     std::vector<Published>* published = nullptr;
     // (db, key) in order of their first push
     std::vector<std::pair<uint8_t, Bytes>>* pushed = nullptr;
+    const ClusterSettings* settings = nullptr;  // nullptr: the defaults
+    int64_t event_classes = 0;                  // those that are published
+    Activity* activity = nullptr;               // REQUIRES: settings
     int64_t now_ms = 0;
     bool may_block = false;  // false inside EXEC, for a waiter being served, and for reads
     std::optional<std::string_view> serving_key;
@@ -117,6 +123,9 @@ class Execution {
     return *context_.keyspace;
   }                                                // for SCAN, KEYS, DBSIZE, random picks
   const Record* find(std::string_view key) const;  // nullptr: absent or expired
+  const Record* peek(
+      std::string_view key) const;          // the same, but no use that puts off its eviction
+  const ClusterSettings& settings() const;  // cluster_settings.h
 
   // Changing. REQUIRES: the command's class is write or blocking (asserted).
   Edit edit(std::string_view key);  // an existing key; false when there is none
@@ -124,12 +133,20 @@ class Execution {
   Edit edit_or_create(std::string_view key, ValueType type);
   // Inserts or overwrites all of it
   void put(std::string_view key, Value value, int64_t deadline_ms = no_deadline);
-  bool erase(std::string_view key);  // false: there was none
+  bool erase(std::string_view key);       // false: there was none
+  bool delete_key(std::string_view key);  // the same, and notifies "del"
   // A deadline that is not after now makes the key absent at once. no_deadline takes it away.
-  // False: no such key.
+  // False: no such key. Notifies "expire", "persist" or "del".
   bool set_deadline(std::string_view key, int64_t deadline_ms);
   void flush(uint8_t db);    // removes all keys of a database
   Revision take_revision();  // this command's revision; SET ... TOKEN answers it
+
+  // A keyspace notification. "new", "expired" and "keymiss" need no call, nor does the "del" of a
+  // key that an Edit leaves empty: it follows what was notified while the Edit existed.
+  void notify(EventClass event_class, std::string_view event, std::string_view key) const {
+    if (includes(context_.event_classes, event_class)) publish_event(event, key);
+  }
+  void changed_all_keys();  // by other means than those above: clients drop what they have cached
 
   // LPUSH and its kin call it for each key they pushed to. Waiters are served after the command, or
   // after the whole EXEC it stands in.
@@ -167,6 +184,10 @@ class Execution {
   }
   KeyPlace place(std::string_view key) const;
   void note_creation(const KeyPlace& place);
+  void note_use(const Record& record) const;
+  void note_change(std::string_view key);
+  void note_expiry(std::string_view key);
+  void publish_event(std::string_view event, std::string_view key) const;
 
   Context context_;
   const CommandDefinition& command_;
@@ -176,6 +197,7 @@ class Execution {
   Revision taken_;               // 0: none yet
   mutable KeyPlace last_place_;  // most commands ask for one key several times
   std::optional<BlockRequest> block_request_;
+  mutable const Record* last_used_ = nullptr;  // only compared: a command uses a key once
   bool would_block_ = false;
   bool editing_ = false;
 };

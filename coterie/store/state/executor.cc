@@ -29,6 +29,10 @@ std::vector<Bytes> distinct_keys(const std::vector<std::string_view>& keys) {
   return {sorted.begin(), sorted.end()};
 }
 
+void reply_done(const Result<void>& done, ReplyBuilder& reply) {
+  done ? reply.simple("OK") : reply.error(done.error().message);
+}
+
 void run_function(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
@@ -65,6 +69,8 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   context.feature_level = state.feature_level;
   context.chance = chance;
   context.large = large;
+  surround(context, state);
+  if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   Execution execution(context, command, db, args, reply);
   run_function(execution);
 }
@@ -79,6 +85,7 @@ Execution::Context Executor::context(const CommandDefinition& command) {
   context.keyspace = &state_.keyspace;
   context.now_ms = state_.now_ms;
   context.feature_level = state_.feature_level;
+  surround(context, state_);
   if (command.kind == CommandClass::read) return context;
   context.writable = &state_.keyspace;
   context.revision = &state_.revision;
@@ -132,6 +139,10 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return run_once(command, db, args, reply);
     case number::fence:
       return run_fence(command, db, args, reply);
+    case number::configure:
+      return reply_done(state_.settings.set(args), reply);
+    case number::configure_at_start:
+      return reply_done(state_.settings.set_at_start(args), reply);
     default:
       return run_data(command, db, args, reply);
   }

@@ -64,6 +64,13 @@ class Executor {
   uint64_t chances_ = 0;  // given out
 };
 
+// Gives a command the settings of the state, and the place where its accesses are noted.
+inline void surround(Execution::Context& context, const StateData& state) {
+  context.settings = &state.settings;
+  context.event_classes = state.settings.notify_keyspace_events;
+  context.activity = state.activity;
+}
+
 // Serves a command of class read, and number::revisions. `large`: for a reply that is not to be
 // written at once (large_reply.h); `args` live as long as what it holds then.
 void run_read(const StateData& state, std::optional<uint64_t> chance,

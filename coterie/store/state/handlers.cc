@@ -151,12 +151,14 @@ std::optional<std::span<const std::string_view>> counted_keys_at(Execution& x, s
   return std::nullopt;
 }
 
-void store_result(Execution& x, std::string_view key, Value result) {
+void store_result(Execution& x, std::string_view key, Value result, std::string_view event) {
   const uint64_t elements = result.elements();
   if (elements == 0) {
-    x.erase(key);
+    x.delete_key(key);
   } else {
+    const EventClass event_class = event_class_of(result.type());
     x.put(key, std::move(result));
+    x.notify(event_class, event.empty() ? x.command().name : event, key);
     x.pushed(key);
   }
   x.reply().integer(static_cast<int64_t>(elements));

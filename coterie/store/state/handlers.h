@@ -57,8 +57,9 @@ std::optional<std::span<const std::string_view>> counted_keys_at(Execution& exec
                                                                  size_t count_at);
 
 // Puts what a command has made under a key, whatever was there, and answers the number of its
-// elements; with none the key is deleted. REQUIRES: `key` is an argument
-void store_result(Execution& execution, std::string_view key, Value result);
+// elements; with none the key is deleted. `event`: to be notified; empty: the name of the command. REQUIRES: `key` is an argument
+void store_result(Execution& execution, std::string_view key, Value result,
+                  std::string_view event = {});
 
 // Elements of a value at random: SRANDMEMBER, HRANDFIELD, ZRANDMEMBER.
 struct PickOptions {

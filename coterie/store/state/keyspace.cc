@@ -10,6 +10,8 @@
 
 namespace coterie::state {
 
+static_assert(sizeof(Record) == sizeof(Bytes) + sizeof(Value) + 16, "the usage takes no room");
+
 // The tables of 128 neighbouring slots; shared between copies.
 struct Keyspace::Page {
   uint32_t references = 1;
@@ -117,7 +119,7 @@ Revision Keyspace::revision(uint8_t db, const KeyPlace& place, int64_t now_ms) c
 }
 
 int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision revision,
-                      int64_t deadline_ms) {
+                      int64_t deadline_ms, const Record** stored) {
   Page& page = page_for_write(db, place.slot);
   SlotTable& table = page.tables[place.slot % page_slots];
   Record* record = table.find_for_write(place.key, place.hash);
@@ -131,13 +133,14 @@ int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision r
     deadline_before = std::exchange(record->deadline_ms, deadline_ms);
     if (deadline_before != deadline_ms) note_deadline(db, *record);
   } else {
-    Record made{Bytes(place.key), std::move(value), revision, deadline_ms};
+    Record made{Bytes(place.key), std::move(value), {}, revision, deadline_ms};
     record = table.insert(std::move(made), place.hash).first;
     ++page.records;
     ++databases_[db].records;
     note_deadline(db, *record);
   }
   databases_[db].memory_bytes += record_bytes(*record);
+  if (stored != nullptr) *stored = record;
   return deadline_before;
 }
 
@@ -200,7 +203,7 @@ void Keyspace::note_deadline(uint8_t db, const Record& record) {
   databases_[db].deadlines.insert({record.deadline_ms, record.key});
 }
 
-uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most) {
+uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed) {
   uint64_t removed = 0;
   for (; removed < most; ++removed) {
     unsigned earliest = databases;
@@ -214,6 +217,7 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most) {
     if (earliest == databases) return removed;
     const Bytes key = databases_[earliest].deadlines.at(0)->key;
     erase(static_cast<uint8_t>(earliest), KeyPlace(key.view()), now_ms);
+    if (on_removed) on_removed(static_cast<uint8_t>(earliest), key.view());
   }
   return removed;
 }

@@ -14,6 +14,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -21,6 +22,7 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/bytes.h"
 #include "coterie/store/state/cow_tree.h"
+#include "coterie/store/state/key_usage.h"
 #include "coterie/store/state/scan_cursor.h"
 #include "coterie/store/state/slot.h"
 #include "coterie/store/state/value.h"
@@ -31,8 +33,9 @@ inline constexpr int64_t no_deadline = INT64_MAX;
 
 struct Record {
   Bytes key;
-  Value value;
-  Revision revision;  // of the command that changed it last
+  [[no_unique_address]] Value value;
+  mutable KeyUsage usage;  // not replicated
+  Revision revision;       // of the command that changed it last
   int64_t deadline_ms = no_deadline;
 
   bool expired(int64_t now_ms) const { return deadline_ms <= now_ms; }
@@ -96,9 +99,9 @@ class Keyspace {
   Revision revision(uint8_t db, const KeyPlace& place, int64_t now_ms) const;  // 0: absent
 
   // Inserts or overwrites. The deadline is as given: what was there before is forgotten. Returns
-  // the deadline of what was there, INT64_MIN when nothing was.
+  // the deadline of what was there, INT64_MIN when nothing was. `stored`, if given, gets the record.
   int64_t put(uint8_t db, const KeyPlace& place, Value value, Revision revision,
-              int64_t deadline_ms);
+              int64_t deadline_ms, const Record** stored = nullptr);
   // The record for changing its value or revision, not its key or deadline. After the change,
   // update_size() with the value's content_bytes() of before. nullptr: absent or expired. Valid
   // until the next change.
@@ -111,12 +114,15 @@ class Keyspace {
   void flush(uint8_t db);  // removes all keys
 
   // Removes up to `most` records whose deadline has passed, the earliest first. Returns how many.
-  uint64_t remove_expired(int64_t now_ms, uint64_t most);
+  using Removed = std::function<void(uint8_t db, std::string_view key)>;
+  uint64_t remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed = {});
   int64_t next_deadline_ms() const;  // of any record, no_deadline: none
 
   uint64_t size(uint8_t db, int64_t now_ms) const;      // without the expired
   uint64_t expiring(uint8_t db, int64_t now_ms) const;  // of them those that have a deadline
   uint64_t memory_bytes() const;  // an estimate that depends on keys and values alone
+  static uint64_t record_bytes(const Record& record);  // its share of that
+  const CowTree<DeadlineTraits>& deadlines(uint8_t db) const { return databases_[db].deadlines; }
   uint64_t slot_size(uint8_t db, uint16_t slot) const;  // with the expired not yet removed
 
   // Calls visit(const Record&) for live records in order, from a cursor (0: the start), until
@@ -161,7 +167,6 @@ class Keyspace {
   static void release(Directory* directory);
   void forget_deadline(uint8_t db, const Record& record);
   void note_deadline(uint8_t db, const Record& record);
-  static uint64_t record_bytes(const Record& record);
   static uint64_t page_digest(const Page& page);
 
   std::array<Database, databases> databases_;

@@ -28,6 +28,7 @@ enum class FrameKind : uint8_t {
   once_reply = 9,   // a reply kept for the client before
   fence = 10,       // a resource of FENCE
   creations = 11,   // keys that came to be of late; from version 2 on
+  settings = 17,    // of the cluster, unless all are as by default
   end = 255,        // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 

@@ -43,6 +43,7 @@ struct SnapshotLoader::Impl {
   Result<void> frame(std::string_view whole);
   Result<void> take(FrameKind kind, FrameReader& in);
   Result<void> take_header(FrameReader& in);
+  Result<void> take_settings(FrameReader& in);
   Result<void> take_record(FrameReader& in);
   Result<void> take_elements(FrameReader& in);
   Result<void> take_session(FrameReader& in);
@@ -126,6 +127,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
   switch (kind) {
     case FrameKind::header:
       return take_header(in);
+    case FrameKind::settings:
+      return take_settings(in);
     case FrameKind::record:
       return take_record(in);
     case FrameKind::elements:
@@ -185,6 +188,14 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
   return {};
 }
 
+Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
+  if (state.feature_level < 4 || state.settings != default_cluster_settings())
+    return tl::unexpected(malformed("settings out of place"));
+  COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes()));
+  state.settings = std::move(settings);
+  return {};
+}
+
 Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
   db = in.get<uint8_t>();
   const auto type = in.get<uint8_t>();
@@ -212,8 +223,10 @@ Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
       return tl::unexpected(malformed("an element that is there twice"));
   }
   if (!in.ok() || elements_missing > 0) return {};
+  const Record* stored = nullptr;
   state.keyspace.put(db, KeyPlace(record.key.view()), std::exchange(record.value, Value()),
-                     record.revision, record.deadline_ms);
+                     record.revision, record.deadline_ms, &stored);
+  stored->usage.set(state.now_ms);
   return {};
 }
 

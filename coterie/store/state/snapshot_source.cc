@@ -162,6 +162,11 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
     frame.put(state.creations.begun().value);
   }
   frame.end();
+  if (const std::string settings = state.settings.encode(); !settings.empty()) {
+    frame.begin(FrameKind::settings);
+    frame.put_bytes(settings);
+    frame.end();
+  }
   go_on(Stage::records);
 }
 

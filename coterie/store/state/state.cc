@@ -34,6 +34,9 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
 
 const StateData& State::data() const { return *impl_; }
 
+void State::report_to(Activity* activity) { impl_->activity = activity; }
+const ClusterSettings& State::settings() const { return impl_->settings; }
+
 Index State::applied() const { return impl_->applied; }
 Term State::applied_term() const { return impl_->applied_term; }
 int64_t State::now_ms() const { return impl_->now_ms; }
@@ -95,6 +98,8 @@ uint64_t State::digest() const {
   impl_->waiters.add_to(digest);
   impl_->once.add_to(digest);
   impl_->fences.add_to(digest);
+  if (const std::string settings = impl_->settings.encode(); !settings.empty())
+    digest.add(settings);
   if (impl_->feature_level >= 2) {
     digest.add(impl_->feature_level);
     impl_->creations.add_to(digest);

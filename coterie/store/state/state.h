@@ -26,6 +26,8 @@
 
 namespace coterie::state {
 
+class Activity;
+struct ClusterSettings;
 struct StateData;
 
 // Bounds that the state machine itself keeps. They are part of the format: every replica has the
@@ -107,6 +109,10 @@ class State {
   // for a command that picks at random.
   Reply read(const CommandDefinition& definition, uint8_t db,
              std::span<const std::string_view> args, uint64_t chance = 0) const;
+
+  // From now on this state and its copies note there what is done to keys. nullptr: nowhere.
+  void report_to(Activity* activity);
+  const ClusterSettings& settings() const;
 
   Index applied() const;
   Term applied_term() const;

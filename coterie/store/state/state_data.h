@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "coterie/base/ids.h"
+#include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/creations.h"
 #include "coterie/store/state/fence.h"
 #include "coterie/store/state/keyspace.h"
@@ -22,6 +23,8 @@ struct StateData {
   uint16_t feature_level = 1;  // the highest of any entry applied
   Keyspace keyspace;
   Creations creations;  // from feature level 2 on
+  ClusterSettings settings;
+  Activity* activity = nullptr;  // the node's own; not replicated
   Sessions sessions;
   Waiters waiters;
   OnceTable once;

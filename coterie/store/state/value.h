@@ -72,7 +72,7 @@ class Value {
  private:
   [[noreturn]] static void wrong_type();
 
-  ValueContent content_;
+  [[no_unique_address]] ValueContent content_;  // a Record uses its padding
 };
 
 }  // namespace coterie::state

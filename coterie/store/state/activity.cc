@@ -1,0 +1,43 @@
+// See activity.h.
+#include "coterie/store/state/activity.h"
+
+#include "coterie/base/random.h"
+
+namespace coterie::state {
+
+namespace {
+// A key that is read all the time is reported once in such a period, and when its frequency rises.
+constexpr int64_t report_period_ms = 250;
+}  // namespace
+
+void Activity::list(KeyAccess::Kind kind, std::string_view key) {
+  if (lists_accesses) accesses.push_back({kind, origin, std::string(key)});
+}
+
+void Activity::changed_unasked(std::string_view key, EventClass why) {
+  if (why == EventClass::expired) ++counters.expired;
+  if (why == EventClass::evicted) ++counters.evicted;
+  changed(key);
+  if (lists_accesses) accesses.back().origin = {};
+}
+
+void Activity::count_use(uint8_t db, std::string_view key, KeyUsage& usage,
+                         const ClusterSettings& settings) {
+  if (usage.last_ms() == 0) return usage.set(now_ms);  // its creation
+  bool worth_reporting = usage.last_ms() / report_period_ms != now_ms / report_period_ms;
+  uint8_t frequency = usage.frequency(now_ms, settings.lfu_decay_time);
+  if (goes_by_frequency(settings.policy()) && frequency < UINT8_MAX) {
+    const int64_t steps = std::max(frequency - KeyUsage::frequency_of_new_key, 0);
+    if (mix_seed(++chance, 0) % static_cast<uint64_t>(steps * settings.lfu_log_factor + 1) == 0) {
+      ++frequency;
+      worth_reporting = true;
+    }
+  }
+  usage.set(now_ms, frequency);
+  const bool needed = goes_by_frequency(settings.policy()) || goes_by_recency(settings.policy());
+  // What stands in the log every node sees for itself.
+  if (needed && worth_reporting && !origin.session)
+    uses.push_back({db, frequency, std::string(key)});
+}
+
+}  // namespace coterie::state

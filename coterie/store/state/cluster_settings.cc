@@ -1,0 +1,142 @@
+// See cluster_settings.h.
+#include "coterie/store/state/cluster_settings.h"
+
+#include <utility>
+
+#include "coterie/store/state/keywords.h"
+#include "coterie/store/state/numbers.h"
+#include "coterie/store/state/snapshot_format.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "volatile-random",
+                                             "volatile-ttl",   "allkeys-lru",  "allkeys-lfu",
+                                             "allkeys-random", "noeviction"};
+
+constexpr ClusterSetting table[] = {
+    {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
+    {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
+    {"maxmemory-policy", &ClusterSettings::maxmemory_policy, syntax::one_of(policy_names)},
+    {"maxmemory-samples", &ClusterSettings::maxmemory_samples, syntax::integer(1, 64)},
+    {"lfu-log-factor", &ClusterSettings::lfu_log_factor, syntax::integer(0, INT32_MAX)},
+    {"lfu-decay-time", &ClusterSettings::lfu_decay_time, syntax::integer(0, INT32_MAX)},
+    {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
+    {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
+    {"hll-sparse-max-bytes", &ClusterSettings::hll_sparse_max_bytes, syntax::bytes()},
+};
+
+Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text) {
+  const ClusterSetting* setting = find_cluster_setting(name);
+  if (setting == nullptr) return fail(Fault::invalid, setting_error(name, "no such setting"));
+  const Result<int64_t> value = setting->syntax.parse(text);
+  if (!value) return fail(Fault::invalid, setting_error(name, value.error().message));
+  if (!values.emplace(setting->name, setting->syntax.print(*value)).second)
+    return fail(Fault::invalid, setting_error(name, "duplicate parameter"));
+  return {};
+}
+
+Result<SettingValues> parse_values(std::span<const std::string_view> words) {
+  if (words.size() % 2 != 0) return fail(Fault::invalid, "ERR syntax error");
+  SettingValues values;
+  for (size_t i = 0; i < words.size(); i += 2)
+    COTERIE_CHECK(add_value(values, words[i], words[i + 1]));
+  return values;
+}
+
+// REQUIRES: add_value() has taken them
+void assign(ClusterSettings& settings, const SettingValues& values) {
+  for (const auto& [name, text] : values) {
+    const ClusterSetting& setting = *find_cluster_setting(name);
+    settings.*setting.field = *setting.syntax.parse(text);
+  }
+  if (settings.maxmemory == 0) settings.out_of_memory = false;
+}
+
+}  // namespace
+
+std::string_view policy_name(EvictionPolicy policy) {
+  return policy_names[static_cast<size_t>(policy)];
+}
+
+const ClusterSettings& default_cluster_settings() {
+  static const ClusterSettings defaults;
+  return defaults;
+}
+
+std::span<const ClusterSetting> cluster_setting_table() { return table; }
+
+const ClusterSetting* find_cluster_setting(std::string_view name) {
+  if (name.empty()) return nullptr;
+  for (const ClusterSetting& setting : table) {
+    if (same_word(name, setting.name) || same_word(name, setting.alias)) return &setting;
+  }
+  return nullptr;
+}
+
+Result<void> ClusterSettings::set(std::span<const std::string_view> words) {
+  COTERIE_TRY(values, parse_values(words));
+  assign(*this, values);
+  return {};
+}
+
+Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> words) {
+  const int64_t number = words.empty() ? 0 : parse_integer(words[0]).value_or(0);
+  if (number <= 0) return fail(Fault::invalid, "ERR malformed node");
+  const NodeId node(static_cast<uint64_t>(number));
+  COTERIE_TRY(values, parse_values(words.subspan(1)));
+  SettingValues changed = values;
+  for (const auto& [name, before] : started_with[node]) {
+    const ClusterSetting& setting = *find_cluster_setting(name);
+    if (values.contains(name)) {
+      if (values.at(name) == before) changed.erase(name);
+    } else if (setting.syntax.print(this->*setting.field) == before) {
+      changed[name] = setting.syntax.print(default_cluster_settings().*setting.field);
+    }
+  }
+  assign(*this, changed);
+  started_with[node] = values;
+  if (values.empty()) started_with.erase(node);
+  return {};
+}
+
+std::string ClusterSettings::encode() const {
+  const ClusterSettings& defaults = default_cluster_settings();
+  if (*this == defaults) return {};
+  std::map<NodeId, SettingValues> all = started_with;  // and as node 0 those in force
+  for (const ClusterSetting& setting : table) {
+    if (this->*setting.field != defaults.*setting.field)
+      all[NodeId(0)].emplace(setting.name, setting.syntax.print(this->*setting.field));
+  }
+  PayloadBuilder bytes;
+  snapshot::FrameWriter out(bytes);
+  out.put(static_cast<uint8_t>(out_of_memory));
+  for (const auto& [node, values] : all) {
+    for (const auto& [name, text] : values) {
+      out.put(uint64_t{node.value});
+      out.put_bytes(name);
+      out.put_bytes(text);
+    }
+  }
+  return std::string(bytes.view());
+}
+
+Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes) {
+  ClusterSettings settings;
+  snapshot::FrameReader in(bytes);
+  settings.out_of_memory = in.get<uint8_t>() != 0;
+  bool valid = true;
+  while (valid && !in.at_end()) {
+    const NodeId node(in.get<uint64_t>());
+    const std::string_view name = in.get_bytes();
+    valid = add_value(settings.started_with[node], name, in.get_bytes()).has_value();
+  }
+  assign(settings, settings.started_with[NodeId(0)]);
+  settings.started_with.erase(NodeId(0));
+  if (!valid || !in.ok() || settings.encode() != bytes)
+    return fail(Fault::corrupt, "snapshot with malformed settings");
+  return settings;
+}
+
+}  // namespace coterie::state
