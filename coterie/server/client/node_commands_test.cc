@@ -33,7 +33,7 @@ TEST(Config, ShowsWhatTheNodeWasToldAtItsStart) {
   EXPECT_THAT(shown(client, {"CONFIG", "SET", "appendonly", "no"}),
               StartsWith("(error) ERR CONFIG SET failed"));
   EXPECT_THAT(shown(client, {"CONFIG", "REWRITE"}),
-              StartsWith("(error) ERR CONFIG REWRITE is not supported"));
+              StartsWith("(error) ERR The server is running without a"));
 }
 
 TEST(Config, ResetsTheCounters) {
