@@ -165,6 +165,9 @@ Group data() {
         "they are in memory and in snapshots"},
        {"expired keys removed with one entry", count(Limits::expired_removed_per_entry_max),
         "the rest with later entries", "an entry must not take long; they count as absent"},
+       {"expired fields of hashes removed with one entry",
+        count(Limits::expired_fields_removed_per_entry_max), "the rest with later entries",
+        "an entry must not take long; they count as absent"},
        {"a snapshot", bytes(store::snapshot_body_bytes_max), "none is written",
         "more than any machine's memory"}}};
 }

@@ -46,6 +46,9 @@ class Application {
                                      announce_change(state_, effects_, EventClass::expired,
                                                      "expired", db, key);
                                    });
+    state_.keyspace.remove_expired_fields(
+        state_.now_ms, Limits::expired_fields_removed_per_entry_max, state_.revision,
+        [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); });
     state_.once.expire(state_.now_ms, once_expired_per_entry_max);
   }
 
@@ -70,6 +73,14 @@ class Application {
   }
 
  private:
+  void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
+    if (loss == Keyspace::Loss::expired_key)
+      return announce_change(state_, effects_, EventClass::expired, "expired", db, key);
+    announce_change(state_, effects_, EventClass::hash, "hexpired", db, key);
+    if (loss == Keyspace::Loss::all_fields)
+      announce_change(state_, effects_, EventClass::generic, "del", db, key);
+  }
+
   void request(uint64_t number, const CommandView& command) {
     if (number <= session_->last_applied) {
       COTERIE_COVERAGE_MARK("apply: a request that was applied before");

@@ -61,10 +61,11 @@ constexpr CommandClass class_of(uint32_t flags) {
 }
 
 struct CommandDefinition {
-  uint16_t number = 0;         // 0: of a subcommand that never stands in the log
-  std::string_view name = {};  // lower case; of a subcommand the whole: "xgroup|create"
-  int16_t arity = 0;           // as Redis counts: the name included; negative: at least
-  uint32_t flags = 0;          // CommandFlag
+  uint16_t number = 0;             // 0: of a subcommand that never stands in the log
+  std::string_view name = {};      // lower case; of a subcommand the whole: "xgroup|create"
+  int16_t arity = 0;               // as Redis counts: the name included; negative: at least
+  uint16_t exact_arity_below = 0;  // the feature level that brought its optional arguments
+  uint32_t flags = 0;              // CommandFlag
   CommandClass kind = class_of(flags);
   // The first feature level (base/entry.h) at which entries hold it. Below, the state answers as
   // versions did that had no such command.
@@ -119,7 +120,10 @@ const CommandDefinition* command_by_number(uint16_t number);   // nullptr: unkno
 std::span<const CommandDefinition* const> all_commands();      // ordered by number
 
 // `words`: how many, the name included.
-inline bool arity_fits(const CommandDefinition& command, size_t words) {
+inline bool arity_fits(const CommandDefinition& command, size_t words,
+                       uint16_t feature_level = UINT16_MAX) {
+  if (feature_level < command.exact_arity_below)
+    return words == static_cast<size_t>(-command.arity);
   return command.arity >= 0 ? words == static_cast<size_t>(command.arity)
                             : words >= static_cast<size_t>(-command.arity);
 }

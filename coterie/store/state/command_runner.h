@@ -43,6 +43,7 @@ class CommandRunner {
     context.published = &published;
     context.pushed = &pushed;
     context.now_ms = now_ms;
+    context.chance = revision.value;
     context.may_block = may_block && !serving_key && definition->kind == CommandClass::blocking;
     context.serving_key = serving_key;
     const std::vector<std::string_view> args(words.begin() + 1, words.end());

@@ -17,6 +17,7 @@ std::span<const CommandDefinition> core_commands();                // executor_w
 std::span<const CommandDefinition> counter_commands();             // commands_counter.cc
 std::span<const CommandDefinition> string_range_commands();        // commands_string_range.cc
 std::span<const CommandDefinition> bitmap_commands();              // commands_bitmap.cc
+std::span<const CommandDefinition> hash_expiry_commands();         // commands_hash_expiry.cc
 std::span<const CommandDefinition> set_combine_commands();         // commands_set_combine.cc
 std::span<const CommandDefinition> sorted_set_range_commands();    // commands_sorted_set_range.cc
 std::span<const CommandDefinition> sorted_set_combine_commands();  // commands_sorted_set_combine.cc
@@ -57,11 +58,11 @@ bool known_by_name_alone(const CommandDefinition& command) {
 const CommandTable& command_table() {
   static const CommandTable table = [] {
     auto parts = parts_of_types(std::make_index_sequence<std::variant_size_v<ValueContent>>{});
-    parts.insert(
-        parts.end(),
-        {core_commands(), counter_commands(), string_range_commands(), bitmap_commands(),
-         set_combine_commands(), sorted_set_range_commands(), sorted_set_combine_commands(),
-         key_commands(), expiry_commands(), blocking_commands(), commands_elsewhere()});
+    parts.insert(parts.end(),
+                 {core_commands(), counter_commands(), string_range_commands(), bitmap_commands(),
+                  hash_expiry_commands(), set_combine_commands(), sorted_set_range_commands(),
+                  sorted_set_combine_commands(), key_commands(), expiry_commands(),
+                  blocking_commands(), commands_elsewhere()});
     return CommandTable(parts);
   }();
   return table;

@@ -9,14 +9,6 @@ namespace coterie::state {
 
 namespace {
 
-bool option_forbids(const ExpireOptions& options, int64_t now_deadline, int64_t new_deadline) {
-  const bool has = now_deadline != no_deadline;
-  if (options.absent && has) return true;
-  if (options.present && !has) return true;
-  if (options.greater && (!has || new_deadline <= now_deadline)) return true;
-  return options.less && has && new_deadline >= now_deadline;
-}
-
 void expire_by(Execution& x, DeadlineUnit unit, DeadlineBase base) {
   const auto options = parse_expire_options(x.args().subspan(2));
   if (!options) return reply_error(x, options.error());

@@ -1,5 +1,5 @@
-// Hashes (value_hash.h), and the commands on them. Fields are answered in hash order, the same on
-// every node.
+// The commands on hashes (value_hash.h); those on the deadlines of fields are in
+// commands_hash_expiry.cc. Fields are answered in an order that is the same on every node.
 #include "coterie/store/state/decimal.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/numbers.h"
@@ -7,31 +7,25 @@
 
 namespace coterie::state {
 
-const Bytes* HashValue::find(std::string_view field) const {
-  const HashField* found = tree_.find(field);
-  return found == nullptr ? nullptr : &found->value;
-}
-
-bool HashValue::set(std::string_view field, std::string_view value) {
-  const uint64_t place = HashTraits::place(field);
-  if (HashField* old = tree_.find_for_write(field, place)) {
-    bytes_ += value.size() - old->value.size();
-    old->value = Bytes(value);
-    return false;
-  }
-  tree_.insert({Bytes(field), Bytes(value)}, place);
-  bytes_ += field.size() + value.size();
-  return true;
-}
-
-bool HashValue::erase(std::string_view field) {
-  const HashField* old = tree_.find(field);
-  if (old == nullptr) return false;
-  bytes_ -= old->field.size() + old->value.size();
-  return tree_.erase(field);
-}
-
 namespace {
+
+// nullptr: the key or the field is absent.
+const Bytes* find_field(const Execution& x, const Record* record, std::string_view field) {
+  return record == nullptr ? nullptr : record->value.hash().find(field, x.now_ms());
+}
+
+int64_t live_fields(const Execution& x, const HashValue& hash) {
+  return static_cast<int64_t>(hash.size() - hash.expired(x.now_ms()));
+}
+
+// Stores what HINCRBY or HINCRBYFLOAT has computed. The field keeps its deadline.
+void store_sum(Execution& x, std::string_view sum) {
+  Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
+  HashValue& hash = edit.change().hash();
+  const int64_t deadline = hash.deadline_ms(x.arg(1));
+  hash.set(x.arg(1), sum, deadline > x.now_ms() ? deadline : no_deadline);
+  edit.notify(x.command().name);
+}
 
 void reply_optional(Execution& x, const Bytes* value) {
   if (value == nullptr) {
@@ -51,10 +45,10 @@ std::optional<int64_t> set_fields(Execution& x) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
   if (refuse_other_type(x, edit, ValueType::hash)) return std::nullopt;
   HashValue& hash = edit.change().hash();
-  int64_t fresh = 0;
-  for (size_t i = 1; i < x.argc(); i += 2) fresh += hash.set(x.arg(i), x.arg(i + 1));
+  const int64_t before = live_fields(x, hash);
+  for (size_t i = 1; i < x.argc(); i += 2) hash.set(x.arg(i), x.arg(i + 1));
   edit.notify("hset");
-  return fresh;
+  return live_fields(x, hash) - before;
 }
 
 void hset(Execution& x) {
@@ -68,7 +62,7 @@ void hmset(Execution& x) {
 void hsetnx(Execution& x) {
   Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
   if (refuse_other_type(x, edit, ValueType::hash)) return;
-  if (edit.record().value.hash().find(x.arg(1)) != nullptr) return x.reply().integer(0);
+  if (find_field(x, &edit.record(), x.arg(1)) != nullptr) return x.reply().integer(0);
   edit.change().hash().set(x.arg(1), x.arg(2));
   x.reply().integer(1);
   edit.notify("hset");
@@ -77,7 +71,7 @@ void hsetnx(Execution& x) {
 void hget(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  reply_optional(x, *record == nullptr ? nullptr : (*record)->value.hash().find(x.arg(1)));
+  reply_optional(x, find_field(x, *record, x.arg(1)));
 }
 
 void hmget(Execution& x) {
@@ -85,7 +79,7 @@ void hmget(Execution& x) {
   if (!record) return;
   x.reply().array(x.argc() - 1);
   for (std::string_view field : x.args().subspan(1)) {
-    reply_optional(x, *record == nullptr ? nullptr : (*record)->value.hash().find(field));
+    reply_optional(x, find_field(x, *record, field));
   }
 }
 
@@ -95,7 +89,7 @@ void hdel(Execution& x) {
   int64_t deleted = 0;
   if (edit) {
     for (std::string_view field : x.args().subspan(1)) {
-      if (edit.record().value.hash().find(field) != nullptr)
+      if (find_field(x, &edit.record(), field) != nullptr)
         deleted += edit.change().hash().erase(field);
     }
   }
@@ -106,14 +100,13 @@ void hdel(Execution& x) {
 void hexists(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  x.reply().integer(*record != nullptr && (*record)->value.hash().find(x.arg(1)) != nullptr ? 1
-                                                                                            : 0);
+  x.reply().integer(find_field(x, *record, x.arg(1)) != nullptr ? 1 : 0);
 }
 
 void hlen(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  x.reply().integer(*record == nullptr ? 0 : static_cast<int64_t>((*record)->value.hash().size()));
+  x.reply().integer(*record == nullptr ? 0 : live_fields(x, (*record)->value.hash()));
 }
 
 // The fields, the values, or both.
@@ -139,17 +132,15 @@ void hincrby(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
   int64_t value = 0;
-  if (const Bytes* old = *record == nullptr ? nullptr : (*record)->value.hash().find(x.arg(1))) {
+  if (const Bytes* old = find_field(x, *record, x.arg(1))) {
     const auto parsed = parse_integer(old->view());
     if (!parsed) return x.reply().error(errors::hash_not_an_integer);
     value = *parsed;
   }
   if (__builtin_add_overflow(value, *amount, &value))
     return x.reply().error(errors::would_overflow);
-  Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
-  edit.change().hash().set(x.arg(1), IntegerText(value).view());
+  store_sum(x, IntegerText(value).view());
   x.reply().integer(value);
-  edit.notify("hincrby");
 }
 
 void hincrbyfloat(Execution& x) {
@@ -160,20 +151,18 @@ void hincrbyfloat(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
   FloatText old{FloatText::Kind::number, {}};
-  if (const Bytes* value = *record == nullptr ? nullptr : (*record)->value.hash().find(x.arg(1)))
-    old = parse_float_text(value->view());
+  if (const Bytes* value = find_field(x, *record, x.arg(1))) old = parse_float_text(value->view());
   if (old.kind == FloatText::Kind::invalid) return x.reply().error("ERR hash value is not a float");
   if (old.kind == FloatText::Kind::infinite) return x.reply().error(errors::not_finite);
   const std::string sum = decimal_text(state::add(old.value, amount.value));
-  x.edit_or_create(x.arg(0), ValueType::hash).change().hash().set(x.arg(1), sum);
+  store_sum(x, sum);
   x.reply().bulk(sum);
-  x.notify(EventClass::hash, "hincrbyfloat", x.arg(0));
 }
 
 void hstrlen(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  const Bytes* value = *record == nullptr ? nullptr : (*record)->value.hash().find(x.arg(1));
+  const Bytes* value = find_field(x, *record, x.arg(1));
   x.reply().integer(value == nullptr ? 0 : static_cast<int64_t>(value->size()));
 }
 
@@ -193,11 +182,23 @@ void hrandfield(Execution& x) {
 void hscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  reply_scan(x, *record == nullptr ? nullptr : &(*record)->value.hash().tree(), 2,
-             [](const HashField& element, ReplyBuilder& reply) {
-               reply.bulk(element.field.view());
-               reply.bulk(element.value.view());
-             });
+  auto scan = ElementScan::begin(x, *record != nullptr);
+  if (!scan) return;
+  const auto& persistent = (*record)->value.hash().persistent_fields();
+  const auto expiring = (*record)->value.hash().expiring_fields();
+  scan->limit_by(persistent);
+  scan->limit_by(expiring);
+  std::vector<const HashField*> found;
+  scan->visit(persistent, [&](const HashField& element) { found.push_back(&element); });
+  scan->visit(expiring, [&](const ExpiringField& element) {
+    if (element.deadline_ms > x.now_ms()) found.push_back(&element);
+  });
+  const bool values = !scan->options().no_values;
+  scan->reply_header(x.reply(), found.size() * (values ? 2 : 1));
+  for (const HashField* element : found) {
+    x.reply().bulk(element->field.view());
+    if (values) x.reply().bulk(element->value.view());
+  }
 }
 
 constexpr CommandDefinition definitions[] = {
@@ -347,7 +348,7 @@ constexpr CommandDefinition definitions[] = {
      .keys = one_key<key_ro | key_access>,
      .group = "hash",
      .summary = "Walks over the fields of a hash.",
-     .arguments = "key cursor [MATCH pattern] [COUNT count]",
+     .arguments = "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
      .run = hscan},
 };
 

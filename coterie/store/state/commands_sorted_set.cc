@@ -1,4 +1,4 @@
-// Sorted sets (value_sorted_set.h), and the commands on single members. Ranges are in
+// The commands on single members of a sorted set (value_sorted_set.h). Ranges are in
 // commands_sorted_set_range.cc, unions and the like in commands_sorted_set_combine.cc, those that
 // wait in commands_blocking.cc.
 #include <cmath>
@@ -11,84 +11,6 @@
 #include "coterie/store/state/scan_elements.h"
 
 namespace coterie::state {
-
-const SortedSetValue::Trees& SortedSetValue::trees() const {
-  static const Trees none;
-  return trees_ == nullptr ? none : *trees_;
-}
-
-SortedSetValue::Trees& SortedSetValue::change() {
-  if (trees_ == nullptr) {
-    trees_ = std::make_shared<Trees>();
-  } else if (trees_.use_count() > 1) {
-    trees_ = std::make_shared<Trees>(*trees_);  // the trees' nodes stay shared
-  }
-  return *trees_;
-}
-
-const double* SortedSetValue::score(std::string_view member) const {
-  const ScoredMember* found = by_member().find(member);
-  return found == nullptr ? nullptr : &found->score;
-}
-
-bool SortedSetValue::set(std::string_view member, double score) {
-  score += 0.0;  // -0 becomes 0
-  Trees& trees = change();
-  const uint64_t place = ScoredByMember::place(member);
-  ScoredMember* old = trees.by_member.find_for_write(member, place);
-  if (old != nullptr) {
-    trees.by_score.erase(ScoredByScore::Probe{old->score, member});
-    old->score = score;
-    trees.by_score.insert({old->member, score});
-    return false;
-  }
-  const ScoredMember fresh{Bytes(member), score};
-  trees.by_member.insert(fresh, place);
-  trees.by_score.insert(fresh);
-  trees.bytes += member.size();
-  return true;
-}
-
-bool SortedSetValue::erase(std::string_view member) {
-  const double* old = score(member);
-  if (old == nullptr) return false;
-  const double its_score = *old;
-  Trees& trees = change();
-  trees.by_score.erase(ScoredByScore::Probe{its_score, member});
-  trees.by_member.erase(member);
-  trees.bytes -= member.size();
-  return true;
-}
-
-ScoredMember SortedSetValue::erase_at(uint64_t rank) {
-  Trees& trees = change();
-  ScoredMember gone = trees.by_score.erase_at(rank);
-  trees.by_member.erase(gone.member.view());
-  trees.bytes -= gone.member.size();
-  return gone;
-}
-
-uint64_t SortedSetValue::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
-  uint64_t written = 0;
-  if (!out.has_room()) return written;
-  by_score().visit(first, [&](const ScoredMember& element) {
-    uint64_t bits;
-    std::memcpy(&bits, &element.score, sizeof bits);
-    out.put_number(bits);
-    out.put_last(element.member);
-    ++written;
-    return out.has_room();
-  });
-  return written;
-}
-
-bool SortedSetValue::read_element(snapshot::FrameReader& in) {
-  const auto bits = in.get<uint64_t>();
-  double score;
-  std::memcpy(&score, &bits, sizeof score);
-  const std::string_view member = in.get_bytes();
-  return !std::isnan(score) && set(member, score);
-}
 
 namespace {
 
@@ -137,60 +59,58 @@ std::optional<AddOptions> parse_add_options(Execution& x) {
   return std::nullopt;
 }
 
-// The scores from an argument on, each before its member. None: the error has been answered.
-std::optional<std::vector<double>> parse_scores(Execution& x, size_t first) {
-  std::vector<double> scores;
-  for (size_t i = first; i < x.argc(); i += 2) {
-    const auto score = parse_double(x.arg(i));
-    if (!score) {
-      x.reply().error(errors::not_a_float);
-      return std::nullopt;
-    }
-    scores.push_back(*score);
-  }
-  return scores;
+bool allowed(const AddOptions& options, std::optional<double> old, double score) {
+  if (!old) return !options.present;
+  return !options.absent && !(options.greater && score <= *old) && !(options.less && score >= *old);
 }
 
-bool allowed(const AddOptions& options, const double* old, double score) {
-  if (old == nullptr) return !options.present;
-  return !options.absent && !(options.greater && score <= *old) && !(options.less && score >= *old);
+void store(Edit& edit, bool present, std::string_view member, double score) {
+  SortedSetValue& set = edit.change().sorted_set();
+  present ? set.update(member, score) : set.insert(member, score);
 }
 
 void increment(Execution& x, Edit& edit, const AddOptions& options, double amount,
                std::string_view member) {
-  const double* old = edit.record().value.sorted_set().score(member);
-  const double score = old == nullptr ? amount : *old + amount;
+  const auto old = edit.record().value.sorted_set().score(member);
+  const double score = old ? *old + amount : amount;
   if (std::isnan(score)) return x.reply().error("ERR resulting score is not a number (NaN)");
   if (!allowed(options, old, score)) return x.reply().null();
-  if (old == nullptr || *old != score) edit.change().sorted_set().set(member, score);
+  if (old != score) store(edit, old.has_value(), member, score);
   x.reply().real(score);
   edit.notify("zincr");
 }
 
 void add_pairs(Execution& x, Edit& edit, const AddOptions& options,
-               const std::vector<double>& scores) {
+               std::span<const double> scores) {
   int64_t added = 0, updated = 0;
   for (size_t i = 0; i < scores.size(); ++i) {
     const std::string_view member = x.arg(options.first_pair + 2 * i + 1);
-    const double* old = edit.record().value.sorted_set().score(member);
-    if (!allowed(options, old, scores[i]) || (old != nullptr && *old == scores[i])) continue;
-    (old == nullptr ? added : updated) += 1;
-    edit.change().sorted_set().set(member, scores[i]);
+    const auto old = edit.record().value.sorted_set().score(member);
+    if (!allowed(options, old, scores[i]) || old == scores[i]) continue;
+    (old ? updated : added) += 1;
+    store(edit, old.has_value(), member, scores[i]);
   }
   x.reply().integer(options.changed ? added + updated : added);
   edit.notify("zadd");
 }
 
 void add(Execution& x, const AddOptions& options) {
-  const auto scores = parse_scores(x, options.first_pair);
-  if (!scores) return;
+  const size_t pairs = (x.argc() - options.first_pair) / 2;
+  double one = 0;  // the common case needs no allocation
+  std::vector<double> many(pairs == 1 ? 0 : pairs);
+  const std::span<double> scores(pairs == 1 ? &one : many.data(), pairs);
+  for (size_t i = 0; i < pairs; ++i) {
+    const auto score = parse_double(x.arg(options.first_pair + 2 * i));
+    if (!score) return x.reply().error(errors::not_a_float);
+    scores[i] = *score;
+  }
   {
     Edit edit = x.edit_or_create(x.arg(0), ValueType::sorted_set);
     if (refuse_other_type(x, edit, ValueType::sorted_set)) return;
     if (options.increment) {
-      increment(x, edit, options, scores->front(), x.arg(options.first_pair + 1));
+      increment(x, edit, options, scores.front(), x.arg(options.first_pair + 1));
     } else {
-      add_pairs(x, edit, options, *scores);
+      add_pairs(x, edit, options, scores);
     }
   }
   x.pushed(x.arg(0));
@@ -212,7 +132,7 @@ void zrem(Execution& x) {
   int64_t removed = 0;
   if (edit) {
     for (std::string_view member : x.args().subspan(1)) {
-      if (edit.record().value.sorted_set().score(member) != nullptr)
+      if (edit.record().value.sorted_set().score(member))
         removed += edit.change().sorted_set().erase(member);
     }
   }
@@ -227,9 +147,13 @@ void zcard(Execution& x) {
       *record == nullptr ? 0 : static_cast<int64_t>((*record)->value.sorted_set().size()));
 }
 
+std::optional<double> find_score(const Record* record, std::string_view member) {
+  return record == nullptr ? std::nullopt : record->value.sorted_set().score(member);
+}
+
 void reply_score(Execution& x, const Record* record, std::string_view member) {
-  const double* score = record == nullptr ? nullptr : record->value.sorted_set().score(member);
-  if (score == nullptr) {
+  const auto score = find_score(record, member);
+  if (!score) {
     x.reply().null();
   } else {
     x.reply().real(*score);
@@ -249,14 +173,18 @@ void zmscore(Execution& x) {
 }
 
 void reply_rank(Execution& x, bool from_end) {
+  if (x.argc() > 3) return reply_wrong_arity(x);
+  const bool with_score = x.argc() == 3;
+  if (with_score && !same_word(x.arg(2), "WITHSCORE")) return x.reply().error(errors::syntax);
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
-  if (*record == nullptr) return x.reply().null();
+  const auto score = find_score(*record, x.arg(1));
+  if (!score) return with_score ? x.reply().null_array() : x.reply().null();
   const SortedSetValue& set = (*record)->value.sorted_set();
-  const double* score = set.score(x.arg(1));
-  if (score == nullptr) return x.reply().null();
   const uint64_t rank = set.rank_of(*score, x.arg(1));
+  if (with_score) x.reply().array(2);
   x.reply().integer(static_cast<int64_t>(from_end ? set.size() - 1 - rank : rank));
+  if (with_score) x.reply().real(*score);
 }
 void zrank(Execution& x) { reply_rank(x, false); }
 void zrevrank(Execution& x) { reply_rank(x, true); }
@@ -296,8 +224,8 @@ void zrandmember(Execution& x) {
   if (!record) return;
   reply_picked(x, *record, *options,
                [](const Value& value, uint64_t rank, bool with_score, ReplyBuilder& reply) {
-                 const ScoredMember& element = value.sorted_set().at(rank);
-                 reply.bulk(element.member.view());
+                 const ScoredView element = value.sorted_set().at(rank);
+                 reply.bulk(element.member);
                  if (with_score) reply.real(element.score);
                });
 }
@@ -305,7 +233,9 @@ void zrandmember(Execution& x) {
 void zscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
-  reply_scan(x, *record == nullptr ? nullptr : &(*record)->value.sorted_set().by_member(), 2,
+  SortedSetValue::MemberTree members;
+  if (*record != nullptr) members = (*record)->value.sorted_set().by_member();
+  reply_scan(x, *record == nullptr ? nullptr : &members, 2,
              [](const ScoredMember& element, ReplyBuilder& reply) {
                char text[32];
                reply.bulk(element.member.view());
@@ -376,23 +306,25 @@ constexpr CommandDefinition definitions[] = {
      .run = zmscore},
     {.number = 606,
      .name = "zrank",
-     .arity = 3,
+     .arity = -3,
+     .exact_arity_below = 4,
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .group = "sorted-set",
      .summary = "How many members have lower scores.",
-     .arguments = "key member",
+     .arguments = "key member [WITHSCORE]",
      .run = zrank},
     {.number = 607,
      .name = "zrevrank",
-     .arity = 3,
+     .arity = -3,
+     .exact_arity_below = 4,
      .flags = flag_readonly | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .group = "sorted-set",
      .summary = "How many members have higher scores.",
-     .arguments = "key member",
+     .arguments = "key member [WITHSCORE]",
      .run = zrevrank},
     {.number = 608,
      .name = "zpopmin",

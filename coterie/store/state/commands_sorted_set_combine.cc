@@ -27,8 +27,7 @@ struct Source {
     if (value == nullptr) return std::nullopt;
     if (value->is(ValueType::set))
       return value->set().contains(member) ? std::optional(1.0) : std::nullopt;
-    const double* found = value->sorted_set().score(member);
-    return found == nullptr ? std::nullopt : std::optional(*found);
+    return value->sorted_set().score(member);
   }
   template <class Visit>  // (member, score) -> bool
   void visit(Visit&& visit) const {
@@ -36,8 +35,7 @@ struct Source {
     if (value->is(ValueType::set)) {
       value->set().tree().visit(0, [&](const Bytes& member) { return visit(member.view(), 1.0); });
     } else {
-      value->sorted_set().by_score().visit(
-          0, [&](const ScoredMember& one) { return visit(one.member.view(), one.score); });
+      value->sorted_set().visit(0, [&](ScoredView one) { return visit(one.member, one.score); });
     }
   }
   double weighted(double score) const {
@@ -146,9 +144,10 @@ double aggregated(Aggregate how, double a, double b) {
 void unite(const Query& query, SortedSetValue& result) {
   for (const Source& source : query.sources) {
     source.visit([&](std::string_view member, double score) {
-      const double* old = result.score(member);
+      const auto old = result.score(member);
       const double own = source.weighted(score);
-      result.set(member, old == nullptr ? own : aggregated(query.aggregate, *old, own));
+      old ? result.update(member, aggregated(query.aggregate, *old, own))
+          : result.insert(member, own);
       return true;
     });
   }
@@ -162,7 +161,7 @@ void intersect(const Query& query, SortedSetValue& result) {
       if (!other) return true;
       combined = aggregated(query.aggregate, combined, query.sources[i].weighted(*other));
     }
-    result.set(member, combined);
+    result.insert(member, combined);
     return query.limit == 0 || result.size() < query.limit;
   });
 }
@@ -172,7 +171,7 @@ void subtract(const Query& query, SortedSetValue& result) {
     for (size_t i = 1; i < query.sources.size(); ++i) {
       if (query.sources[i].score(member)) return true;
     }
-    result.set(member, score);
+    result.insert(member, score);
     return true;
   });
 }
@@ -211,9 +210,9 @@ void combine(Execution& x, Query query) {
   } else {
     x.reply().array(set.size());
   }
-  set.by_score().visit(0, [&](const ScoredMember& element) {
+  set.visit(0, [&](ScoredView element) {
     if (query.scores) x.reply().pair();
-    x.reply().bulk(element.member.view());
+    x.reply().bulk(element.member);
     if (query.scores) x.reply().real(element.score);
     return true;
   });

@@ -59,7 +59,7 @@ uint64_t members_below(const SortedSetValue& set, const MemberBound& bound, bool
   uint64_t first = 0, end = set.size();
   while (first < end) {
     const uint64_t middle = first + (end - first) / 2;
-    const std::string_view member = set.at(middle).member.view();
+    const std::string_view member = set.at(middle).member;
     if (member < bound.member || (or_equal && member == bound.member)) {
       first = middle + 1;
     } else {
@@ -191,16 +191,16 @@ Ranks selected(const RangeQuery& query, const SortedSetValue& set) {
   return {ranks.first + skipped, ranks.first + skipped + taken};
 }
 
-void write_member(const ScoredMember& element, bool scores, ReplyBuilder& reply) {
+void write_member(ScoredView element, bool scores, ReplyBuilder& reply) {
   if (scores) reply.pair();
-  reply.bulk(element.member.view());
+  reply.bulk(element.member);
   if (scores) reply.real(element.score);
 }
 
 template <bool scores>
 void write_forwards(const Value& value, const Range& range, ReplyBuilder& reply) {
   uint64_t left = range.count;
-  value.sorted_set().by_score().visit(range.first, [&](const ScoredMember& element) {
+  value.sorted_set().visit(range.first, [&](ScoredView element) {
     write_member(element, scores, reply);
     return --left > 0;
   });
@@ -210,13 +210,13 @@ void write_forwards(const Value& value, const Range& range, ReplyBuilder& reply)
 template <bool scores>
 void write_backwards(const Value& value, const Range& range, ReplyBuilder& reply) {
   const SortedSetValue& set = value.sorted_set();
-  std::vector<const ScoredMember*> elements;
+  std::vector<ScoredView> elements;
   elements.reserve(range.count);
-  set.by_score().visit(set.size() - range.first - range.count, [&](const ScoredMember& element) {
-    elements.push_back(&element);
+  set.visit(set.size() - range.first - range.count, [&](ScoredView element) {
+    elements.push_back(element);
     return elements.size() < range.count;
   });
-  for (size_t i = elements.size(); i > 0; --i) write_member(*elements[i - 1], scores, reply);
+  for (size_t i = elements.size(); i > 0; --i) write_member(elements[i - 1], scores, reply);
 }
 
 void reply_range(Execution& x, RangeQuery query) {
@@ -259,8 +259,11 @@ void zrangestore(Execution& x) {
   if (*record != nullptr) {
     const SortedSetValue& set = (*record)->value.sorted_set();
     const Ranks ranks = selected(query, set);
-    for (uint64_t rank = ranks.first; rank < ranks.end; ++rank)
-      result.sorted_set().set(set.at(rank).member.view(), set.at(rank).score);
+    set.visit(ranks.first, [&](ScoredView element) {
+      if (result.elements() == ranks.count()) return false;
+      result.sorted_set().insert(element.member, element.score);
+      return true;
+    });
   }
   store_result(x, x.arg(0), std::move(result));
 }
@@ -274,8 +277,7 @@ void remove_range(Execution& x, RangeBy by) {
   const Ranks ranks = bounds->in(edit.record().value.sorted_set(), false);
   x.reply().integer(static_cast<int64_t>(ranks.count()));
   if (ranks.count() == 0) return;
-  SortedSetValue& set = edit.change().sorted_set();
-  for (uint64_t i = 0; i < ranks.count(); ++i) set.erase_at(ranks.first);
+  edit.change().sorted_set().erase_range(ranks.first, ranks.count());
   edit.notify(x.command().name);
 }
 void zremrangebyrank(Execution& x) { remove_range(x, RangeBy::rank); }

@@ -38,7 +38,6 @@ template <class Traits>
 class CowTree {
  public:
   using Element = typename Traits::Element;
-  using ElementTraits = Traits;
 
   CowTree() = default;
   CowTree(const CowTree& other) : root_(other.root_) {
@@ -89,6 +88,8 @@ class CowTree {
   }
   template <class Probe>
   bool erase(const Probe& probe);
+  template <class Probe>
+  Element take(const Probe& probe);  // erases and returns it. REQUIRES: it is there
   // The number of elements before the first whose place is not below `place`.
   uint64_t rank_of_place(uint64_t place) const;
   // The number of elements before that of the probe, or before where it would stand.
@@ -136,37 +137,57 @@ class CowTree {
     unsigned child(const Inner& node) {
       const uint64_t* end = node.places + node.count;
       unsigned i = static_cast<unsigned>(std::upper_bound(node.places, end, sought) - node.places);
-      while (i > 0 && node.places[i - 1] == sought &&
-             probe < Traits::probe(first_element(node.children[i - 1])))
-        --i;
+      if (i > 0 && node.places[i - 1] == sought) {
+        i = first_not(0, i, [&](unsigned j) {
+          return node.places[j] < sought ||
+                 !(probe < Traits::probe(first_element(node.children[j])));
+        });
+      }
       return i > 0 ? i - 1 : 0;
     }
     unsigned position(const Node* leaf) {
       const uint64_t* places = N::places(leaf);
       unsigned i =
           static_cast<unsigned>(std::lower_bound(places, places + leaf->count, sought) - places);
-      for (; i < leaf->count && places[i] == sought; ++i) {
-        const auto& there = Traits::probe(N::elements(leaf)[i]);
-        if (there == probe) return found = true, i;
-        if (probe < there) break;
+      const auto same_place = [&](unsigned j) { return j < leaf->count && places[j] == sought; };
+      const Element* all = N::elements(leaf);
+      if (same_place(i + 1)) {  // rare among hashes, common among scores and deadlines
+        i = first_not(i, leaf->count,
+                      [&](unsigned j) { return same_place(j) && Traits::probe(all[j]) < probe; });
       }
+      if (!same_place(i)) return i;
+      found = Traits::probe(all[i]) == probe;
+      if (!found && Traits::probe(all[i]) < probe) ++i;
       return i;
     }
     uint64_t place() const { return sought; }
   };
 
+  // The first index of [begin, end) that is not before(index), by bisection.
+  template <class Before>
+  static unsigned first_not(unsigned begin, unsigned end, Before&& before) {
+    while (begin < end) {
+      const unsigned middle = (begin + end) / 2;
+      if (before(middle)) {
+        begin = middle + 1;
+      } else {
+        end = middle;
+      }
+    }
+    return begin;
+  }
   static const Element& first_element(const Node* node) {
     while (node->height > 0) node = tree::inner(node).children[0];
     return *N::elements(node);
   }
 
   template <class Locator>
-  static Node* insert_into(Node*& slot, Locator& where, Element& element, Element*& at,
+  static Node* insert_into(Node*& slot, bool last, Locator& where, Element& element, Element*& at,
                            bool& inserted);
   template <class Locator>
-  static Node* insert_into_leaf(Node*& slot, Locator& where, Element& element, Element*& at,
-                                bool& inserted);
-  static Node* insert_child(Inner& node, unsigned position, Node* child);
+  static Node* insert_into_leaf(Node*& slot, bool last, Locator& where, Element& element,
+                                Element*& at, bool& inserted);
+  static Node* insert_child(Inner& node, bool last, unsigned position, Node* child);
   template <class Locator>
   static void erase_from(Node*& slot, Locator& where, Element& out);
   static void shrink_child(Inner& node, unsigned i);

@@ -2,8 +2,8 @@
 //
 // Invariants: no node is empty; all leaves have height 0 and the children of a node of height h
 // have height h - 1; an inner node knows total and first place of each child; a root that is an
-// inner node has two children at least. A leaf that gets full from its end or its front leaves a
-// full one behind; others split in halves. A node that falls below a quarter joins a neighbour if
+// inner node has two children at least. A tree that grows at its end or its front leaves full
+// leaves behind; elsewhere nodes split in halves. A node that falls below a quarter joins a neighbour if
 // both together fill no more than half a node.
 #pragma once
 
@@ -84,7 +84,7 @@ template <class Locator>
 auto CowTree<Traits>::insert_with(Locator& where, Element& element, bool& inserted) -> Element* {
   if (root_ == nullptr) root_ = N::new_leaf(tree::leaf_least);
   Element* at = nullptr;
-  Node* right = insert_into(root_, where, element, at, inserted);
+  Node* right = insert_into(root_, true, where, element, at, inserted);
   if (right != nullptr) {
     Inner* root = N::new_inner(root_->height + 1u);
     root->count = 2;
@@ -98,26 +98,27 @@ auto CowTree<Traits>::insert_with(Locator& where, Element& element, bool& insert
   return at;
 }
 
-// Returns the new right neighbour when the node had to be split.
+// Returns the new right neighbour when the node had to be split. `last`: no node of its height follows it.
 template <class Traits>
 template <class Locator>
-tree::Node* CowTree<Traits>::insert_into(Node*& slot, Locator& where, Element& element,
+tree::Node* CowTree<Traits>::insert_into(Node*& slot, bool last, Locator& where, Element& element,
                                          Element*& at, bool& inserted) {
   N::unshare(slot);
-  if (slot->height == 0) return insert_into_leaf(slot, where, element, at, inserted);
+  if (slot->height == 0) return insert_into_leaf(slot, last, where, element, at, inserted);
   Inner& node = tree::inner(slot);
   const unsigned i = where.child(node);
-  Node* right = insert_into(node.children[i], where, element, at, inserted);
+  Node* right =
+      insert_into(node.children[i], last && i + 1 == node.count, where, element, at, inserted);
   if (!inserted) return nullptr;
   ++node.total;
   describe_child(node, i);
-  return right == nullptr ? nullptr : insert_child(node, i + 1, right);
+  return right == nullptr ? nullptr : insert_child(node, last, i + 1, right);
 }
 
 template <class Traits>
 template <class Locator>
-tree::Node* CowTree<Traits>::insert_into_leaf(Node*& slot, Locator& where, Element& element,
-                                              Element*& at, bool& inserted) {
+tree::Node* CowTree<Traits>::insert_into_leaf(Node*& slot, bool last, Locator& where,
+                                              Element& element, Element*& at, bool& inserted) {
   unsigned position = where.position(slot);
   if (where.found) {
     at = N::elements(slot) + position;
@@ -127,7 +128,9 @@ tree::Node* CowTree<Traits>::insert_into_leaf(Node*& slot, Locator& where, Eleme
   Node* right = nullptr;
   Node** target = &slot;
   if (slot->count == leaf_max) {
-    const unsigned kept = position == leaf_max ? leaf_max : position == 0 ? 0 : leaf_max / 2;
+    const unsigned kept = last && position == leaf_max ? leaf_max
+                          : position == 0              ? 0
+                                                       : leaf_max / 2;
     right = N::new_leaf(leaf_max);
     N::move_elements(right, 0, slot, kept, leaf_max - kept);
     right->count = static_cast<uint16_t>(leaf_max - kept);
@@ -150,11 +153,12 @@ tree::Node* CowTree<Traits>::insert_into_leaf(Node*& slot, Locator& where, Eleme
 // Returns the new right neighbour of `node` when it had to be split. The total of `node` counts the
 // child's elements.
 template <class Traits>
-tree::Node* CowTree<Traits>::insert_child(Inner& node, unsigned position, Node* child) {
+tree::Node* CowTree<Traits>::insert_child(Inner& node, bool last, unsigned position, Node* child) {
   Inner* right = nullptr;
   Inner* target = &node;
   if (node.count == tree::inner_max) {
-    const unsigned kept = position == tree::inner_max ? tree::inner_max : tree::inner_max / 2;
+    const unsigned kept =
+        last && position == tree::inner_max ? tree::inner_max : tree::inner_max / 2;
     right = N::new_inner(node.height);
     right->take_children(0, node, kept, tree::inner_max - kept);
     right->count = static_cast<uint16_t>(tree::inner_max - kept);
@@ -190,6 +194,14 @@ bool CowTree<Traits>::erase(const Probe& probe) {
   ByProbe<Probe> where{probe, place};
   erase_with(where);
   return true;
+}
+
+template <class Traits>
+template <class Probe>
+auto CowTree<Traits>::take(const Probe& probe) -> Element {
+  COTERIE_ASSERT(!empty());
+  ByProbe<Probe> where{probe, Traits::place(probe)};
+  return erase_with(where);
 }
 
 template <class Traits>
@@ -329,10 +341,7 @@ bool CowTree<Traits>::visit_from(const Node* node, uint64_t first, Visit& visit)
 
 template <class Traits>
 uint64_t CowTree<Traits>::digest() const {
-  Digest digest;
-  digest.add(size());
-  digest.add(root_ == nullptr ? 0 : digest_of(root_));
-  return digest.value();
+  return tree::whole_digest(size(), root_ == nullptr ? 0 : digest_of(root_));
 }
 
 template <class Traits>

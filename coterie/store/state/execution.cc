@@ -30,6 +30,10 @@ Value& Edit::change() {
     record_->revision = execution_->take_revision();
     if (created_) execution_->note_creation(place_);
     execution_->note_change(place_.key);
+    execution_->writable().forget_fields(execution_->db_, *record_);
+    // The command may replace expired fields before the core has come to announce them.
+    if (record_->has_expired_fields(execution_->now_ms()))
+      execution_->notify(EventClass::hash, "hexpired", place_.key);
   }
   changed_ = true;
   return record_->value;
@@ -44,7 +48,9 @@ Edit::~Edit() {
   execution_->editing_ = false;
   Keyspace& keyspace = execution_->writable();
   keyspace.update_size(execution_->db_, *record_, bytes_before_);
-  if ((created_ && !changed_) || record_->value.elements() == 0) {
+  if (changed_) keyspace.note_fields(execution_->db_, *record_);
+  const bool only_expired_fields = record_->expired(execution_->now_ms());
+  if ((created_ && !changed_) || only_expired_fields || record_->value.elements() == 0) {
     if (changed_) execution_->notify(EventClass::generic, "del", place_.key);
     keyspace.erase(execution_->db_, place_, execution_->now_ms());
   }

@@ -15,8 +15,8 @@ namespace coterie::state {
 namespace {
 
 bool refuse_arity(const CommandDefinition& command, std::span<const std::string_view> args,
-                  ReplyBuilder& reply) {
-  if (arity_fits(command, args.size() + command.name_words)) return false;
+                  uint16_t feature_level, ReplyBuilder& reply) {
+  if (arity_fits(command, args.size() + command.name_words, feature_level)) return false;
   reply.error(fmt::format("ERR wrong number of arguments for '{}' command", command.name));
   return true;
 }
@@ -50,7 +50,7 @@ void run_function(Execution& execution) {
 void run_read(const StateData& state, std::optional<uint64_t> chance,
               const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
               ReplyBuilder& reply, LargeReplyUse* large) {
-  if (refuse_arity(command, args, reply)) return;
+  if (refuse_arity(command, args, state.feature_level, reply)) return;
   if (command.number == number::revisions) {
     reply.array(args.size());
     for (std::string_view key : args) reply.integer(static_cast<int64_t>(seen(state, db, key)));
@@ -131,7 +131,7 @@ std::optional<Reply> Executor::execute(SessionId session, uint64_t number,
 
 void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
-  if (refuse_arity(command, args, reply)) return;
+  if (refuse_arity(command, args, state_.feature_level, reply)) return;
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);

@@ -39,7 +39,7 @@ const CommandDefinition* Executor::nested_command(const CommandDefinition& outer
     reply.error(error);
     return nullptr;
   }
-  if (!arity_fits(*inner, words.size())) {
+  if (!arity_fits(*inner, words.size(), state_.feature_level)) {
     reply.error(fmt::format("ERR wrong number of arguments for '{}' command", inner->name));
     return nullptr;
   }
@@ -88,7 +88,7 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
   const CommandDefinition* command = known(queued.command());
   if (command == nullptr)
     return reply.error(fmt::format("ERR unknown command number {}", queued.command()));
-  if (arity_fits(*command, args.size() + command->name_words)) {
+  if (arity_fits(*command, args.size() + command->name_words, state_.feature_level)) {
     const std::string error = nesting_error(transaction, *command);
     if (!error.empty()) return reply.error(error);
   }

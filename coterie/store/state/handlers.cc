@@ -14,6 +14,12 @@ namespace coterie::state {
 
 namespace {
 
+// Expired fields of a hash may still be there, with the lowest ranks.
+Range live_ranks(const Value& value, int64_t now_ms) {
+  const uint64_t expired = value.is(ValueType::hash) ? value.hash().expired(now_ms) : 0;
+  return {expired, value.elements() - expired};
+}
+
 class ElementsReply final : public LargeReply {
  public:
   ElementsReply(const Value& value, const Range& range, ReplyHeader header, WriteElements writer)
@@ -42,12 +48,14 @@ class ElementsReply final : public LargeReply {
 
 class PickedReply final : public LargeReply {
  public:
-  PickedReply(const Value& value, const PickOptions& options, uint64_t seed, WriteElement writer)
+  PickedReply(const Value& value, const Range& ranks, const PickOptions& options, uint64_t seed,
+              WriteElement writer)
       : value_(value),
         options_(options),
         repeats_(options.count && *options.count < 0),
         seed_(seed),
-        size_(value.elements()),
+        first_(ranks.first),
+        size_(ranks.count),
         order_(std::max<uint64_t>(size_, 1), seed),
         write_element_(writer) {
     const int64_t count = options.count.value_or(1);
@@ -57,7 +65,7 @@ class PickedReply final : public LargeReply {
   }
 
   Cost cost() const override {
-    return {count_, count_ == 0 ? 0 : value_.content_bytes() / size_ * count_};
+    return {count_, count_ == 0 ? 0 : value_.content_bytes() / value_.elements() * count_};
   }
 
   bool write(uint64_t elements, ReplyBuilder& reply) override {
@@ -68,7 +76,7 @@ class PickedReply final : public LargeReply {
       if (reply.too_large()) return true;
       if (options_.with_values) reply.pair();
       const uint64_t rank = repeats_ ? mix_seed(seed_, written_) % size_ : order_.at(written_);
-      write_element_(value_, rank, options_.with_values, reply);
+      write_element_(value_, first_ + rank, options_.with_values, reply);
     }
     return written_ == count_;
   }
@@ -76,13 +84,14 @@ class PickedReply final : public LargeReply {
  private:
   void write_one(ReplyBuilder& reply) {
     if (size_ == 0) return reply.null();
-    write_element_(value_, order_.at(0), false, reply);
+    write_element_(value_, first_ + order_.at(0), false, reply);
   }
 
   Value value_;
   PickOptions options_;
   bool repeats_;
   uint64_t seed_;
+  uint64_t first_;
   uint64_t size_;
   RandomOrder order_;
   WriteElement write_element_;
@@ -134,7 +143,8 @@ std::optional<PickOptions> parse_pick_options(Execution& x, std::string_view wit
 void reply_picked(Execution& x, const Record* record, const PickOptions& options,
                   WriteElement write) {
   const Value none(ValueType::list);
-  x.reply_large<PickedReply>(record == nullptr ? none : record->value, options, x.chance().value(),
+  const Value& value = record == nullptr ? none : record->value;
+  x.reply_large<PickedReply>(value, live_ranks(value, x.now_ms()), options, x.chance().value(),
                              write);
 }
 
@@ -172,7 +182,8 @@ void reply_elements(Execution& execution, const Value& value, const Range& range
 void reply_elements(Execution& execution, const Record* record, ReplyHeader header,
                     WriteElements write) {
   if (record == nullptr) return reply_elements(execution, Value(), {}, header, write);
-  reply_elements(execution, record->value, {0, record->value.elements()}, header, write);
+  reply_elements(execution, record->value, live_ranks(record->value, execution.now_ms()), header,
+                 write);
 }
 
 std::optional<const Record*> find_typed(Execution& execution, std::string_view key,

@@ -123,14 +123,16 @@ int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision r
   Page& page = page_for_write(db, place.slot);
   SlotTable& table = page.tables[place.slot % page_slots];
   Record* record = table.find_for_write(place.key, place.hash);
-  int64_t deadline_before = INT64_MIN;
+  int64_t end_before = INT64_MIN;
   if (record != nullptr) {
     databases_[db].memory_bytes -= record_bytes(*record);
     if (record->deadline_ms != deadline_ms && !COTERIE_MUTANT("old-deadline-stays"))
       forget_deadline(db, *record);
+    forget_fields(db, *record);
+    end_before = record->end_ms();
     record->value = std::move(value);
     record->revision = revision;
-    deadline_before = std::exchange(record->deadline_ms, deadline_ms);
+    const int64_t deadline_before = std::exchange(record->deadline_ms, deadline_ms);
     if (deadline_before != deadline_ms) note_deadline(db, *record);
   } else {
     Record made{Bytes(place.key), std::move(value), {}, revision, deadline_ms};
@@ -140,8 +142,9 @@ int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision r
     note_deadline(db, *record);
   }
   databases_[db].memory_bytes += record_bytes(*record);
+  note_fields(db, *record);
   if (stored != nullptr) *stored = record;
-  return deadline_before;
+  return end_before;
 }
 
 Record* Keyspace::find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -162,6 +165,7 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   const bool live = !record->expired(now_ms);
   databases_[db].memory_bytes -= record_bytes(*record);
   if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
+  forget_fields(db, *record);
   Page& page = page_for_write(db, place.slot);
   page.tables[place.slot % page_slots].erase(place.key);
   --page.records;
@@ -175,8 +179,10 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
   if (record == nullptr) return false;
   databases_[db].memory_bytes -= record_bytes(*record);
   forget_deadline(db, *record);
+  forget_fields(db, *record);
   record->deadline_ms = deadline_ms;
   record->revision = revision;
+  note_fields(db, *record);
   note_deadline(db, *record);
   databases_[db].memory_bytes += record_bytes(*record);
   return true;
@@ -222,10 +228,64 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& 
   return removed;
 }
 
+// Calls visit(tree, time) for each tree that the hash belongs in.
+template <class Visit>
+void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
+  visit(by_first_field, record.value.hash().first_deadline_ms());
+  const int64_t last_ms = record.value.hash().last_deadline_ms();
+  if (last_ms == no_deadline) return;
+  visit(by_last_field, last_ms);
+  if (record.deadline_ms != no_deadline)
+    visit(by_last_field_and_key, std::max(last_ms, record.deadline_ms));
+}
+
+void Keyspace::ExpiringHashes::insert(const Record& record) {
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert({ms, record.key}); });
+}
+
+void Keyspace::ExpiringHashes::erase(const Record& record) {
+  each_entry(record, [&](auto& tree, int64_t ms) {
+    tree.erase(DeadlineTraits::Probe{ms, record.key.view()});
+  });
+}
+
+uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
+  return count_passed(by_last_field, now_ms) - count_passed(by_last_field_and_key, now_ms);
+}
+
+void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
+                                     const Lost& on_loss) {
+  for (uint8_t db = 0; db < databases; ++db) {
+    const auto& due = databases_[db].hashes.by_first_field;
+    while (most > 0 && !due.empty() && due.at(0)->deadline_ms <= now_ms) {
+      const Bytes key = due.at(0)->key;
+      const KeyPlace place(key.view());
+      Record* record = find_for_write(db, place, INT64_MIN);
+      COTERIE_ASSERT(record != nullptr);
+      Loss loss = Loss::some_fields;
+      if (record->expired(now_ms)) {
+        loss = record->deadline_ms <= now_ms ? Loss::expired_key : Loss::all_fields;
+        erase(db, place, now_ms);
+        --most;
+      } else {
+        const uint64_t bytes_before = record->value.content_bytes();
+        forget_fields(db, *record);
+        most -= record->value.hash().remove_expired(now_ms, most);
+        record->revision = revision = revision.next();
+        note_fields(db, *record);
+        update_size(db, *record, bytes_before);
+      }
+      if (on_loss) on_loss(db, key.view(), loss);
+    }
+  }
+}
+
 int64_t Keyspace::next_deadline_ms() const {
   int64_t next = no_deadline;
   for (const Database& database : databases_) {
     if (!database.deadlines.empty()) next = std::min(next, database.deadlines.at(0)->deadline_ms);
+    const auto& hashes = database.hashes.by_first_field;
+    if (!hashes.empty()) next = std::min(next, hashes.at(0)->deadline_ms);
   }
   return next;
 }
@@ -233,15 +293,14 @@ int64_t Keyspace::next_deadline_ms() const {
 uint64_t Keyspace::size(uint8_t db, int64_t now_ms) const {
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
-  return database.records -
-         database.deadlines.rank_of_place(DeadlineTraits::place({now_ms + 1, {}}));
+  return database.records - count_passed(database.deadlines, now_ms) -
+         database.hashes.emptied(now_ms);
 }
 
 uint64_t Keyspace::expiring(uint8_t db, int64_t now_ms) const {
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
-  return database.deadlines.size() -
-         database.deadlines.rank_of_place(DeadlineTraits::place({now_ms + 1, {}}));
+  return database.deadlines.size() - count_passed(database.deadlines, now_ms);
 }
 
 uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {

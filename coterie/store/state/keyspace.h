@@ -6,7 +6,7 @@
 // Expired means deadline_ms <= now_ms. Expired records are not found; they are removed a few at
 // each applied entry, in order of their deadlines. Nobody can tell whether an expired record is
 // still there: it counts as absent everywhere, its revision as 0, and its removal is no change: it
-// takes no revision.
+// takes no revision. A hash is also expired when all its fields are (value_hash.h).
 //
 // Order of keys: slot, hash, key. It is the same on every node and is not disturbed by changes of
 // other keys, so a SCAN cursor is a place in it (scan_cursor.h).
@@ -22,14 +22,13 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/bytes.h"
 #include "coterie/store/state/cow_tree.h"
+#include "coterie/store/state/deadlines.h"
 #include "coterie/store/state/key_usage.h"
 #include "coterie/store/state/scan_cursor.h"
 #include "coterie/store/state/slot.h"
 #include "coterie/store/state/value.h"
 
 namespace coterie::state {
-
-inline constexpr int64_t no_deadline = INT64_MAX;
 
 struct Record {
   Bytes key;
@@ -38,7 +37,18 @@ struct Record {
   Revision revision;       // of the command that changed it last
   int64_t deadline_ms = no_deadline;
 
-  bool expired(int64_t now_ms) const { return deadline_ms <= now_ms; }
+  bool has_field_deadlines() const {
+    return value.is(ValueType::hash) && value.hash().has_deadlines();
+  }
+  bool has_expired_fields(int64_t now_ms) const {
+    return has_field_deadlines() && value.hash().first_deadline_ms() <= now_ms;
+  }
+  // From when on the key is absent.
+  int64_t end_ms() const {
+    return has_field_deadlines() ? std::min(deadline_ms, value.hash().last_deadline_ms())
+                                 : deadline_ms;
+  }
+  bool expired(int64_t now_ms) const { return end_ms() <= now_ms; }
 };
 
 struct RecordTraits {
@@ -49,30 +59,6 @@ struct RecordTraits {
   static Probe probe(const Record& record) { return record.key.view(); }
   static uint64_t place(Probe key) { return hash_of(key); }
   static uint64_t digest(const Record& record);
-};
-
-// A key by its deadline.
-struct Deadline {
-  int64_t deadline_ms = 0;
-  Bytes key;
-};
-
-struct DeadlineTraits {
-  using Element = Deadline;
-  static constexpr bool ordered = true;
-  static constexpr unsigned leaf_max = 64;
-  struct Probe {
-    int64_t deadline_ms;
-    std::string_view key;
-    auto operator<=>(const Probe&) const = default;
-  };
-  static Probe probe(const Deadline& deadline) {
-    return {deadline.deadline_ms, deadline.key.view()};
-  }
-  static uint64_t place(const Probe& probe) {
-    return static_cast<uint64_t>(probe.deadline_ms) ^ (uint64_t{1} << 63);
-  }
-  static uint64_t digest(const Deadline&) { return 0; }  // follows from the records
 };
 
 // Where a key is: computed once for several uses.
@@ -99,7 +85,7 @@ class Keyspace {
   Revision revision(uint8_t db, const KeyPlace& place, int64_t now_ms) const;  // 0: absent
 
   // Inserts or overwrites. The deadline is as given: what was there before is forgotten. Returns
-  // the deadline of what was there, INT64_MIN when nothing was. `stored`, if given, gets the record.
+  // the end_ms() of what was there, INT64_MIN when nothing was. `stored`, if given, gets the record.
   int64_t put(uint8_t db, const KeyPlace& place, Value value, Revision revision,
               int64_t deadline_ms, const Record** stored = nullptr);
   // The record for changing its value or revision, not its key or deadline. After the change,
@@ -107,6 +93,13 @@ class Keyspace {
   // until the next change.
   Record* find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms);
   void update_size(uint8_t db, const Record& record, uint64_t content_bytes_before);
+  // Before and after a change of the value: the deadlines of its fields leave and enter the index.
+  void forget_fields(uint8_t db, const Record& record) {
+    if (record.has_field_deadlines()) databases_[db].hashes.erase(record);
+  }
+  void note_fields(uint8_t db, const Record& record) {
+    if (record.has_field_deadlines()) databases_[db].hashes.insert(record);
+  }
   // False: absent (an expired record is removed all the same, and false is returned).
   bool erase(uint8_t db, const KeyPlace& place, int64_t now_ms);
   bool set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_ms, Revision revision,
@@ -116,7 +109,13 @@ class Keyspace {
   // Removes up to `most` records whose deadline has passed, the earliest first. Returns how many.
   using Removed = std::function<void(uint8_t db, std::string_view key)>;
   uint64_t remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed = {});
-  int64_t next_deadline_ms() const;  // of any record, no_deadline: none
+  // Removes up to `most` expired fields of hashes; a hash that has no others goes whole, and counts
+  // as one. A hash that stays has changed, and takes the next `revision`.
+  enum class Loss : uint8_t { some_fields, all_fields, expired_key };
+  using Lost = std::function<void(uint8_t db, std::string_view key, Loss)>;
+  void remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
+                             const Lost& on_loss = {});
+  int64_t next_deadline_ms() const;  // of any record or field, no_deadline: none
 
   uint64_t size(uint8_t db, int64_t now_ms) const;      // without the expired
   uint64_t expiring(uint8_t db, int64_t now_ms) const;  // of them those that have a deadline
@@ -154,9 +153,24 @@ class Keyspace {
   static constexpr unsigned pages = slots / page_slots;
   struct Page;
   struct Directory;
+  // The hashes whose fields have deadlines.
+  struct ExpiringHashes {
+    CowTree<DeadlineTraits> by_first_field;
+    // For counting keys: those of which all fields expire; and those of them whose key expires too,
+    // by the later of both times.
+    CowTree<DeadlineTraits> by_last_field, by_last_field_and_key;
+
+    void insert(const Record& record);
+    void erase(const Record& record);
+    // Those that are absent although the deadline of their key has not passed.
+    uint64_t emptied(int64_t now_ms) const;
+    template <class Visit>
+    void each_entry(const Record& record, Visit&& visit);
+  };
   struct Database {
     Directory* directory = nullptr;  // counted
     CowTree<DeadlineTraits> deadlines;
+    ExpiringHashes hashes;
     uint64_t records = 0;
     uint64_t memory_bytes = 0;
   };

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/store/state/deadlines.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/numbers.h"
@@ -75,20 +76,34 @@ std::optional<SetOptions> parse_set_options(std::span<const std::string_view> op
   return parsed;
 }
 
+bool take_expire_option(ExpireOptions& options, std::string_view word) {
+  if (same_word(word, "NX")) {
+    options.absent = true;
+  } else if (same_word(word, "XX")) {
+    options.present = true;
+  } else if (same_word(word, "GT")) {
+    options.greater = true;
+  } else if (same_word(word, "LT")) {
+    options.less = true;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool option_forbids(const ExpireOptions& options, int64_t now_deadline, int64_t new_deadline) {
+  const bool has = now_deadline != no_deadline;
+  if (options.absent && has) return true;
+  if (options.present && !has) return true;
+  if (options.greater && (!has || new_deadline <= now_deadline)) return true;
+  return options.less && has && new_deadline >= now_deadline;
+}
+
 Result<ExpireOptions> parse_expire_options(std::span<const std::string_view> options) {
   ExpireOptions parsed;
   for (std::string_view word : options) {
-    if (same_word(word, "NX")) {
-      parsed.absent = true;
-    } else if (same_word(word, "XX")) {
-      parsed.present = true;
-    } else if (same_word(word, "GT")) {
-      parsed.greater = true;
-    } else if (same_word(word, "LT")) {
-      parsed.less = true;
-    } else {
+    if (!take_expire_option(parsed, word))
       return fail(Fault::invalid, fmt::format("ERR Unsupported option {}", word));
-    }
   }
   if (parsed.absent && (parsed.present || parsed.greater || parsed.less)) {
     return fail(Fault::invalid, std::string(errors::expire_nx_incompatible));

@@ -37,6 +37,9 @@ struct ExpireOptions {
   bool greater = false, less = false;  // GT, LT than the deadline there is; none counts as infinite
 };
 
+bool take_expire_option(ExpireOptions& options, std::string_view word);  // false: it is none
+bool option_forbids(const ExpireOptions& options, int64_t now_deadline, int64_t new_deadline);
+
 // `options`: what follows key and time. The error is the reply's text.
 Result<ExpireOptions> parse_expire_options(std::span<const std::string_view> options);
 

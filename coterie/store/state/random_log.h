@@ -102,6 +102,7 @@ class RandomLog {
   }
 
   Words data() {
+    if (random_.chance(0.05)) return expiring_fields();
     switch (random_.below(19)) {
       case 16:
       case 17:
@@ -167,6 +168,21 @@ class RandomLog {
         return {"hincrbyfloat", key(), text(), "0.1"};
       default:
         return {"copy", key(), key(), "replace"};
+    }
+  }
+  // Of feature level 4: hashes whose fields expire.
+  Words expiring_fields() {
+    const std::string hash = "h" + std::to_string(random_.below(4));
+    const std::string ms = std::to_string(random_.below(2'000));
+    switch (random_.below(6)) {
+      case 0:
+        return {"hpexpire", hash, ms, "fields", "3", text(), text(), text()};
+      case 1:
+        return {"hgetex", hash, "persist", "fields", "3", text(), text(), text()};
+      case 2:
+        return {"hgetdel", hash, "fields", "2", text(), text()};
+      default:
+        return {"hsetex", hash, "px", ms, "fields", "2", text(), text(), text(), text()};
     }
   }
   std::string number() { return std::to_string(random_.below(100)) + ".5"; }

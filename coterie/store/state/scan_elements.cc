@@ -19,17 +19,21 @@ std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first) {
     x.reply().error(errors::syntax);
     return std::nullopt;
   };
-  for (size_t i = first; i < x.argc(); i += 2) {
+  for (size_t i = first; i < x.argc(); ++i) {
+    if (same_word(x.arg(i), "NOVALUES") && x.command().name == "hscan" && x.feature_level() >= 4) {
+      options.no_values = true;
+      continue;
+    }
     if (i + 1 == x.argc()) return refuse();
     if (same_word(x.arg(i), "COUNT")) {
-      const auto count = integer_arg(x, i + 1);
+      const auto count = integer_arg(x, ++i);
       if (!count) return std::nullopt;
       if (*count < 1) return refuse();
       options.count = static_cast<uint64_t>(std::min(*count, scan_count_max));
     } else if (same_word(x.arg(i), "MATCH")) {
-      options.pattern = x.arg(i + 1);
+      options.pattern = x.arg(++i);
     } else if (first == 1 && same_word(x.arg(i), "TYPE")) {
-      options.type = x.arg(i + 1);
+      options.type = x.arg(++i);
     } else {
       return refuse();
     }
@@ -41,6 +45,27 @@ std::optional<uint64_t> cursor_arg(Execution& x, size_t i) {
   const auto cursor = parse_cursor(x.arg(i));
   if (!cursor) x.reply().error(errors::invalid_cursor);
   return cursor;
+}
+
+std::optional<ElementScan> ElementScan::begin(Execution& x, bool present) {
+  const auto cursor = cursor_arg(x, 1);
+  if (!cursor) return std::nullopt;
+  ElementScan scan;
+  if (!present) {
+    scan.reply_header(x.reply(), 0);
+    return std::nullopt;
+  }
+  const auto options = parse_scan_options(x, 2);
+  if (!options) return std::nullopt;
+  scan.cursor_ = *cursor;
+  scan.options_ = *options;
+  return scan;
+}
+
+void ElementScan::reply_header(ReplyBuilder& reply, size_t elements) const {
+  reply.array(2);
+  reply.bulk(std::to_string(end_ == positions ? 0 : end_));
+  reply.array(elements);
 }
 
 }  // namespace coterie::state

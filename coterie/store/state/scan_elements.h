@@ -17,47 +17,75 @@ namespace coterie::state {
 struct ScanOptions {
   std::optional<std::string_view> pattern, type;
   uint64_t count = 10;
+  bool no_values = false;
 };
 
-// The options from argument `first` on; TYPE is one of SCAN alone. None: the error has been
+// The options from argument `first` on; TYPE is one of SCAN alone, NOVALUES of HSCAN. None: the error has been
 // answered.
 std::optional<ScanOptions> parse_scan_options(Execution& execution, size_t first);
 
 // The cursor of an argument. None: the error has been answered.
 std::optional<uint64_t> cursor_arg(Execution& execution, size_t i);
 
-// Answers the cursor to go on with, and the elements: write(element, reply) gives `replies_each`
-// replies. Takes cursor and options from the second argument on. `tree`: an ordered CowTree;
-// nullptr: the key is absent.
+// One call: it covers the positions from the cursor to an end, which the trees set.
+class ElementScan {
+ public:
+  // Takes cursor and options from the second argument on. None: an error has been answered, or the
+  // empty page of a key that is not `present`.
+  static std::optional<ElementScan> begin(Execution& execution, bool present);
+
+  const ScanOptions& options() const { return options_; }
+
+  // Ends the call after COUNT elements of an ordered CowTree, unless it ends before.
+  template <class Traits>
+  void limit_by(const CowTree<Traits>& tree) {
+    const uint64_t last = rank_of(tree, cursor_) + options_.count - 1;
+    if (last >= tree.size()) return;
+    const auto position_at = [&](uint64_t rank) {
+      return Traits::place(Traits::probe(*tree.at(rank))) >> dropped_bits;
+    };
+    const uint64_t next = rank_of(tree, position_at(last) + 1);
+    if (next < tree.size()) end_ = std::min(end_, position_at(next));
+  }
+  // Calls visit(element) for those that the call covers and the pattern matches.
+  template <class Traits, class Visit>
+  void visit(const CowTree<Traits>& tree, Visit&& visit) const {
+    const uint64_t first = rank_of(tree, cursor_);
+    uint64_t left = rank_of(tree, end_) - first;
+    if (left == 0) return;
+    tree.visit(first, [&](const typename Traits::Element& element) {
+      if (!options_.pattern || glob_matches(*options_.pattern, Traits::probe(element)))
+        visit(element);
+      return --left > 0;
+    });
+  }
+  // The cursor to go on with, and the beginning of an array.
+  void reply_header(ReplyBuilder& reply, size_t elements) const;
+
+ private:
+  static constexpr unsigned dropped_bits = 11;
+  static constexpr uint64_t positions = uint64_t{1} << (64 - dropped_bits);
+
+  template <class Traits>
+  static uint64_t rank_of(const CowTree<Traits>& tree, uint64_t position) {
+    return position >= positions ? tree.size() : tree.rank_of_place(position << dropped_bits);
+  }
+
+  ScanOptions options_;
+  uint64_t cursor_ = 0;
+  uint64_t end_ = positions;
+};
+
+// A whole call on one tree: write(element, reply) gives `replies_each` replies. nullptr: the key is
+// absent.
 template <class Tree, class Write>
 void reply_scan(Execution& x, const Tree* tree, size_t replies_each, Write&& write) {
-  using Traits = typename Tree::ElementTraits;
-  constexpr unsigned dropped_bits = 11;
-  const auto cursor = cursor_arg(x, 1);
-  if (!cursor) return;
-  if (tree == nullptr) {
-    x.reply().array(2);
-    x.reply().bulk("0");
-    return x.reply().array(0);
-  }
-  const auto options = parse_scan_options(x, 2);
-  if (!options) return;
+  auto scan = ElementScan::begin(x, tree != nullptr);
+  if (!scan || tree == nullptr) return;
   std::vector<const typename Tree::Element*> found;
-  uint64_t seen = 0, last = 0, next = 0;
-  const auto visit = [&](const typename Tree::Element& element) {
-    const auto& name = Traits::probe(element);
-    const uint64_t place = Traits::place(name) >> dropped_bits;
-    if (seen >= options->count && place != last) return next = place, false;
-    last = place;
-    ++seen;
-    if (!options->pattern || glob_matches(*options->pattern, name)) found.push_back(&element);
-    return true;
-  };
-  const bool beyond_all = *cursor >> (64 - dropped_bits) != 0;
-  if (!beyond_all) tree->visit(tree->rank_of_place(*cursor << dropped_bits), visit);
-  x.reply().array(2);
-  x.reply().bulk(std::to_string(next));
-  x.reply().array(found.size() * replies_each);
+  scan->limit_by(*tree);
+  scan->visit(*tree, [&](const auto& element) { found.push_back(&element); });
+  scan->reply_header(x.reply(), found.size() * replies_each);
   for (const auto* element : found) write(*element, x.reply());
 }
 

@@ -29,6 +29,7 @@ enum class FrameKind : uint8_t {
   fence = 10,       // a resource of FENCE
   creations = 11,   // keys that came to be of late; from version 2 on
   settings = 17,    // of the cluster, unless all are as by default
+  timed_hash = 20,  // a record of a hash whose elements each begin with a deadline
   end = 255,        // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 

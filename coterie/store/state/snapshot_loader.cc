@@ -31,6 +31,7 @@ struct SnapshotLoader::Impl {
   uint8_t db = 0;
   Record record;
   uint64_t elements_missing = 0;
+  bool timed_hash = false;
   // The session whose replies are coming.
   SessionId session_id;
   Session session;
@@ -130,6 +131,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::settings:
       return take_settings(in);
     case FrameKind::record:
+    case FrameKind::timed_hash:
+      timed_hash = kind == FrameKind::timed_hash;
       return take_record(in);
     case FrameKind::elements:
       return take_elements(in);
@@ -210,6 +213,8 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
   record.value = Value(static_cast<ValueType>(type));
   if (record.value.is(ValueType::string) && elements_missing != 1)
     return tl::unexpected(malformed("a malformed key"));
+  if (timed_hash && (!record.value.is(ValueType::hash) || state.feature_level < 4))
+    return tl::unexpected(malformed("deadlines of fields where there can be none"));
   if (state.keyspace.find(db, KeyPlace(record.key.view()), INT64_MIN) != nullptr) {
     return tl::unexpected(malformed("a key that is there twice"));
   }
@@ -219,7 +224,7 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
 Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
   if (elements_missing == 0) return tl::unexpected(malformed("elements of no key"));
   for (; elements_missing > 0 && in.ok() && !in.at_end(); --elements_missing) {
-    if (!record.value.read_element(in))
+    if (!(timed_hash ? record.value.hash().read_element(in, true) : record.value.read_element(in)))
       return tl::unexpected(malformed("an element that is there twice"));
   }
   if (!in.ok() || elements_missing > 0) return {};

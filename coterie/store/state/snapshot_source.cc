@@ -190,7 +190,7 @@ void SnapshotSource::Impl::put_records(PayloadBuilder& out, size_t size_bytes) {
 }
 
 void SnapshotSource::Impl::put_record(FrameWriter& frame, const Record& record) {
-  frame.begin(FrameKind::record);
+  frame.begin(record.has_field_deadlines() ? FrameKind::timed_hash : FrameKind::record);
   frame.put(db);
   frame.put(static_cast<uint8_t>(record.value.type()));
   frame.put(record.revision.value);

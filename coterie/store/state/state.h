@@ -45,6 +45,7 @@ struct Limits {
   static constexpr uint64_t session_window = 4'096;  // numbers a session may have unacknowledged
   static constexpr uint64_t session_window_bytes = 64u << 20;
   static constexpr uint64_t expired_removed_per_entry_max = 64;
+  static constexpr uint64_t expired_fields_removed_per_entry_max = 256;
   static constexpr uint64_t sessions_max = 1'024;  // open at once; a further one is not opened
   static constexpr uint64_t once_client_bytes_max = 256;  // of a client's name
   // Of all kept replies; the client silent longest loses its

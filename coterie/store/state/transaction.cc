@@ -21,7 +21,10 @@ uint64_t seen(const StateData& state, uint8_t db, std::string_view key) {
 
 bool unchanged(const StateData& state, const Guard& guard) {
   const KeyPlace place(guard.key);
-  const uint64_t now = state.keyspace.revision(guard.db, place, state.now_ms).value;
+  const Record* record = state.keyspace.find(guard.db, place, state.now_ms);
+  // Fields are gone at their deadline, but the revision moves only when they are removed.
+  if (record != nullptr && record->has_expired_fields(state.now_ms)) return false;
+  const uint64_t now = record == nullptr ? 0 : record->revision.value;
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
   if (was_absent && COTERIE_MUTANT("watch-misses-creation")) return true;
   if (state.feature_level < 2 || !was_absent) return now == guard.seen;

@@ -37,4 +37,12 @@ inline uint64_t follow(uint64_t sequence, uint64_t next, uint64_t more) {
   return reduce(multiply(sequence, more == 1 ? base : power_of_base(more)) + next);
 }
 
+// The digest of a tree, from the number of its elements and their combined digests.
+inline uint64_t whole_digest(uint64_t size, uint64_t combined) {
+  Digest digest;
+  digest.add(size);
+  digest.add(combined);
+  return digest.value();
+}
+
 }  // namespace coterie::state::tree

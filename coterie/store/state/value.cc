@@ -1,4 +1,4 @@
-// See value.h. Lists, hashes and sets are carried out with their commands (commands_*.cc).
+// See value.h. Lists and sets are carried out with their commands (commands_*.cc).
 #include "coterie/store/state/value.h"
 
 #include <array>

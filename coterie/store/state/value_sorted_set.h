@@ -1,17 +1,23 @@
-// A sorted set: members with scores, in the order of score and member (commands_sorted_set.cc). Two
-// counted trees hold them: one finds a member, the other a rank or a range of scores.
+// A sorted set: members with scores, in the order of score and member (commands_sorted_set.cc). A
+// small one is packed (packed_members.h). Once it has outgrown that, two counted trees hold it: one
+// finds a member, the other a rank or a range of scores.
+//
+// The form depends on the history, so it may differ between replicas. Nothing that the class
+// answers depends on it.
 #pragma once
 
+#include <bit>
 #include <cstdint>
-#include <cstring>
-#include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "coterie/base/digest.h"
 #include "coterie/store/state/bytes.h"
 #include "coterie/store/state/command.h"
 #include "coterie/store/state/cow_tree.h"
+#include "coterie/store/state/packed_members.h"
 #include "coterie/store/state/snapshot_format.h"
 
 namespace coterie::state {
@@ -23,29 +29,32 @@ struct ScoredMember {
 
 // Numbers in the order of the scores. REQUIRES: it is not -0
 inline uint64_t place_of_score(double score) {
-  uint64_t bits;
-  std::memcpy(&bits, &score, sizeof bits);
+  const auto bits = std::bit_cast<uint64_t>(score);
   constexpr uint64_t sign = uint64_t{1} << 63;
   return (bits & sign) != 0 ? ~bits : bits | sign;
+}
+
+inline uint64_t digest_of(ScoredView element) {
+  return hash_of({reinterpret_cast<const char*>(&element.score), sizeof element.score},
+                 hash_of(element.member, 5));
 }
 
 struct ScoredByMember {
   using Element = ScoredMember;
   static constexpr bool ordered = true;
-  static constexpr unsigned leaf_max = 64;
+  static constexpr unsigned leaf_max = 63;  // a leaf takes 2 KiB, one of the allocator's sizes
   using Probe = std::string_view;
   static Probe probe(const ScoredMember& element) { return element.member.view(); }
   static uint64_t place(Probe member) { return hash_of(member); }
   static uint64_t digest(const ScoredMember& element) {
-    return hash_of({reinterpret_cast<const char*>(&element.score), sizeof element.score},
-                   hash_of(element.member.view(), 5));
+    return digest_of({element.member.view(), element.score});
   }
 };
 
 struct ScoredByScore {
   using Element = ScoredMember;
   static constexpr bool ordered = true;
-  static constexpr unsigned leaf_max = 64;
+  static constexpr unsigned leaf_max = ScoredByMember::leaf_max;
   struct Probe {
     double score = 0;
     std::string_view member;
@@ -60,51 +69,69 @@ struct ScoredByScore {
 class SortedSetValue {
  public:
   using MemberTree = CowTree<ScoredByMember>;
-  using ScoreTree = CowTree<ScoredByScore>;
 
   static constexpr std::string_view type_name = "zset";
   static std::span<const CommandDefinition> commands();
 
-  uint64_t size() const { return by_member().size(); }
-  // nullptr: no such member. Valid until the next change.
-  const double* score(std::string_view member) const;
-  // True: the member is new. -0 becomes 0. REQUIRES: the score is a number
-  bool set(std::string_view member, double score);
-  bool erase(std::string_view member);
-  ScoredMember erase_at(uint64_t rank);  // REQUIRES: rank < size()
+  SortedSetValue() = default;
+  SortedSetValue(const SortedSetValue& other) : packed_(other.packed_), trees_(other.trees_) {
+    if (trees_ != nullptr) ++trees_->references;
+  }
+  SortedSetValue(SortedSetValue&& other) noexcept
+      : packed_(std::move(other.packed_)), trees_(std::exchange(other.trees_, nullptr)) {}
+  SortedSetValue& operator=(SortedSetValue other) noexcept {
+    packed_ = std::move(other.packed_);
+    std::swap(trees_, other.trees_);
+    return *this;
+  }
+  ~SortedSetValue();
 
-  const ScoredMember& at(uint64_t rank) const { return *by_score().at(rank); }
+  uint64_t size() const { return trees_ == nullptr ? packed_.size() : trees_->by_score.size(); }
+  std::optional<double> score(std::string_view member) const;  // none: no such member
+  ScoredView at(uint64_t rank) const;                          // REQUIRES: rank < size()
   // How many stand before it, or before where it would stand.
-  uint64_t rank_of(double score, std::string_view member) const {
-    return by_score().rank_of(ScoredByScore::Probe{score, member});
-  }
+  uint64_t rank_of(double score, std::string_view member) const;
   // How many have a lower score; with `or_equal` those with this one count, too.
-  uint64_t rank_of_score(double score, bool or_equal) const {
-    return by_score().rank_of_place(place_of_score(score + 0.0) + (or_equal ? 1 : 0));
+  uint64_t rank_of_score(double score, bool or_equal) const;
+  // Calls visit(ScoredView) -> bool in order from a rank on, until it returns false.
+  template <class Visit>
+  void visit(uint64_t first, Visit&& visit) const {
+    if (trees_ == nullptr) return packed_.visit(first, visit);
+    trees_->by_score.visit(first, [&](const ScoredMember& element) {
+      return visit(ScoredView{element.member.view(), element.score});
+    });
   }
-  // In the order of the members' hashes, and in that of the scores.
-  const MemberTree& by_member() const { return trees().by_member; }
-  const ScoreTree& by_score() const { return trees().by_score; }
+  // In the order of the members' hashes. That of a packed set is made for the call.
+  MemberTree by_member() const;
+
+  // Changes. A score of -0 becomes 0. REQUIRES: it is a number; `member` is no view into this set.
+  bool set(std::string_view member, double score);     // true: the member is new
+  void insert(std::string_view member, double score);  // REQUIRES: it is not there
+  void update(std::string_view member, double score);  // REQUIRES: it is there
+  bool erase(std::string_view member);                 // false: it is not there
+  ScoredMember erase_at(uint64_t rank);                // REQUIRES: rank < size()
+  void erase_range(uint64_t first, uint64_t count);    // REQUIRES: 0 < count <= size() - first
 
   // What each type of value has; see value.h.
   uint64_t elements() const { return size(); }
-  uint64_t content_bytes() const {
-    return trees().bytes + size() * 2 * (sizeof(ScoredMember) + sizeof(uint64_t));
-  }
-  uint64_t digest() const { return by_member().digest(); }
+  uint64_t content_bytes() const;
+  uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);
 
  private:
   struct Trees {
+    uint32_t references = 1;
     MemberTree by_member;
-    ScoreTree by_score;
-    uint64_t bytes = 0;  // of all members
-  };
-  const Trees& trees() const;
-  Trees& change();  // copied first if another value shares them
+    CowTree<ScoredByScore> by_score;
+    uint64_t member_bytes = 0;
 
-  std::shared_ptr<Trees> trees_;  // nullptr: no members
+    void insert(ScoredView element);
+  };
+  Trees& trees_for_write();  // made of the packed members, or copied if they are shared
+
+  PackedMembers packed_;    // empty when there are trees
+  Trees* trees_ = nullptr;  // counted
 };
 
 }  // namespace coterie::state

@@ -1,8 +1,8 @@
-// The common base of lists, hashes and sets: a counted tree (cow_tree.h) of their elements, which
+// The common base of lists and sets: a counted tree (cow_tree.h) of their elements, which
 // knows the bytes of its content. Copies share their nodes, a change copies a path of some KiB
 // whatever the size, and the element of a rank is found in logarithmic time.
 //
-// Hashes and sets are ordered by the hash of their member, then by the member: the order depends on
+// Sets are ordered by the hash of their member, then by the member: the order depends on
 // the members alone, not on history, allocator or machine, and colliding members cost no more than
 // others.
 //

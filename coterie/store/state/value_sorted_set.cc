@@ -1,0 +1,170 @@
+// See value_sorted_set.h.
+#include "coterie/store/state/value_sorted_set.h"
+
+#include <cmath>
+
+namespace coterie::state {
+
+SortedSetValue::~SortedSetValue() {
+  if (trees_ != nullptr && --trees_->references == 0) delete trees_;
+}
+
+void SortedSetValue::Trees::insert(ScoredView element) {
+  ScoredMember fresh{Bytes(element.member), element.score};
+  by_member.insert(fresh);
+  by_score.insert(std::move(fresh));
+  member_bytes += element.member.size();
+}
+
+SortedSetValue::Trees& SortedSetValue::trees_for_write() {
+  if (trees_ == nullptr) {
+    trees_ = new Trees;
+    packed_.visit(0, [&](ScoredView element) { return trees_->insert(element), true; });
+    packed_ = {};
+  } else if (trees_->references > 1) {
+    --trees_->references;
+    trees_ = new Trees(*trees_);  // the trees' nodes stay shared
+    trees_->references = 1;
+  }
+  return *trees_;
+}
+
+std::optional<double> SortedSetValue::score(std::string_view member) const {
+  if (trees_ == nullptr) return packed_.score(member);
+  const ScoredMember* found = trees_->by_member.find(member);
+  if (found == nullptr) return std::nullopt;
+  return found->score;
+}
+
+ScoredView SortedSetValue::at(uint64_t rank) const {
+  COTERIE_ASSERT(rank < size());
+  ScoredView found;
+  visit(rank, [&](ScoredView element) { return found = element, false; });
+  return found;
+}
+
+uint64_t SortedSetValue::rank_of(double score, std::string_view member) const {
+  if (trees_ == nullptr) return packed_.rank_of({member, score});
+  return trees_->by_score.rank_of(ScoredByScore::Probe{score + 0.0, member});
+}
+
+uint64_t SortedSetValue::rank_of_score(double score, bool or_equal) const {
+  const uint64_t place = place_of_score(score + 0.0) + (or_equal ? 1 : 0);
+  if (trees_ != nullptr) return trees_->by_score.rank_of_place(place);
+  uint64_t rank = 0;
+  packed_.visit(0, [&](ScoredView element) {
+    if (place_of_score(element.score) >= place) return false;
+    return ++rank, true;
+  });
+  return rank;
+}
+
+SortedSetValue::MemberTree SortedSetValue::by_member() const {
+  if (trees_ != nullptr) return trees_->by_member;
+  MemberTree tree;
+  packed_.visit(0, [&](ScoredView element) {
+    return tree.insert({Bytes(element.member), element.score}), true;
+  });
+  return tree;
+}
+
+bool SortedSetValue::set(std::string_view member, double score) {
+  const bool fresh = !this->score(member);
+  fresh ? insert(member, score) : update(member, score);
+  return fresh;
+}
+
+void SortedSetValue::insert(std::string_view member, double score) {
+  const ScoredView element{member, score + 0.0};
+  if (trees_ == nullptr && packed_.has_room_for(member)) return packed_.insert(element);
+  trees_for_write().insert(element);
+}
+
+void SortedSetValue::update(std::string_view member, double score) {
+  score += 0.0;
+  if (trees_ == nullptr) {
+    packed_.erase(member);
+    return packed_.insert({member, score});
+  }
+  Trees& trees = trees_for_write();
+  ScoredMember* element = trees.by_member.find_for_write(member);
+  COTERIE_ASSERT(element != nullptr);
+  trees.by_score.take(ScoredByScore::probe(*element));
+  element->score = score;
+  trees.by_score.insert(*element);
+}
+
+bool SortedSetValue::erase(std::string_view member) {
+  if (trees_ == nullptr) return packed_.erase(member);
+  if (!score(member)) return false;
+  Trees& trees = trees_for_write();
+  const ScoredMember gone = trees.by_member.take(member);
+  trees.by_score.take(ScoredByScore::probe(gone));
+  trees.member_bytes -= gone.member.size();
+  return true;
+}
+
+ScoredMember SortedSetValue::erase_at(uint64_t rank) {
+  if (trees_ == nullptr) {
+    const ScoredView element = at(rank);
+    ScoredMember gone{Bytes(element.member), element.score};
+    packed_.erase_at(rank, 1);
+    return gone;
+  }
+  Trees& trees = trees_for_write();
+  ScoredMember gone = trees.by_score.erase_at(rank);
+  trees.by_member.take(gone.member.view());
+  trees.member_bytes -= gone.member.size();
+  return gone;
+}
+
+void SortedSetValue::erase_range(uint64_t first, uint64_t count) {
+  if (count == size()) {
+    *this = {};  // large trees are freed a little at a time
+  } else if (trees_ == nullptr) {
+    packed_.erase_at(first, count);
+  } else {
+    for (; count > 0; --count) erase_at(first);
+  }
+}
+
+// By the form that a set of these sizes would have, since the real one depends on its history.
+uint64_t SortedSetValue::content_bytes() const {
+  constexpr uint64_t packed_allowance = 8;
+  constexpr uint64_t tree_allowance = 2 * (sizeof(ScoredMember) + sizeof(uint64_t));
+  const uint64_t bytes = trees_ == nullptr ? packed_.member_bytes() : trees_->member_bytes;
+  const bool small =
+      size() <= PackedMembers::members_max && bytes <= size() * PackedMembers::member_bytes_max;
+  return bytes + size() * (small ? packed_allowance : tree_allowance);
+}
+
+uint64_t SortedSetValue::digest() const {
+  if (trees_ != nullptr) return trees_->by_member.digest();
+  uint64_t sum = 0;
+  packed_.visit(0, [&](ScoredView element) { return sum += digest_of(element), true; });
+  return tree::whole_digest(size(), sum);
+}
+
+uint64_t SortedSetValue::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
+  uint64_t written = 0;
+  const auto write = [&](const ScoredMember& element) {
+    if (!out.has_room()) return false;
+    out.put_number(std::bit_cast<uint64_t>(element.score));
+    out.put_last(element.member);
+    return ++written, true;
+  };
+  if (trees_ != nullptr) {
+    trees_->by_score.visit(first, write);
+  } else {
+    packed_.visit(first, [&](ScoredView one) { return write({Bytes(one.member), one.score}); });
+  }
+  return written;
+}
+
+bool SortedSetValue::read_element(snapshot::FrameReader& in) {
+  const auto score = std::bit_cast<double>(in.get<uint64_t>());
+  const std::string_view member = in.get_bytes();
+  return !std::isnan(score) && set(member, score);
+}
+
+}  // namespace coterie::state
