@@ -12,19 +12,23 @@ if(COTERIE_TESTS)
 endif()
 
 # What most sources include, compiled once for all: a build from nothing takes a third less. It hides includes that are missing: the
-# preset `lint`, and packages, build without.
+# preset `lint`, and packages, build without. Targets that name a SET share further HEADERS, and the compiler's OPTIONS.
 function(coterie_precompile target)
+  cmake_parse_arguments(WITH "" "SET" "HEADERS;OPTIONS" ${ARGN})
+  target_compile_options(${target} PRIVATE ${WITH_OPTIONS})
   if(NOT COTERIE_PRECOMPILE)
     return()
   endif()
-  if(NOT TARGET coterie_precompiled)
-    file(WRITE ${PROJECT_BINARY_DIR}/precompiled.cc "")
-    add_library(coterie_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
-    target_link_libraries(coterie_precompiled PRIVATE PkgConfig::FMT)
-    target_precompile_headers(coterie_precompiled PRIVATE <algorithm> <deque> <functional> <map> <memory> <optional> <string> <variant>
-                              <vector> <fmt/format.h> <tl/expected.hpp>)
+  string(JOIN _ shared coterie_precompiled ${WITH_SET})
+  if(NOT TARGET ${shared})
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "")
+    add_library(${shared} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
+    target_link_libraries(${shared} PRIVATE PkgConfig::FMT)
+    target_compile_options(${shared} PRIVATE ${WITH_OPTIONS})
+    target_precompile_headers(${shared} PRIVATE <algorithm> <deque> <functional> <map> <memory> <optional> <string> <variant>
+                              <vector> <fmt/format.h> <tl/expected.hpp> ${WITH_HEADERS})
   endif()
-  target_precompile_headers(${target} REUSE_FROM coterie_precompiled)
+  target_precompile_headers(${target} REUSE_FROM ${shared})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
   endif()
@@ -34,18 +38,15 @@ function(coterie_test name)
   cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;USES;LABELS" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_USES} GTest::gmock GTest::gtest_main)
-  if(NOT COTERIE_SANITIZE)
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-      target_compile_options(${name} PRIVATE -fpch-preprocess)  # for ccache
-    endif()
-    target_precompile_headers(${name} PRIVATE <gmock/gmock.h> <gtest/gtest.h> <map> <string> <vector>)
-  endif()
+  # Optimising the tests' own code fully costs more time than it saves.
+  coterie_precompile(${name} SET tests HEADERS <chrono> <filesystem> <fstream> <span> <gmock/gmock.h>
+                     OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og>)
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
   # Property tests draw the same cases in every run; RC_PARAMS in the environment of the program itself chooses others.
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES PROPERTIES TIMEOUT ${TEST_TIMEOUT}
-                       LABELS "${name};${TEST_LABELS}" ENVIRONMENT "RC_PARAMS=seed=1985")
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES TEST_FILTER -RarePaths.* PROPERTIES TIMEOUT ${TEST_TIMEOUT}
+                       FIXTURES_SETUP ${name} ENVIRONMENT "RC_PARAMS=seed=1985" LABELS "${name};${TEST_LABELS}")
 endfunction()
 
 # coterie_plant_bugs(variable source...)   the sources as tests that must notice planted bugs compile them: a bug that is no condition of
@@ -101,7 +102,8 @@ function(coterie_module name)
     coterie_test(${name}_test SOURCES ${tests} USES coterie_${name} ${MODULE_TEST_USES})
     if(MODULE_RARE_PATHS)
       target_compile_definitions(${name}_test PRIVATE COTERIE_MODULE_FOLDER="coterie/${MODULE_DIR}")
-      add_test(NAME ${name}.every_rare_path COMMAND ${name}_test --gtest_brief=1)
+      add_test(NAME ${name}.every_rare_path COMMAND ${name}_test --gtest_filter=RarePaths.* --gtest_also_run_disabled_tests)
+      set_tests_properties(${name}.every_rare_path PROPERTIES FIXTURES_REQUIRED ${name}_test)
     endif()
   endif()
   if(COTERIE_FUZZ)

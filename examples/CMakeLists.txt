@@ -4,6 +4,7 @@ file(GLOB programs CONFIGURE_DEPENDS *.cc)
 foreach(program ${programs})
   get_filename_component(name ${program} NAME_WE)
   add_executable(example_${name} ${program})
+  coterie_precompile(example_${name})
   target_link_libraries(example_${name} PRIVATE coterie_sim coterie_clock coterie_quorum coterie_detect coterie_elect coterie_replicate
                         coterie_crdt coterie_guard coterie_link)
   if(COTERIE_TESTS)

@@ -53,6 +53,7 @@ configure_file(all.cc.in all.cc @ONLY)
 add_library(coterie_labs STATIC ${sources})
 target_link_libraries(coterie_labs PUBLIC coterie_lab coterie_trial coterie_raft coterie_clock coterie_quorum coterie_detect coterie_elect
                       coterie_replicate coterie_crdt coterie_guard coterie_link coterie_state coterie_checker)
+coterie_precompile(coterie_labs)
 if(COTERIE_TESTS)
   coterie_test(labs_test SOURCES ${tests} USES coterie_labs rapidcheck)
   add_test(NAME labs.pages COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_readme.py ${CMAKE_BINARY_DIR}/coterie ${pages})
@@ -60,7 +61,7 @@ if(COTERIE_TESTS)
                                   ${CMAKE_SOURCE_DIR}/docs/formats/lab.schema.json)
   add_test(NAME labs.grade COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_grade.py ${CMAKE_BINARY_DIR}/coterie
                                    ${CMAKE_CURRENT_SOURCE_DIR}/grade.py)
-  # The course as linked pages, and each of them in a browser; the pages and their screenshots stay in the build folder.
+  # The course as linked pages, and each of them in a browser; the pages stay in the build folder.
   set(drawn ${CMAKE_CURRENT_BINARY_DIR}/pages)
   add_test(NAME labs.draw COMMAND coterie lab all --html ${drawn})
   add_test(NAME labs.look COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab_page/check_pages.py ${drawn})

@@ -1,30 +1,38 @@
-# The modules that have planted bugs, built a second time with them: each bug must be noticed. The preset `mutants` builds the
-# whole program with them instead.
-file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/protocol/raft/*.cc)
-list(FILTER raft_sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-coterie_plant_bugs(raft_sources ${raft_sources})
-file(GLOB cluster_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/protocol/raft/cluster/*.cc)
-list(FILTER cluster_sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc ${raft_sources} ${cluster_sources} ${CMAKE_SOURCE_DIR}/coterie/base/mutant.cc
-             USES coterie_quorum coterie_sim)
-target_compile_definitions(raft_mutants_test PRIVATE COTERIE_MUTANTS=1)
+# The sources that have planted bugs, compiled a second time with them: each bug must be noticed. Their objects stand before the
+# libraries of their modules, which give the rest. The preset `mutants` builds the whole program with them instead.
+function(library_with_bugs name)
+  set(with_bugs)
+  foreach(folder ${ARGN})
+    file(GLOB sources RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/${folder}/*.cc)
+    list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
+    foreach(source ${sources})
+      file(STRINGS ${CMAKE_SOURCE_DIR}/${source} bugs REGEX COTERIE_MUTANT LIMIT_COUNT 1)
+      if(bugs OR EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/patches/${source}.patch)
+        list(APPEND with_bugs ${CMAKE_SOURCE_DIR}/${source})
+      endif()
+    endforeach()
+  endforeach()
+  coterie_plant_bugs(with_bugs ${with_bugs})
+  add_library(${name} OBJECT ${with_bugs})
+  target_compile_definitions(${name} PUBLIC COTERIE_MUTANTS=1)
+  coterie_precompile(${name})
+endfunction()
 
-# The same for whole clusters. The objects stand before the libraries of the same modules, which are left with nothing to give.
-foreach(folder store/log store/state node server/client)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/${folder}/*.cc)
-  list(APPEND modules_with_bugs ${sources})
-endforeach()
-list(FILTER modules_with_bugs EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-coterie_plant_bugs(modules_with_bugs ${modules_with_bugs})
-add_library(coterie_with_bugs OBJECT ${raft_sources} ${modules_with_bugs} ${CMAKE_SOURCE_DIR}/coterie/base/mutant.cc hunt.cc)
-target_link_libraries(coterie_with_bugs PUBLIC coterie_trial)
-target_compile_definitions(coterie_with_bugs PUBLIC COTERIE_MUTANTS=1)
+library_with_bugs(raft_with_bugs base protocol/raft)
+target_link_libraries(raft_with_bugs PUBLIC coterie_raft_cluster)
+coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc USES raft_with_bugs)
+
+# The same for whole clusters.
+library_with_bugs(node_with_bugs store/log store/state node server/client)
+target_sources(node_with_bugs PRIVATE hunt.cc)
+target_link_libraries(node_with_bugs PUBLIC coterie_trial)
+set(all_bugs raft_with_bugs node_with_bugs)
 
 add_executable(mutants_table mutants_table.cc)
-target_link_libraries(mutants_table PRIVATE coterie_with_bugs)
-coterie_test(sim_mutants_test SOURCES sim_mutants_test.cc USES coterie_with_bugs TIMEOUT 900)
+target_link_libraries(mutants_table PRIVATE ${all_bugs})
+coterie_test(sim_mutants_test SOURCES sim_mutants_test.cc USES ${all_bugs} TIMEOUT 900)
 
 # The labs run the production code: a bug planted there makes them fail.
 if(COTERIE_LABS)
-  coterie_test(labs_mutants_test SOURCES labs_mutants_test.cc USES coterie_with_bugs coterie_labs)
+  coterie_test(labs_mutants_test SOURCES labs_mutants_test.cc USES ${all_bugs} coterie_labs)
 endif()
