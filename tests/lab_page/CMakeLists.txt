@@ -1,5 +1,5 @@
-# The pages of labs in a browser: those of a sample lab that has everything, and of one with long texts. check_pages.py looks at any others: the pages and
-# their screenshots stay in the build folder.
+# The pages of labs in a browser: those of a sample lab that has everything, and of one with long texts. check_pages.py looks at any others: the pages
+# stay in the build folder.
 if(COTERIE_LABS)
   add_executable(draw_lab_page draw_page.cc sample_lab.cc awkward_lab.cc)
   target_link_libraries(draw_lab_page PRIVATE coterie_lab_page)

@@ -1,7 +1,7 @@
 """Pages of labs in headless Chromium: whatever a lab says, its page loads without a complaint and without the network, fits on a
 large and on a small screen, can be read in light and dark, asks before it tells, and shows all on paper and without scripts.
 
-    check_pages.py PAGE.html|FOLDER ...     screenshots go to the folder `seen` beside each page
+    check_pages.py PAGE.html|FOLDER ...     with COTERIE_SCREENSHOTS=1 screenshots go to the folder `seen` beside each page
 """
 
 import os
@@ -103,6 +103,8 @@ class Checks(unittest.TestCase):
         return page
 
     def look(self, page, name):
+        if not os.environ.get("COTERIE_SCREENSHOTS"):
+            return
         folder = os.path.join(os.path.dirname(self.path), "seen")
         os.makedirs(folder, exist_ok=True)
         page.screenshot(os.path.join(folder, os.path.basename(self.path)[:-5] + "-" + name + ".png"))
