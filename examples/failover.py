@@ -9,6 +9,7 @@ that it is applied once however often it is sent. The client library's own retri
 import itertools
 import sys
 import time
+from typing import Any
 
 import redis
 from redis.backoff import NoBackoff
@@ -16,19 +17,19 @@ from redis.retry import Retry
 
 
 class FailoverClient:
-    def __init__(self, addresses, name, patience_s=10.0):
+    def __init__(self, addresses: list[str], name: str, patience_s: float = 10.0) -> None:
         """`name` is this client's own: two clients with one name would share their numbers."""
         self._nodes = itertools.cycle([address.rsplit(":", 1) for address in addresses])
         self._name = name
         self._patience_s = patience_s
         self._connection = self._connect()
 
-    def _connect(self):
+    def _connect(self) -> Any:
         host, port = next(self._nodes)
         return redis.Redis(host=host, port=int(port), decode_responses=True, socket_timeout=5, socket_connect_timeout=1,
                            retry=Retry(NoBackoff(), 0))
 
-    def repeat(self, *command):
+    def repeat(self, *command: str | int) -> Any:
         """The reply of a command that may be executed more than once: a read, or one that ONCE makes safe."""
         give_up = time.monotonic() + self._patience_s
         while True:
@@ -41,12 +42,12 @@ class FailoverClient:
                     raise
                 self._connection = self._connect()
 
-    def once(self, number, *command):
+    def once(self, number: int, *command: str | int) -> Any:
         """The reply of a write that is applied once. Each write has a number of its own, and they rise."""
         return self.repeat("ONCE", self._name, number, *command)
 
 
-def main(addresses):
+def main(addresses: list[str]) -> int:
     # An address where nobody answers stands for a node that is down.
     client = FailoverClient(["127.0.0.1:1", *addresses], "shop-9")
     # Executed twice this skips a number, which does no harm.

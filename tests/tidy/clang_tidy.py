@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
-"""clang_tidy.py [--all] BUILD SOURCE...: runs clang-tidy over the sources that it has not passed as they are now.
+"""clang_tidy.py [--all] [--green COMMIT] BUILD SOURCE...: runs clang-tidy over the sources that it has not passed as they are now.
 
 A source is passed by its code, that of the project's headers that it includes, its compiler flags in BUILD/compile_commands.json, and
 .clang-tidy. Comments do not count, but for those that speak to clang-tidy (NOLINT). What has passed is remembered in
 ~/.cache/coterie/clang-tidy as an empty file named by the hash of all of these, for 90 days after its last use, for every clone. Headers of
-the system are not looked at: --all looks at everything again. Exit code 1: something was found, which is printed.
+the system are not looked at: --all looks at everything again.
+
+A machine that remembers nothing starts from --green, a commit that has passed: sources are left out whose code, headers and .clang-tidy are
+as they were there. Exit code 1: something was found, which is printed.
 """
 
 import argparse
@@ -18,9 +21,10 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
 import time
 
-TIDY = os.environ.get("CLANG_TIDY", "clang-tidy-14")
+TIDY = os.environ.get("CLANG_TIDY", "clang-tidy-22")
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coterie" / "clang-tidy"
 KEPT_S = 90 * 24 * 3600
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
@@ -62,6 +66,22 @@ def key_of(source, root, flags, common):
     return hashlib.sha256("\n".join(parts).encode()).hexdigest()
 
 
+def unchanged_since(commit, sources, root):
+    """None of them if git does not have that commit, as in a shallow clone."""
+    archive = subprocess.run(["git", "archive", commit], cwd=root, capture_output=True)
+    if archive.returncode != 0:
+        print(f"clang-tidy: the commit {commit} is not here, so nothing counts as passed by it", file=sys.stderr)
+        return set()
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+
+        def key_in(tree, source):
+            path = tree / source.relative_to(root)
+            return path.is_file() and key_of(path, tree, "", (tree / ".clang-tidy").read_text())
+
+        return {source for source in sources if key_in(pathlib.Path(folder), source) == key_in(root, source)}
+
+
 def look_at(build, source):
     run = subprocess.run([*shlex.split(TIDY), "-quiet", "-p", str(build), str(source)], capture_output=True, text=True)
     return run.returncode, run.stdout + (run.stderr if run.returncode else "")
@@ -76,6 +96,7 @@ def forget_the_old():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--all", action="store_true", help="look at what has passed before, too")
+    parser.add_argument("--green", metavar="COMMIT", help="all sources have passed at this commit")
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("sources", type=pathlib.Path, nargs="+")
     given = parser.parse_args()
@@ -92,6 +113,8 @@ def main():
         if (CACHE / key).exists():
             os.utime(CACHE / key)
     left = [source for source, key in keys.items() if given.all or not (CACHE / key).exists()]
+    if left and given.green and not given.all:
+        left = sorted(set(left) - unchanged_since(given.green, left, root))
     print(f"clang-tidy: {len(left)} of {len(keys)} sources have changed or were never passed", file=sys.stderr)
 
     failed = 0

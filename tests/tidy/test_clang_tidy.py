@@ -82,6 +82,23 @@ class ClangTidy(unittest.TestCase):
         self.flags("-O3")
         self.assertEqual(self.looked_at(), ["a.cc", "b.cc"])
 
+    def commit(self):
+        for words in (["init", "-q"], ["add", "."], ["-c", "user.name=tests", "-c", "user.email=tests@localhost", "commit", "-qm", "Green"]):
+            subprocess.run(["git", *words], cwd=self.root, check=True)
+
+    def test_without_a_cache_only_what_changed_since_the_green_commit_counts(self):
+        self.commit()
+        self.assertEqual(self.looked_at("--green", "HEAD"), [])
+        self.write("base/far.h", "int farther;\n")
+        self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc"])
+        self.write(".clang-tidy", "Checks: b\n")
+        self.assertEqual(self.looked_at("--green", "HEAD"), ["a.cc", "b.cc"])
+
+    def test_a_green_commit_that_is_missing_leaves_nothing_out(self):
+        self.commit()
+        self.assertEqual(self.looked_at("--green", "0123456"), ["a.cc", "b.cc"])
+        self.assertEqual(self.looked_at("--all", "--green", "HEAD"), ["a.cc", "b.cc"])
+
     def test_what_was_found_is_printed_until_it_is_mended(self):
         self.write("b.cc", "int wrong;\n")
         for expected in (["a.cc", "b.cc"], ["b.cc"]):
