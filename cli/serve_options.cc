@@ -16,7 +16,7 @@
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[13] = {
+const ServeSetting serve_settings[15] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
@@ -36,6 +36,10 @@ const ServeSetting serve_settings[13] = {
      "what clients must AUTH with (visible in ps: prefer a file)"},
     {"requirepass-file", &ServeSettings::requirepass_file, "FILE",
      "a file whose first line is that password"},
+    {"personality", &ServeSettings::personality, "any|single|cluster|sentinel",
+     "the kind of Redis that the nodes appear as, for clients that check it"},
+    {"sentinel-name", &ServeSettings::sentinel_name, "NAME",
+     "the name by which Sentinel clients ask for the primary"},
     {"log-level", &ServeSettings::log_level, "debug|info|warning|error", "how much is logged"},
     {"log-format", &ServeSettings::log_format, "text|json", "how it is logged"},
     {"insecure-network", &ServeSettings::insecure_network, "",
@@ -178,6 +182,22 @@ Result<void> check_exposure(const ServeSettings& settings, const server::ServeOp
   return {};
 }
 
+Result<void> parse_personality(const ServeSettings& settings, server::ServeOptions& options) {
+  using enum server::Personality;
+  COTERIE_TRY(
+      personality,
+      one_of<server::Personality>(
+          "--personality", settings.personality,
+          {{"any", any}, {"single", single}, {"cluster", cluster}, {"sentinel", sentinel}}));
+  options.personality = personality;
+  const std::string& name = settings.sentinel_name;
+  if (name.empty() ||
+      std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; }))
+    return fail(Fault::invalid, "--sentinel-name must be one word of printable ASCII characters");
+  options.sentinel_name = name;
+  return {};
+}
+
 // A wildcard is no address for others: the host by which the other nodes know this one is.
 world::HostPort advertised(const world::HostPort& bound, const server::ServeOptions& options) {
   world::HostPort result = bound;
@@ -236,6 +256,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
                                         {"interval", FsyncMode::interval},
                                         {"never", FsyncMode::never}}));
   options.fsync = fsync;
+  COTERIE_CHECK(parse_personality(settings, options));
   Result<Duration> timeout = parse_duration(settings.request_timeout);
   if (!timeout) return fail(Fault::invalid, "--request-timeout: " + timeout.error().message);
   options.request_timeout = *timeout;

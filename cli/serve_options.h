@@ -25,6 +25,8 @@ struct ServeSettings {
   std::string maxclients = "10000";
   std::string requirepass;
   std::string requirepass_file;
+  std::string personality = "any";
+  std::string sentinel_name = "mymaster";
   std::string log_level = "info";
   std::string log_format = "text";
   std::string insecure_network = "false";
@@ -37,7 +39,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[13];
+extern const ServeSetting serve_settings[15];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

@@ -23,12 +23,14 @@ bool Bootstrap::may_bootstrap() const {
   });
 }
 
-BootstrapRecord Bootstrap::found(ClusterId cluster) const {
+BootstrapRecord Bootstrap::found(ClusterId cluster, uint16_t own_level) const {
   COTERIE_ASSERT(may_bootstrap());
-  BootstrapRecord record{cluster, {}};
+  BootstrapRecord record{cluster, {}, own_level};
   for (NodeId node : named_) {
     const ReplicaId replica = node == self_ ? replica_ : heard_.at(node).replica;
     record.membership.members.push_back({node, replica, true});
+    if (node != self_)
+      record.feature_level = std::min(record.feature_level, heard_.at(node).feature_level);
   }
   return record;
 }

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/base/entry.h"
 #include "coterie/base/ids.h"
 #include "coterie/node/wire.h"
 
@@ -33,7 +34,7 @@ class Bootstrap {
   // True: this node is to make the record now.
   bool may_bootstrap() const;
   // The record, with this identity. REQUIRES: may_bootstrap()
-  BootstrapRecord found(ClusterId cluster) const;
+  BootstrapRecord found(ClusterId cluster, uint16_t own_level = feature_level_known) const;
 
   // The record of a cluster that has this replica in it, heard from a peer.
   std::optional<BootstrapRecord> invitation() const;

@@ -29,10 +29,27 @@ namespace coterie::node {
 
 using Ticket = uint64_t;
 
+// A question or an answer is not sent if more than this would then wait on its link.
+inline constexpr size_t question_bytes_max = 16u << 20;
+inline constexpr Duration question_timeout_min = milliseconds(50);
+
+struct CopiesWanted {
+  int64_t others = 0;   // nodes
+  bool synced = false;  // on those; else written is enough
+  bool synced_here = false;
+  std::optional<Duration> timeout = {};
+};
+
 class ClientSink {
  public:
   virtual ~ClientSink() = default;
   virtual void on_reply(Ticket ticket, Reply reply) = 0;
+  // Another node asks about the clients here (Gateway::ask_others). The answer is one RESP3 reply.
+  virtual Payload on_question(const std::vector<std::string>& /*words*/) { return {}; }
+  // Those that came in time, in the order of their nodes; not checked.
+  virtual void on_answers(Ticket /*ticket*/, const std::vector<Payload>& /*answers*/) {}
+  // As on_published, for SPUBLISH.
+  virtual void on_shard_published(const Payload& /*channel*/, const Payload& /*message*/) {}
   // A message published anywhere in the cluster, at its place in the log.
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
@@ -50,6 +67,7 @@ struct MemberStatus {
   bool voter = true;
   bool connected = false;  // our link to it is up
   Index match;             // leader only: durable there
+  bool silent = false;     // it has said nothing for seconds
 };
 
 // What the node's process takes of the machine's memory. In the simulator there is no process of
@@ -117,6 +135,20 @@ class Gateway {
   // Of the state at `applied`; none: it is in no cluster yet. Costs what has changed since it was
   // last asked, which can be all keys.
   virtual std::optional<uint64_t> state_digest() const = 0;
+  // Puts a question to the other nodes that can answer within `timeout`, question_timeout_min at
+  // least. on_answers is called once; the ticket cannot be cancelled. 0: there is nobody to ask.
+  virtual Ticket ask_others(const std::vector<std::string>& /*words*/, Duration /*timeout*/) {
+    return 0;
+  }
+  // How many other nodes are known to have written all that is applied here, as WAIT answers; or
+  // whether this one and how many others have synced it, as WAITAOF does.
+  virtual Reply copies(bool synced) const {
+    return Payload::copy_of(synced ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
+  }
+  // The same reply when they are enough, or the time is over. 0: there is nothing to wait for.
+  virtual Ticket await_copies(const CopiesWanted& /*wanted*/) { return 0; }
+  // Cheap. 0: none is known or reached, or this node is handing over.
+  virtual NodeId leader() const { return status().leader; }
   // Hands leadership to `to` (0: the most advanced follower). Returns false when this node does not
   // lead.
   virtual bool transfer_leadership(NodeId to) = 0;

@@ -36,12 +36,28 @@ void Node::on_frame(NodeId from, Payload frame) {
     if (awake() && same_cluster(from)) replica_->on_message(from, std::move(*raft_message));
     return;
   }
-  auto& node_message = std::get<NodeMessage>(*message);
-  if (auto* hello = std::get_if<Hello>(&node_message)) return on_hello(from, *hello);
-  if (!awake() || !same_cluster(from)) return;
-  if (auto* forward = std::get_if<Forward>(&node_message))
+  on_message(from, std::get<NodeMessage>(*std::move(message)));
+}
+
+void Node::on_message(NodeId from, NodeMessage&& message) {
+  if (auto* hello = std::get_if<Hello>(&message)) return on_hello(from, *hello);
+  if (!same_cluster(from)) return;
+  if (auto* question = std::get_if<Question>(&message))
+    return questions_.on_question(from, *question);
+  if (auto* answer = std::get_if<Answer>(&message))
+    return questions_.on_answer(from, std::move(*answer));
+  if (!awake()) return;
+  if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));
-  replica_->on_refused(std::get<ForwardRefused>(node_message));
+  if (auto* wanted = std::get_if<ProgressWanted>(&message))
+    return replica_->copies().on_wanted(from, *wanted);
+  if (auto* progress = std::get_if<LogProgress>(&message))
+    return replica_->copies().on_progress(from, *progress);
+  replica_->on_refused(std::get<ForwardRefused>(message));
+}
+
+bool Node::silent(const Peer& peer) const {
+  return !peer.heard || world_.now().monotonic - peer.heard_at >= silent_after;
 }
 
 // What the directory held may not be durable yet, when the process before was killed: until it is,
@@ -67,7 +83,7 @@ void Node::on_hello(NodeId from, const Hello& hello) {
   Peer& peer = found->second;
   const Instant now = world_.now().monotonic;
   const bool another = peer.heard && peer.hello.replica != hello.replica;
-  if (another && now - peer.heard_at < silent_after) {
+  if (another && !silent(peer)) {
     COTERIE_COVERAGE_MARK("node: two replicas say they are one node");
     if (!std::exchange(peer.warned, true)) {
       world_.log(world::LogLevel::warning,
@@ -93,6 +109,7 @@ void Node::on_hello(NodeId from, const Hello& hello) {
   peer.heard = true;
   peer.heard_at = now;
   peer.warned = false;
+  questions_.on_hello(hello);
   if (bootstrap_) bootstrap_->heard(hello);
   if (replica_) replica_->on_hello(hello);
 }
@@ -124,6 +141,7 @@ void Node::on_link(NodeId peer, world::LinkChange change) {
   } else if (change == world::LinkChange::outgoing_down) {
     found->second.linked = false;
   }
+  questions_.on_link(peer, change);
   if (replica_) replica_->on_link(peer, change);
 }
 
@@ -200,6 +218,7 @@ void Node::end_turn() {
 }
 
 void Node::deliver_answers() {
+  questions_.end_turn();
   auto answers = early_.take_answers();
   if (replica_) {
     auto more = replica_->take_answers();
@@ -210,7 +229,7 @@ void Node::deliver_answers() {
 }
 
 void Node::set_wake() {
-  Instant next = hello_at_;
+  Instant next = std::min(hello_at_, questions_.next_deadline());
   if (awake()) next = std::min(next, replica_->next_deadline());
   if (shut_down_done_) next = std::min(next, world_.now().monotonic + shut_down_interval);
   if (!replica_) next = std::min(next, early_.next_deadline());
@@ -247,8 +266,30 @@ uint64_t Node::pending_bytes() const {
 }
 
 size_t Node::arguments_max() const {
-  const bool raised = replica_ && replica_->state().feature_level() > 1;
+  const bool raised = replica_ && replica_->level_of_next_write() > 1;
   return raised ? state::batch_arguments_max : state::batch_arguments_max_level_1;
+}
+
+Ticket Node::ask_others(const std::vector<std::string>& words, Duration timeout) {
+  return questions_.ask(next_ticket_, words, timeout) ? next_ticket_++ : 0;
+}
+
+Reply Node::copies(bool synced) const {
+  return replica_ ? replica_->copies().count(replica_->last_applied(), synced)
+                  : Gateway::copies(synced);
+}
+
+Ticket Node::await_copies(const CopiesWanted& wanted) {
+  if (!replica_ || !replica_->copies().await(next_ticket_, replica_->last_applied(), wanted))
+    return 0;
+  return next_ticket_++;
+}
+
+NodeId Node::leader() const {
+  if (!replica_ || replica_->raft().hands_over()) return {};
+  const NodeId leader = replica_->raft().leader();
+  const auto peer = peers_.find(leader);
+  return peer == peers_.end() || peer->second.linked ? leader : NodeId{};
 }
 
 bool Node::transfer_leadership(NodeId to) {

@@ -17,6 +17,7 @@
 #include "coterie/node/disk_full_log.h"
 #include "coterie/node/early_requests.h"
 #include "coterie/node/gateway.h"
+#include "coterie/node/questions.h"
 #include "coterie/node/replica.h"
 #include "coterie/node/wire.h"
 #include "coterie/store/log/log.h"
@@ -63,6 +64,10 @@ class Node : public world::Process, public Gateway {
   }
   NodeStatus status() const override;
   std::optional<uint64_t> state_digest() const override;
+  Ticket ask_others(const std::vector<std::string>& words, Duration timeout) override;
+  Reply copies(bool synced) const override;
+  Ticket await_copies(const CopiesWanted& wanted) override;
+  NodeId leader() const override;
   bool transfer_leadership(NodeId to) override;
 
   // At any moment: hands leadership over, waits (bounded) for what is under way, ends
@@ -103,6 +108,8 @@ class Node : public world::Process, public Gateway {
                      const BootstrapRecord& record);
   std::unique_ptr<store::Log> make_log();
   void on_hello(NodeId from, const Hello& hello);
+  void on_message(NodeId from, NodeMessage&& message);
+  bool silent(const Peer& peer) const;
   void try_bootstrap();
   Hello own_hello() const;
   void say_hello(NodeId to);
@@ -130,6 +137,7 @@ class Node : public world::Process, public Gateway {
   std::map<NodeId, Peer> peers_;
   Ticket next_ticket_ = 1;
   EarlyRequests early_;  // what is asked before there is a replica
+  Questions questions_{world_, sink_};
   Instant hello_at_{0};
   bool disk_full_ = false;
   DiskFullLog disk_full_log_;

@@ -152,7 +152,7 @@ void Node::try_bootstrap() {
     cluster.low = world_.entropy();
     world_.log(world::LogLevel::info, "bootstrapping cluster " + cluster.text() + " of " +
                                           std::to_string(options_.named.size()) + " nodes");
-    adopt(bootstrap_->found(cluster));
+    adopt(bootstrap_->found(cluster, options_.replica.feature_level));
   }
 }
 
@@ -183,6 +183,7 @@ void Node::bootstrapped() {
 void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
                          const BootstrapRecord& record) {
   ReplicaOptions options = options_.replica;
+  options.founding_level = record.feature_level;
   options.raft.group = only_group;
   options.raft.node = options_.node;
   options.raft.replica = identity_.replica;
@@ -191,6 +192,10 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
       world_, *log_, std::move(recovery), std::move(snapshot), record, options,
       {.published = [this](const Payload& channel,
                            const Payload& message) { sink_.on_published(channel, message); },
+       .shard_published =
+           [this](const Payload& channel, const Payload& message) {
+             sink_.on_shard_published(channel, message);
+           },
        .note = [this](world::LogLevel level, std::string text) { world_.log(level, text); }});
   phase_ = Phase::running;
   for (const auto& [node, peer] : peers_) {
@@ -230,7 +235,7 @@ void Node::drive_shut_down() {
   const bool late = world_.now().monotonic >= shut_down_by_;
   const bool leads =
       replica_ && replica_->raft().role() == raft::Role::leader && options_.named.size() > 1;
-  if (!late && replica_ && (leads || !replica_->idle())) return;
+  if (!late && replica_ && (leads || !replica_->idle() || !questions_.idle())) return;
   phase_ = Phase::closing;
   if (replica_) replica_->retire();
   log_->close(std::exchange(shut_down_done_, nullptr));
@@ -308,6 +313,7 @@ NodeStatus Node::status() const {
       member.resp_address = peer.hello.resp_address;
       member.http_address = peer.hello.http_address;
       member.connected = peer.linked;
+      member.silent = silent(peer);
       if (raft != nullptr && raft->role() == raft::Role::leader) {
         const auto progress = raft->progress().find(node);
         if (progress != raft->progress().end()) member.match = progress->second.match;

@@ -102,7 +102,7 @@ void Replica::read(Ticket ticket, const state::CommandDefinition& definition, ui
 }
 
 void Replica::cancel(Ticket ticket) {
-  if (!reads_.cancel(ticket)) session_.cancel(ticket, world_.now());
+  if (!reads_.cancel(ticket) && !copies_.cancel(ticket)) session_.cancel(ticket, world_.now());
 }
 
 void Replica::on_message(NodeId, raft::Message&& message) {
@@ -130,6 +130,7 @@ void Replica::on_refused(const ForwardRefused& refused) {
 
 void Replica::on_hello(const Hello& hello) {
   peer_levels_[hello.node] = hello.feature_level;
+  copies_.on_hello(hello);
   if (hello.feature_level < state_.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
     if (outdated_.insert(hello.node).second) {
@@ -150,6 +151,7 @@ void Replica::on_link(NodeId peer, world::LinkChange change) {
     step(raft::PeerUp{peer});
   } else if (change == world::LinkChange::incoming_down) {
     step(raft::PeerDown{peer});
+    copies_.on_peer_down(peer);
   }
   if (peer == last_leader_) {
     session_.send_again();
@@ -251,12 +253,25 @@ void Replica::propose(EntryKind kind, PayloadBuilder& body) {
   step(raft::Propose{seal_entry(header, body)});
 }
 
+Copies::Committed Replica::last_applied() const {
+  // While members change, either of the two may have committed it.
+  return {state_.applied(),
+          std::min(applied_membership_.majority(), raft_.membership().majority())};
+}
+
+uint16_t Replica::level_of_next_write() const {
+  if (state_.feature_level() >= options_.founding_level) return state_.feature_level();
+  return std::max(state_.feature_level(), std::min(options_.founding_level, level_of_all()));
+}
+
+// The founder of a cluster has heard all members; its first leader need not have.
 uint16_t Replica::level_of_all() const {
+  const uint16_t unheard = std::max<uint16_t>(options_.founding_level, 1);
   uint16_t level = options_.feature_level;
   for (const raft::Member& member : raft_.membership().members) {
     if (member.node == options_.raft.node) continue;
     const auto known = peer_levels_.find(member.node);
-    level = std::min<uint16_t>(level, known == peer_levels_.end() ? 1 : known->second);
+    level = std::min<uint16_t>(level, known == peer_levels_.end() ? unheard : known->second);
   }
   return level;
 }
@@ -359,6 +374,7 @@ void Replica::end_turn() {
   carry_out();
   apply_committed();
   reads_.serve(state_, level_of_all(), now);
+  copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
   snapshot_if_due();
   const bool more = snapshots_.work(snapshot_bytes_a_turn);
   if (more || chunk_waits() || !to_apply_.empty() || !effects_.empty() || reads_.wants_turn() ||
@@ -378,7 +394,8 @@ void Replica::carry_out() {
   log_.flush(world_.now());
   for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
   for (const raft::ReadGrant& grant : effects.reads) {
-    if (grant.granted) {
+    // Before its level is raised a new cluster would answer as an old version does.
+    if (grant.granted && state_.feature_level() >= level_of_next_write()) {
       reads_.granted(grant.number, grant.index, world_.now());
     } else {
       reads_.refused(grant.number, world_.now());
@@ -419,7 +436,8 @@ void Replica::apply(const Entry& entry) {
   for (SessionId closed : applied_.closed) session_.closed(closed);
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
   for (const state::Published& published : applied_.published) {
-    callbacks_.published(published.channel, published.message);
+    (published.sharded ? callbacks_.shard_published : callbacks_.published)(published.channel,
+                                                                            published.message);
   }
 }
 
@@ -483,12 +501,13 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
   auto reads = reads_.take_answers();
   answers.insert(answers.end(), std::make_move_iterator(reads.begin()),
                  std::make_move_iterator(reads.end()));
+  for (auto& answer : copies_.take_answers()) answers.push_back(std::move(answer));
   return answers;
 }
 
 Instant Replica::next_deadline() const {
   Instant next = std::min({raft_.next_deadline(), reads_.next_deadline(), probe_at_,
-                           session_.next_deadline(bool{last_leader_})});
+                           copies_.next_deadline(), session_.next_deadline(bool{last_leader_})});
   if (link_is_full_) next = std::min(next, world_.now().monotonic + full_link_look);
   if (state::reclaim_backlog() > 0)
     next = std::min(next, world_.now().monotonic + reclaim_interval);

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/node/copies.h"
 #include "coterie/node/gateway.h"
 #include "coterie/node/proposal_queue.h"
 #include "coterie/node/reads.h"
@@ -40,12 +41,14 @@ struct ReplicaOptions {
   uint64_t entry_bytes = 4u << 20;  // a batch is closed above this
   uint64_t apply_bytes_a_turn = 512u << 10;
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
+  uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
 };
 
 class Replica {
  public:
   struct Callbacks {
     std::function<void(const Payload& channel, const Payload& message)> published;
+    std::function<void(const Payload& channel, const Payload& message)> shard_published = {};
     std::function<void(world::LogLevel, std::string)> note;
   };
 
@@ -78,6 +81,11 @@ class Replica {
   void retire() { retired_ = true; }
   // The disk of this node, or of a majority, has no room: see the rule "Log".
   void disks_full(bool own, bool majority);
+
+  Copies& copies() { return copies_; }
+  Copies::Committed last_applied() const;
+  // At least. In a new cluster it is higher than that of the state for a moment.
+  uint16_t level_of_next_write() const;
 
   const raft::Raft& raft() const { return raft_; }
   const state::State& state() const { return state_; }
@@ -124,6 +132,7 @@ class Replica {
   std::deque<Entry> to_apply_;
   Session session_;
   Reads reads_;
+  Copies copies_{world_, log_};
   ProposalQueue proposals_;
   Snapshots snapshots_;
   std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft

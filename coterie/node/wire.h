@@ -26,6 +26,7 @@ inline constexpr GroupId only_group{1};
 struct BootstrapRecord {
   ClusterId cluster;
   raft::Membership membership;
+  uint16_t feature_level = 0;  // that all of them knew then; 0: not recorded
 };
 
 // Sent first on every new connection and again when something in it has changed.
@@ -65,7 +66,32 @@ struct ForwardRefused {
   uint64_t expected = 0;  // 0: not leading, or not ready: send again when a leader is known
 };
 
-using NodeMessage = std::variant<Hello, Forward, ForwardRefused>;
+// The messages below go only to nodes whose Hello names this level or a higher one.
+inline constexpr uint16_t feature_level_of_questions = 4;
+
+// See questions.h.
+struct Question {
+  uint64_t number = 0;
+  int64_t asked_ns = 0;            // by the sender's monotonic clock
+  std::vector<std::string> words;  // none: only the round trip is measured
+};
+struct Answer {
+  uint64_t number = 0;  // both as in the question
+  int64_t asked_ns = 0;
+  Payload reply;  // RESP3
+};
+
+// How far the sender's log has the committed entries. See copies.h.
+struct LogProgress {
+  Index written;
+  Index synced;
+};
+struct ProgressWanted {
+  LogProgress progress;
+};
+
+using NodeMessage =
+    std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

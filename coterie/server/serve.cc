@@ -140,6 +140,8 @@ class Server {
     settings.password = options_.password;
     settings.limits.clients_max = shares_.clients;
     settings.listen = options_.listen.text();
+    settings.personality = options_.personality;
+    settings.sentinel_name = options_.sentinel_name;
     settings.want_turn = [this] { world_->want_turn(); };
     settings.warn = [this](const std::string& line) {
       world_->log(world::LogLevel::warning, line);
@@ -179,7 +181,7 @@ class Server {
     node_->set_addresses(listen.text(), http_ ? http.text() : "");
   }
 
-  // TERM: no new clients, leadership handed over, what is under way answered, the log ended
+  // TERM: no new clients, those that can move told to, leadership handed over, what is under way answered, the log ended
   // cleanly. A second one: only the last.
   void begin_end() {
     if (std::exchange(ending_, true)) {
@@ -188,7 +190,19 @@ class Server {
     }
     world_->log(world::LogLevel::info, "stopping: handing over and draining");
     listener_->stop_accepting();
+    await_moving_clients(world_->now().monotonic + seconds(moving_seconds));
+  }
+
+  void await_moving_clients(Instant give_up) {
+    const Instant now = world_->now().monotonic;
+    if (!hurried_ && now < give_up && hub_->failovers().move_clients()) {
+      // The others must stop naming it as the primary: it accepts no connections.
+      node_->transfer_leadership(NodeId(0));
+      world_->call_at(now + milliseconds(50), [this, give_up] { await_moving_clients(give_up); });
+      return;
+    }
     node_->shut_down([this] { await_last_replies(world_->now().monotonic + end_patience); });
+    if (hurried_) node_->hurry();
   }
 
   void await_last_replies(Instant give_up) {

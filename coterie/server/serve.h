@@ -8,6 +8,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/client/settings.h"
 #include "coterie/store/log/log.h"
 #include "coterie/world/net/address.h"
 #include "coterie/world/world.h"
@@ -30,6 +31,8 @@ struct ServeOptions {
   world::HostPort advertised_listen{"127.0.0.1", 7379};
   world::HostPort advertised_http{"127.0.0.1", 7479};
   std::string data = "./coterie-data/1";  // made when it is not there
+  Personality personality = Personality::any;
+  std::string sentinel_name = "mymaster";
   store::FsyncMode fsync = store::FsyncMode::always;
   Duration request_timeout = seconds(10);
   size_t clients_max = 10'000;  // fewer where the process may not open so many files

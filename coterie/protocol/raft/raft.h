@@ -70,6 +70,7 @@ class Raft {
   uint64_t log_bytes() const;  // of the entries kept in memory
   uint64_t digest() const;     // of all state that matters: equal machines go on equally
 
+  bool hands_over() const { return transfer_.has_value(); }  // its leadership
   NodeId node() const;
   uint64_t incarnation() const;  // a random number of this machine's run; never 0
   Index durable_index() const;   // own log is durable up to here

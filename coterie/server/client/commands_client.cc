@@ -38,15 +38,15 @@ std::string describe(const Hub& hub, const Connection& connection) {
   const Instant now = hub.now().monotonic;
   const Transaction& transaction = connection.transaction();
   return fmt::format(
-      "id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db={} sub={} psub={} ssub=0 "
+      "id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} "
       "qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} tot-mem={} events={} "
       "cmd={} user=default "
       "redir=-1 resp={} lib-name={} lib-ver={}",
       info.id, info.remote, hub.settings().listen, info.name,
       (now - info.created).ns / 1'000'000'000, (now - info.last_active).ns / 1'000'000'000,
-      flags_of(connection), info.db, connection.subscriptions() - connection.patterns().size(),
-      connection.patterns().size(),
+      flags_of(connection), info.db, connection.channels().size(), connection.patterns().size(),
+      connection.shard_channels().size(),
       transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
       connection.input_bytes(), transaction.bytes(), connection.output_bytes(),
       connection.replies_waiting(), connection.output_bytes(),
@@ -277,9 +277,15 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|list",
      .arity = -2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
-     .summary = "The connections of this node.",
+     .summary = "The connections of all nodes.",
      .arguments = "[TYPE (normal|pubsub) | ID <id> [<id> ...]]",
      .run_locally = run_client_list},
+    {.name = "client|maint_notifications",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "Push messages when the leader changes, and before this node stops.",
+     .arguments = "(ON|OFF) [MOVING-ENDPOINT-TYPE <type>]",
+     .run_locally = run_client_maint_notifications},
     {.name = "client|no-evict",
      .arity = 3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,

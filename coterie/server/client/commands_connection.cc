@@ -82,6 +82,7 @@ Outcome run_reset(LocalCall& call) {
   connection.transaction().end();
   connection.unwatch();
   connection.unsubscribe_all();
+  call.hub.failovers().forget(connection.info().id);
   ClientInfo& info = connection.info();
   info.db = 0;
   info.protocol = resp::Protocol::resp2;
@@ -147,9 +148,9 @@ void reply_hello(LocalCall& call) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(info.id));
   reply.bulk("mode");
-  reply.bulk("standalone");
+  reply.bulk(mode_name(call.hub));
   reply.bulk("role");
-  reply.bulk("master");
+  reply.bulk(appears_as_replica(call.hub) ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }

@@ -1,8 +1,9 @@
-// SUBSCRIBE and its kin, and PUBSUB about the subscribers of this node. PUBLISH goes through the
+// SUBSCRIBE and its kin, and this node's part of PUBSUB (other_nodes.h). PUBLISH goes through the
 // log (execute.cc), and messages come from it (Hub::on_published).
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
 
@@ -13,25 +14,27 @@ namespace {
 using enum state::CommandFlag;
 using state::CommandDefinition;
 
-// One kind of subscription: to channels, or to patterns.
+// One kind of subscription: to channels, patterns or shard channels.
 struct Kind {
   std::string_view subscribed, unsubscribed;
   Connection::Names& (Connection::*names)();
-  bool (Subscriptions::*add)(std::string_view, ClientId);
-  bool (Subscriptions::*remove)(std::string_view, ClientId);
+  Subscription table;
 };
 
-const Kind channel_kind{"subscribe", "unsubscribe", &Connection::channels,
-                        &Subscriptions::add_channel, &Subscriptions::remove_channel};
-const Kind pattern_kind{"psubscribe", "punsubscribe", &Connection::patterns,
-                        &Subscriptions::add_pattern, &Subscriptions::remove_pattern};
+const Kind channel_kind{"subscribe", "unsubscribe", &Connection::channels, Subscription::channel};
+const Kind pattern_kind{"psubscribe", "punsubscribe", &Connection::patterns, Subscription::pattern};
+const Kind shard_kind{"ssubscribe", "sunsubscribe", &Connection::shard_channels,
+                      Subscription::shard_channel};
 
-void confirm(Connection& connection, std::string_view what, const std::string_view* name) {
+void confirm(Connection& connection, const Kind& kind, std::string_view what,
+             const std::string_view* name) {
+  const size_t shards = connection.shard_channels().size();
+  const size_t count = &kind == &shard_kind ? shards : connection.subscriptions() - shards;
   ReplyBuilder out;
   out.push(3);
   out.bulk(what);
   name != nullptr ? out.bulk(*name) : out.null();
-  out.integer(static_cast<int64_t>(connection.subscriptions()));
+  out.integer(static_cast<int64_t>(count));
   connection.push(out.take());
 }
 
@@ -52,9 +55,9 @@ Outcome subscribe(LocalCall& call, const Kind& kind) {
       }
       names.emplace(name);
       connection.subscription_bytes += bytes;
-      (call.hub.subscriptions().*kind.add)(name, connection.info().id);
+      call.hub.subscriptions().add(kind.table, name, connection.info().id);
     }
-    confirm(connection, kind.subscribed, &name);
+    confirm(connection, kind, kind.subscribed, &name);
   }
   return Outcome::done;
 }
@@ -66,38 +69,40 @@ Outcome unsubscribe(LocalCall& call, const Kind& kind) {
   const auto leave = [&](std::string_view name) {
     if (const auto found = names.find(name); found != names.end()) {
       connection.subscription_bytes -= name.size() + subscription_overhead;
-      (call.hub.subscriptions().*kind.remove)(name, connection.info().id);
+      call.hub.subscriptions().remove(kind.table, name, connection.info().id);
       names.erase(found);
     }
-    confirm(connection, kind.unsubscribed, &name);
+    confirm(connection, kind, kind.unsubscribed, &name);
   };
   if (call.words.size() > 1) {
     for (std::string_view name : call.words.subspan(1)) leave(name);
   } else if (names.empty()) {
-    confirm(connection, kind.unsubscribed, nullptr);
+    confirm(connection, kind, kind.unsubscribed, nullptr);
   } else {
     while (!names.empty()) leave(std::string(*names.begin()));
   }
   return Outcome::done;
 }
 
+template <Subscription kind>
 Outcome run_pubsub_channels(LocalCall& call) {
   if (call.words.size() > 3) {
-    call.reply.error("ERR wrong number of arguments for 'pubsub|channels' command");
+    call.reply.error(wrong_arity_error(command_table().find(call.words)->name));
     return Outcome::done;
   }
-  const auto channels =
-      call.hub.subscriptions().channels_matching(call.words.size() == 3 ? call.words[2] : "*");
+  const auto channels = call.hub.subscriptions().channels_matching(
+      call.words.size() == 3 ? call.words[2] : "*", kind);
   call.reply.array(channels.size());
   for (const std::string& channel : channels) call.reply.bulk(channel);
   return Outcome::done;
 }
 
+template <Subscription kind>
 Outcome run_pubsub_numsub(LocalCall& call) {
   const Words channels = call.words.subspan(2);
   call.reply.array(channels.size() * 2);
   for (std::string_view channel : channels) {
-    const auto* subscribers = call.hub.subscriptions().subscribers(channel);
+    const auto* subscribers = call.hub.subscriptions().subscribers(channel, kind);
     call.reply.bulk(channel);
     call.reply.integer(subscribers == nullptr ? 0 : static_cast<int64_t>(subscribers->size()));
   }
@@ -113,25 +118,39 @@ Outcome run_subscribe(LocalCall& call) { return subscribe(call, channel_kind); }
 Outcome run_unsubscribe(LocalCall& call) { return unsubscribe(call, channel_kind); }
 Outcome run_psubscribe(LocalCall& call) { return subscribe(call, pattern_kind); }
 Outcome run_punsubscribe(LocalCall& call) { return unsubscribe(call, pattern_kind); }
+Outcome run_ssubscribe(LocalCall& call) { return subscribe(call, shard_kind); }
+Outcome run_sunsubscribe(LocalCall& call) { return unsubscribe(call, shard_kind); }
 
 constexpr CommandDefinition pubsub_subcommands[] = {
     {.name = "pubsub|channels",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
-     .summary = "The channels that have subscribers on this node.",
+     .summary = "The channels that have subscribers.",
      .arguments = "[<pattern>]",
-     .run_locally = run_pubsub_channels},
+     .run_locally = run_pubsub_channels<Subscription::channel>},
     {.name = "pubsub|numpat",
      .arity = 2,
      .flags = flag_pubsub | flag_loading | flag_stale,
-     .summary = "The number of patterns that have subscribers on this node.",
+     .summary = "The number of patterns that have subscribers.",
      .run_locally = run_pubsub_numpat},
     {.name = "pubsub|numsub",
      .arity = -2,
      .flags = flag_pubsub | flag_loading | flag_stale,
-     .summary = "The number of subscribers of each channel on this node.",
+     .summary = "The number of subscribers of each channel.",
      .arguments = "[<channel> ...]",
-     .run_locally = run_pubsub_numsub},
+     .run_locally = run_pubsub_numsub<Subscription::channel>},
+    {.name = "pubsub|shardchannels",
+     .arity = -2,
+     .flags = flag_pubsub | flag_loading | flag_stale,
+     .summary = "The shard channels that have subscribers.",
+     .arguments = "[<pattern>]",
+     .run_locally = run_pubsub_channels<Subscription::shard_channel>},
+    {.name = "pubsub|shardnumsub",
+     .arity = -2,
+     .flags = flag_pubsub | flag_loading | flag_stale,
+     .summary = "The number of subscribers of each shard channel.",
+     .arguments = "[<shardchannel> ...]",
+     .run_locally = run_pubsub_numsub<Subscription::shard_channel>},
     state::help_of("pubsub|help"),
 };
 
@@ -176,9 +195,30 @@ constexpr CommandDefinition definitions[] = {
      .name = "pubsub",
      .arity = -2,
      .group = "pubsub",
-     .summary = "About the subscribers of this node.",
-     .arguments = "CHANNELS [pattern] | NUMSUB [channel ...] | NUMPAT",
+     .summary = "About the subscribers of all nodes.",
+     .arguments =
+         "CHANNELS [pattern] | NUMSUB [channel ...] | NUMPAT | SHARDCHANNELS [pattern] | ...",
      .subcommands = pubsub_subcommands},
+    {.number = 806,
+     .name = "ssubscribe",
+     .arity = -2,
+     .flags = flag_pubsub | flag_noscript | flag_loading | flag_stale | flag_refused_in_multi |
+              flag_runs_subscribed,
+     .keys = state::all_keys<state::key_not_key>,
+     .group = "pubsub",
+     .summary = "Listens to shard channels.",
+     .arguments = "shardchannel [shardchannel ...]",
+     .run_locally = run_ssubscribe},
+    {.number = 807,
+     .name = "sunsubscribe",
+     .arity = -1,
+     .flags = flag_pubsub | flag_noscript | flag_loading | flag_stale | flag_refused_in_multi |
+              flag_runs_subscribed,
+     .keys = state::all_keys<state::key_not_key>,
+     .group = "pubsub",
+     .summary = "Stops listening to shard channels; to all without arguments.",
+     .arguments = "[shardchannel ...]",
+     .run_locally = run_sunsubscribe},
 };
 
 }  // namespace

@@ -38,7 +38,8 @@ bool has_local_items(const std::vector<TransactionItem>& items) {
 void exec_here(LocalCall& call, ExecPlan plan) {
   ReplyBuilder empty;
   empty.array(0);
-  call.connection.answer(call.connection.resolve(plan, empty.take()));
+  Reply reply = call.connection.resolve(plan, empty.take());
+  call.connection.answer_for_all_nodes(std::move(plan), std::move(reply));
 }
 
 void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {

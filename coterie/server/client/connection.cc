@@ -179,6 +179,7 @@ void Connection::on_answer(uint64_t sequence, Reply reply) {
   if (pending.plan != nullptr) {
     const std::unique_ptr<ReplyPlan> plan = std::move(pending.plan);
     reply = std::visit([&](auto& kind) { return resolve(kind, std::move(reply)); }, *plan);
+    if (!hub_.other_nodes().complete({info_.id, sequence}, reply)) return;
   }
   const size_t bound = hub_.limits().output_bytes_max;
   if (reply.size() > bound) {
@@ -298,9 +299,12 @@ void Connection::unwatch() {
 
 void Connection::unsubscribe_all() {
   for (const std::string& channel : channels_)
-    hub_.subscriptions().remove_channel(channel, info_.id);
+    hub_.subscriptions().remove(Subscription::channel, channel, info_.id);
   for (const std::string& pattern : patterns_)
-    hub_.subscriptions().remove_pattern(pattern, info_.id);
+    hub_.subscriptions().remove(Subscription::pattern, pattern, info_.id);
+  for (const std::string& channel : shard_channels_)
+    hub_.subscriptions().remove(Subscription::shard_channel, channel, info_.id);
+  shard_channels_.clear();
   channels_.clear();
   patterns_.clear();
   subscription_bytes = 0;

@@ -131,6 +131,14 @@ class Connection {
   void push(const Reply& message);
   // Answers in order of the commands; for replies that are known now.
   void answer(Reply reply);
+  // The same, with the replies of the other nodes merged in where the command, or a command of the
+  // transaction, is about all of them (other_nodes.h).
+  void answer_for_all_nodes(const state::CommandDefinition& command, Words words, Reply own);
+  void answer_for_all_nodes(const ReplyPlan& plan, Reply own);
+  // The reply will be given to on_answer with the number that is returned; rule 4.
+  uint64_t answer_later(node::Ticket ticket = 0);
+  // The reply is that of the ticket, which may wait for ever, as BLPOP does.
+  void block_on(node::Ticket ticket);
   // Through the log; rule 1 and 2. REQUIRES: !reads_under_way()
   void ask_log(const state::CommandDefinition& command, uint8_t db, Words args,
                std::unique_ptr<ReplyPlan> plan = nullptr);
@@ -159,7 +167,11 @@ class Connection {
   Names& patterns() { return patterns_; }
   const Names& channels() const { return channels_; }
   const Names& patterns() const { return patterns_; }
-  size_t subscriptions() const { return channels_.size() + patterns_.size(); }
+  Names& shard_channels() { return shard_channels_; }
+  const Names& shard_channels() const { return shard_channels_; }
+  size_t subscriptions() const {
+    return channels_.size() + patterns_.size() + shard_channels_.size();
+  }
   size_t subscription_bytes = 0;
   void unsubscribe_all();
 
@@ -190,6 +202,7 @@ class Connection {
   void flush();
   void finish();
   void send(const Reply& reply);
+  void answer_when_complete(Reply own);
   void check_output();
   void account_input();
   void account_memory();
@@ -219,7 +232,7 @@ class Connection {
   size_t watched_bytes_ = 0;
   // A WATCH was answered with an error: EXEC must not succeed unguarded.
   bool watch_failed_ = false;
-  Names channels_, patterns_;
+  Names channels_, patterns_, shard_channels_;
 
   // Reads of this turn whose route is not decided yet (rule 2); their words are views into the
   // input.

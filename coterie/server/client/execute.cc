@@ -120,8 +120,8 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
     transaction_.queue_local(words);
   } else {
     if (const std::string error = check_nested(command, args); !error.empty()) return refuse(error);
-    command.number == state::number::publish ? transaction_.queue_publish(command, args)
-                                             : transaction_.queue_state(command, args);
+    publishes(command) ? transaction_.queue_publish(command, args)
+                       : transaction_.queue_state(command, args);
   }
   const ConnectionLimits& limits = hub_.limits();
   if (transaction_.encoded().size() > limits.transaction_bytes_max ||
@@ -139,7 +139,7 @@ Outcome Connection::answer_locally(const CommandDefinition& command, Words words
   ReplyBuilder reply;
   LocalCall call{hub_, *this, words, reply};
   if (run_local(command, call) == Outcome::held) return Outcome::held;
-  if (reply.size() > 0) answer(reply.take());
+  if (reply.size() > 0) answer_for_all_nodes(command, words, reply.take());
   return Outcome::done;
 }
 
@@ -165,8 +165,8 @@ Outcome Connection::write(const CommandDefinition& command, Words args) {
   if (replies_.reads_under_way() > 0) return Outcome::held;
   if (command.kind != CommandClass::blocking) {
     std::unique_ptr<ReplyPlan> plan;
-    if (command.number == state::number::publish)
-      plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0])});
+    if (publishes(command))
+      plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0]), published_to(command)});
     ask_log(command, info_.db, args, std::move(plan));
     return Outcome::done;
   }
@@ -183,6 +183,7 @@ void Connection::ask_log(const CommandDefinition& command, uint8_t db, Words arg
                          std::unique_ptr<ReplyPlan> plan) {
   COTERIE_ASSERT(replies_.reads_under_way() == 0);
   decide_reads(Route::log);
+  if (plan != nullptr) hub_.other_nodes().ask({info_.id, replies_.end_sequence()}, *plan);
   PendingReply pending;
   pending.route = Route::log;
   pending.plan = std::move(plan);
@@ -209,11 +210,45 @@ void Connection::ask_read(const CommandDefinition& command, uint8_t db, Words ar
   hub_.expect(ticket, *this, replies_.push(std::move(pending)));
 }
 
+uint64_t Connection::answer_later(node::Ticket ticket) {
+  PendingReply pending;
+  pending.ticket = ticket;
+  pending.silent = silent();
+  pending.protocol = info_.protocol;
+  barrier_ = true;
+  return replies_.push(std::move(pending));
+}
+
+void Connection::block_on(node::Ticket ticket) {
+  if (end_of_input_) {
+    ending_ = true;
+    return hub_.gateway().cancel(ticket);
+  }
+  hub_.expect(ticket, *this, answer_later(ticket));
+  blocking_ = true;
+}
+
+void Connection::answer_for_all_nodes(const CommandDefinition& command, Words words, Reply own) {
+  hub_.other_nodes().ask({info_.id, replies_.end_sequence()}, command, words);
+  answer_when_complete(std::move(own));
+}
+
+void Connection::answer_for_all_nodes(const ReplyPlan& plan, Reply own) {
+  hub_.other_nodes().ask({info_.id, replies_.end_sequence()}, plan);
+  answer_when_complete(std::move(own));
+}
+
+void Connection::answer_when_complete(Reply own) {
+  if (hub_.other_nodes().complete({info_.id, replies_.end_sequence()}, own))
+    return answer(std::move(own));
+  answer_later();
+}
+
 // --- From the node's answer to the reply.
 
 Reply Connection::resolve(PublishPlan& plan, Reply answer) {
   if (is_error(answer)) return answer;
-  return reply_integer(hub_.subscriptions().receivers(plan.channel));
+  return reply_integer(hub_.subscriptions().receivers(plan.channel, plan.kind));
 }
 
 Reply Connection::resolve(WatchPlan& plan, Reply answer) {
@@ -251,8 +286,8 @@ Reply Connection::resolve(ExecPlan& plan, Reply answer) {
     }
     out.raw(reply.view());
   };
-  const auto receivers = [&](std::string_view channel) {
-    return hub_.subscriptions().receivers(channel);
+  const auto receivers = [&](const TransactionItem& publish) {
+    return hub_.subscriptions().receivers(publish.words[0], publish.published_to);
   };
   Reply reply = weave(answer, plan.items, local, receivers);
   if (!protocol_changed) return reply;

@@ -36,10 +36,19 @@ Hub::Hub(Settings settings)
   queued_ = queued.take();
 }
 
+// Of n nodes the k-th gives out the ids k, k + n, k + 2n ...: no two clients of a cluster share one.
+void Hub::attach(node::Gateway& gateway) {
+  gateway_ = &gateway;
+  const node::NodeStatus status = gateway.status();
+  nodes_ = std::max<size_t>(status.members.size(), 1);
+  for (const node::MemberStatus& member : status.members)
+    next_id_ += member.node < status.node ? 1 : 0;
+}
+
 std::unique_ptr<Connection> Hub::accept(std::string remote, ConnectionHost& host) {
   COTERIE_ASSERT(gateway_ != nullptr);
   ClientInfo info;
-  info.id = ++last_id_;
+  info.id = std::exchange(next_id_, next_id_ + nodes_);
   info.created = now_.monotonic;
   info.last_active = now_.monotonic;
   info.authenticated = settings_.password.empty();
@@ -61,7 +70,11 @@ std::unique_ptr<Connection> Hub::accept(std::string remote, ConnectionHost& host
   return connection;
 }
 
-void Hub::remove(Connection& connection) { connections_.erase(connection.info().id); }
+void Hub::remove(Connection& connection) {
+  other_nodes_.forget(connection.info().id);
+  failovers_.forget(connection.info().id);
+  connections_.erase(connection.info().id);
+}
 
 Connection* Hub::find(ClientId id) const {
   const auto found = connections_.find(id);
@@ -104,7 +117,9 @@ void Hub::turn(Now now) {
   check_load();
   keep_memory_limit();
   share_input();
+  failovers_.turn();
   resume_held();
+  other_nodes_.end_turn();
 }
 
 // Whose turn it is to send when the clients' incomplete requests have reached their bound.
@@ -209,6 +224,16 @@ class Message {
 }  // namespace
 
 void Hub::on_published(const Payload& channel, const Payload& message) {
+  deliver(channel.view(), message.view(), Audience::all);
+}
+
+void Hub::on_shard_published(const Payload& channel, const Payload& message) {
+  deliver(channel.view(), message.view(), Audience::shard);
+}
+
+void Hub::deliver(std::string_view channel, std::string_view message, Audience audience) {
+  const bool shard = audience == Audience::shard;
+  const Subscription kind = shard ? Subscription::shard_channel : Subscription::channel;
   const auto send = [&](const std::set<ClientId>& clients, Message& form) {
     for (ClientId id : clients) {
       Connection* connection = find(id);
@@ -217,23 +242,25 @@ void Hub::on_published(const Payload& channel, const Payload& message) {
       ++counters_.messages_delivered;
     }
   };
-  if (const std::set<ClientId>* direct = subscriptions_.subscribers(channel.view())) {
+  if (const std::set<ClientId>* direct = subscriptions_.subscribers(channel, kind)) {
     ReplyBuilder out(channel.size() + message.size() + 64);
     out.push(3);
-    out.bulk("message");
-    out.bulk(channel.view());
-    out.bulk(message.view());
+    out.bulk(shard ? "smessage" : "message");
+    out.bulk(channel);
+    out.bulk(message);
     Message form(out.take());
     send(*direct, form);
   }
+  if (shard) return;
   subscriptions_.each_matching(
-      channel.view(), [&](std::string_view pattern, const std::set<ClientId>& clients) {
+      channel, [&](std::string_view pattern, const std::set<ClientId>& clients) {
+        if (audience == Audience::without_wildcard && pattern.starts_with('*')) return;
         ReplyBuilder out(pattern.size() + channel.size() + message.size() + 80);
         out.push(4);
         out.bulk("pmessage");
         out.bulk(pattern);
-        out.bulk(channel.view());
-        out.bulk(message.view());
+        out.bulk(channel);
+        out.bulk(message);
         Message form(out.take());
         send(clients, form);
       });

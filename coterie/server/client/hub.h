@@ -18,7 +18,9 @@
 #include "coterie/base/time.h"
 #include "coterie/node/gateway.h"
 #include "coterie/server/client/connection.h"
+#include "coterie/server/client/failovers.h"
 #include "coterie/server/client/input_budget.h"
+#include "coterie/server/client/other_nodes.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client/subscriptions.h"
 #include "coterie/store/state/activity.h"
@@ -46,7 +48,7 @@ class Hub final : public node::ClientSink {
   Hub& operator=(const Hub&) = delete;
 
   // Before the first connection. The gateway outlives all connections.
-  void attach(node::Gateway& gateway) { gateway_ = &gateway; }
+  void attach(node::Gateway& gateway);
 
   // A client has connected from `remote` (address:port). Not null; when the client is not welcome,
   // a connection that says so and is closed. The hub outlives it; the host must call
@@ -57,12 +59,19 @@ class Hub final : public node::ClientSink {
   // True while turn() has more to do at once.
   bool has_work() const { return !runnable_.empty(); }
 
+  Payload on_question(const std::vector<std::string>& words) override {
+    return other_nodes_.on_question(words);
+  }
+  void on_answers(node::Ticket ticket, const std::vector<Payload>& answers) override {
+    other_nodes_.on_answers(ticket, answers);
+  }
+  void on_shard_published(const Payload& channel, const Payload& message) override;
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_published(const Payload& channel, const Payload& message) override;
   state::Activity* key_activity() override { return &activity_; }
 
   // --- For connections and their commands.
-  node::Gateway& gateway() { return *gateway_; }
+  node::Gateway& gateway() const { return *gateway_; }
   const Settings& settings() const { return settings_; }
   void change_settings(Settings settings);
   const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
@@ -77,6 +86,16 @@ class Hub final : public node::ClientSink {
   void reset_counters();
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
+  // Sends a message to subscribers on this node.
+  enum class Audience {
+    all,               // of the channel, and of the patterns that match it
+    without_wildcard,  // but not of patterns that begin with *
+    shard,             // of the shard channel
+  };
+  void deliver(std::string_view channel, std::string_view message, Audience audience);
+  size_t nodes() const { return nodes_; }  // of the cluster
+  OtherNodes& other_nodes() { return other_nodes_; }
+  Failovers& failovers() { return failovers_; }
   const Reply& reply_ok() const { return ok_; }
   const Reply& reply_queued() const { return queued_; }
 
@@ -116,11 +135,14 @@ class Hub final : public node::ClientSink {
   Now now_;
   Instant started_;
   bool has_turned_ = false;
-  ClientId last_id_ = 0;
+  size_t nodes_ = 1;
+  ClientId next_id_ = 1;
   std::map<ClientId, Connection*> connections_;
   std::vector<ClientId> runnable_;
   boost::unordered_flat_map<node::Ticket, Expected> expected_;  // looked up only, never walked
   Subscriptions subscriptions_;
+  OtherNodes other_nodes_{*this};
+  Failovers failovers_{*this};
   InputBudget input_;
   state::Activity activity_;
   uint64_t memory_bytes_ = 0;

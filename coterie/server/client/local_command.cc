@@ -10,6 +10,7 @@ using state::CommandDefinition;
 
 // Each at the end of its file.
 std::span<const CommandDefinition> client_commands();       // commands_client.cc
+std::span<const CommandDefinition> cluster_commands();      // commands_cluster.cc
 std::span<const CommandDefinition> command_commands();      // commands_command.cc
 std::span<const CommandDefinition> config_commands();       // commands_config.cc
 std::span<const CommandDefinition> connection_commands();   // commands_connection.cc
@@ -17,6 +18,7 @@ std::span<const CommandDefinition> coterie_commands();      // commands_coterie.
 std::span<const CommandDefinition> info_commands();         // commands_info.cc
 std::span<const CommandDefinition> pubsub_commands();       // commands_pubsub.cc
 std::span<const CommandDefinition> transaction_commands();  // commands_transaction.cc
+std::span<const CommandDefinition> wait_commands();         // commands_wait.cc
 
 namespace {
 
@@ -60,7 +62,8 @@ const state::CommandTable& command_table() {
   static const state::CommandTable table = [] {
     const std::vector<state::CommandTable::Part> parts = {
         client_commands(),  command_commands(), config_commands(), connection_commands(),
-        coterie_commands(), info_commands(),    pubsub_commands(), transaction_commands()};
+        coterie_commands(), info_commands(),    pubsub_commands(), transaction_commands(),
+        cluster_commands(), wait_commands()};
     return state::CommandTable(parts, &state::command_table());
   }();
   return table;

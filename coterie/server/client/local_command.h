@@ -20,6 +20,11 @@ struct LocalCall {
   Words words;          // the command's name first
   ReplyBuilder& reply;  // exactly one reply; or none, when the function has seen to it by itself
   bool in_transaction = false;  // executed by EXEC: it must answer at once
+
+  Outcome refuse(std::string_view error) {
+    reply.error(error);
+    return Outcome::done;
+  }
 };
 
 const state::CommandTable& command_table();

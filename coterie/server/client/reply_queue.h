@@ -20,7 +20,8 @@ namespace coterie::server {
 
 // What is to be done with an answer from the node before it becomes a reply.
 struct PublishPlan {
-  std::string channel;  // the reply is the number of its subscribers here
+  std::string channel;  // the reply is the number of its subscribers
+  Subscription kind = Subscription::channel;
 };
 struct WatchPlan {
   std::vector<WatchedKey> keys;  // to be watched at the revisions that the answer holds

@@ -72,10 +72,20 @@ struct ParameterValue {
 };
 using RewriteFile = std::function<Result<void>(const std::vector<ParameterValue>&)>;
 
+// The kind of Redis that a node appears as: docs/cluster-and-sentinel.md.
+enum class Personality {
+  any,       // a single server in INFO, HELLO and ROLE, which also answers CLUSTER and SENTINEL
+  single,    // and which sends no client to another node
+  cluster,   // cluster mode, and followers say that they are replicas
+  sentinel,  // followers say so too
+};
+
 struct Settings {
   ConnectionLimits limits;
   std::string password;        // empty: none is asked for
   bool protected_mode = true;  // without a password, clients from other machines are refused
+  Personality personality = Personality::any;
+  std::string sentinel_name = "mymaster";
   std::string version = "0.1.0";
   std::string listen;  // the address that clients connect to, for CLIENT LIST and INFO
   size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited

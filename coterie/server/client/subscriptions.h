@@ -3,6 +3,7 @@
 // served in the same order everywhere.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -14,46 +15,39 @@ namespace coterie::server {
 
 using ClientId = uint64_t;
 
+// Shard channels have names of their own, which no pattern matches.
+enum class Subscription : uint8_t { channel, pattern, shard_channel };
+
 class Subscriptions {
  public:
-  // False: it was so already.
-  bool add_channel(std::string_view channel, ClientId client) {
-    return add(channels_, channel, client);
-  }
-  bool add_pattern(std::string_view pattern, ClientId client) {
-    return add(patterns_, pattern, client);
-  }
-  bool remove_channel(std::string_view channel, ClientId client) {
-    return remove(channels_, channel, client);
-  }
-  bool remove_pattern(std::string_view pattern, ClientId client) {
-    return remove(patterns_, pattern, client);
-  }
+  using Table = std::map<std::string, std::set<ClientId>, std::less<>>;
 
-  const std::set<ClientId>* subscribers(std::string_view channel) const;  // nullptr: none
+  void add(Subscription kind, std::string_view name, ClientId client);
+  void remove(Subscription kind, std::string_view name, ClientId client);
+  const Table& of(Subscription kind) const { return tables_[static_cast<size_t>(kind)]; }
+
+  // nullptr: none
+  const std::set<ClientId>* subscribers(std::string_view channel,
+                                        Subscription kind = Subscription::channel) const;
   // Calls visit(pattern, subscribers) for the patterns that match the channel, in their order.
   template <class Visit>
   void each_matching(std::string_view channel, Visit&& visit) const {
-    for (const auto& [pattern, clients] : patterns_) {
+    for (const auto& [pattern, clients] : of(Subscription::pattern)) {
       if (matches(pattern, channel)) visit(std::string_view(pattern), clients);
     }
   }
   // How many deliveries a message to this channel makes: a client counts once a subscription that
   // matches.
-  int64_t receivers(std::string_view channel) const;
+  int64_t receivers(std::string_view channel, Subscription kind) const;
 
-  size_t channels() const { return channels_.size(); }
-  size_t patterns() const { return patterns_.size(); }
-  std::vector<std::string> channels_matching(std::string_view pattern) const;
+  size_t channels() const { return of(Subscription::channel).size(); }
+  size_t patterns() const { return of(Subscription::pattern).size(); }
+  std::vector<std::string> channels_matching(std::string_view pattern, Subscription kind) const;
 
  private:
-  using Table = std::map<std::string, std::set<ClientId>, std::less<>>;
-  static bool add(Table& table, std::string_view name, ClientId client);
-  static bool remove(Table& table, std::string_view name, ClientId client);
   static bool matches(std::string_view pattern, std::string_view text);
 
-  Table channels_;
-  Table patterns_;
+  std::array<Table, 3> tables_;
 };
 
 }  // namespace coterie::server

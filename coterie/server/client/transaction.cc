@@ -52,6 +52,7 @@ void Transaction::queue_publish(const state::CommandDefinition& command,
   if (broken_) return;
   queue_state(command, args);
   items_.back().kind = TransactionItem::Kind::publish;
+  items_.back().published_to = published_to(command);
   items_.back().words.emplace_back(args[0]);
   bytes_ += args[0].size();
   only_state_ = false;
@@ -72,7 +73,7 @@ void Transaction::queue_local(std::span<const std::string_view> words) {
 
 Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
             const std::function<void(const std::vector<std::string>&, ReplyBuilder&)>& local,
-            const std::function<int64_t(std::string_view)>& receivers) {
+            const std::function<int64_t(const TransactionItem&)>& receivers) {
   std::string_view rest = answer.view();
   if (rest.empty() || rest[0] != '*' || rest.starts_with("*-1")) return answer;
   rest.remove_prefix(rest.find('\n') + 1);
@@ -87,7 +88,7 @@ Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
     const std::string_view element = rest.substr(0, size);
     rest.remove_prefix(size);
     if (item.kind == TransactionItem::Kind::publish && element.starts_with(':')) {
-      out.integer(receivers(item.words[0]));
+      out.integer(receivers(item));
     } else {
       out.raw(element);
     }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "coterie/base/reply.h"
+#include "coterie/server/client/subscriptions.h"
 #include "coterie/store/state/command.h"
 #include "coterie/store/state/transaction.h"
 
@@ -26,8 +27,18 @@ struct TransactionItem {
     local,    // words: to be executed here
   };
   Kind kind = Kind::state;
+  Subscription published_to = Subscription::channel;
   std::vector<std::string> words;
 };
+
+// Of the commands for the state, PUBLISH and SPUBLISH.
+inline bool publishes(const state::CommandDefinition& command) {
+  return (command.flags & state::flag_pubsub) != 0;
+}
+inline Subscription published_to(const state::CommandDefinition& command) {
+  return command.number == state::number::publish ? Subscription::channel
+                                                  : Subscription::shard_channel;
+}
 
 struct WatchedKey {
   uint8_t db = 0;
@@ -81,6 +92,6 @@ class Transaction {
 Reply weave(
     const Reply& answer, const std::vector<TransactionItem>& items,
     const std::function<void(const std::vector<std::string>& words, ReplyBuilder& out)>& local,
-    const std::function<int64_t(std::string_view channel)>& receivers);
+    const std::function<int64_t(const TransactionItem& publish)>& receivers);
 
 }  // namespace coterie::server

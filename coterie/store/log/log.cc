@@ -66,6 +66,10 @@ void Log::close(std::function<void()> done) { impl_->close(std::move(done)); }
 bool Log::full() const { return impl_->full(); }
 Duration Log::recent_sync() const { return impl_->gauge.recent(); }
 uint64_t Log::durable_number() const { return impl_->durable_number; }
+uint64_t Log::synced_number() const {
+  return impl_->unsynced.empty() && !impl_->syncing ? impl_->durable_number : impl_->synced_number;
+}
+void Log::sync() { impl_->sync_wanted_number = impl_->durable_number; }
 uint64_t Log::bytes_on_disk() const { return impl_->segments.bytes_on_disk(); }
 
 }  // namespace coterie::store

@@ -152,6 +152,10 @@ class Log {
   // of the last flush().
   Duration recent_sync() const;
   uint64_t durable_number() const;
+  // The writes up to this number are synced; under FsyncMode::always it is durable_number().
+  uint64_t synced_number() const;
+  // Has flush() sync the writes up to durable_number(), whatever the FsyncMode.
+  void sync();
   uint64_t bytes_on_disk() const;  // of the segments, the prepared one included
 
  private:

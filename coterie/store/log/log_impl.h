@@ -137,6 +137,8 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   // Segments with writes that are not synced, and the lowest index among those.
   std::map<uint32_t, Index> unsynced;
   bool syncing = false;
+  uint64_t synced_number = 0;
+  uint64_t sync_wanted_number = 0;
   Index compact_to;
   struct {
     uint64_t submitted = 0;

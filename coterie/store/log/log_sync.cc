@@ -15,12 +15,14 @@ void Log::Impl::sync_segments(std::function<void()> done) {
   struct Outstanding {
     size_t count = 1;
     LogEnd end;
+    uint64_t number = 0;
     std::map<uint32_t, Index> lows;
     uint64_t resets = 0;
     std::function<void()> done;
   };
   auto outstanding = std::make_shared<Outstanding>();
   outstanding->end = segments.end();
+  outstanding->number = durable_number;
   outstanding->lows = std::exchange(unsynced, {});
   outstanding->resets = resets.written;
   outstanding->done = std::move(done);
@@ -28,6 +30,7 @@ void Log::Impl::sync_segments(std::function<void()> done) {
     if (!result) return log.fail_with(result.error());
     if (--outstanding->count > 0) return;
     log.syncing = false;
+    log.synced_number = outstanding->number;
     log.synced_end = outstanding->end;
     for (const auto& [sequence, low] : outstanding->lows) log.segments.lower(sequence, low);
     log.resets.durable = outstanding->resets;

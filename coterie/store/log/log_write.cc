@@ -64,8 +64,8 @@ void Log::Impl::submit(Instant now) {
   became_idle();
   try_again(now);
   if (!in_round) begin_round();
-  if (options.fsync == FsyncMode::interval && !unsynced.empty() && !syncing &&
-      now - synced_at >= options.sync_interval) {
+  const bool due = options.fsync == FsyncMode::interval && now - synced_at >= options.sync_interval;
+  if ((due || sync_wanted_number > synced_number) && !unsynced.empty() && !syncing) {
     synced_at = now;
     gauge.submitted();
     sync_segments([this] { gauge.completed(); });

@@ -233,8 +233,9 @@ void flushall(Execution& x) {
 
 // Subscribers are at every node, so their number is not known where the entry is applied: the
 // connection that asked puts that of its own node in place of the zero.
+template <bool sharded>
 void publish(Execution& x) {
-  x.publish(x.arg(0), x.arg(1));
+  x.publish(x.arg(0), x.arg(1), sharded);
   x.reply().integer(0);
 }
 
@@ -362,7 +363,18 @@ constexpr CommandDefinition definitions[] = {
      .group = "pubsub",
      .summary = "Sends a message to the subscribers of a channel on every node.",
      .arguments = "channel message",
-     .run = publish},
+     .run = publish<false>},
+    {.number = 808,
+     .name = "spublish",
+     .arity = 3,
+     .flags = flag_fast | flag_pubsub | flag_loading | flag_stale,
+     .kind = CommandClass::write,
+     .feature_level = 4,
+     .keys = one_key<key_not_key>,
+     .group = "pubsub",
+     .summary = "Sends a message to the subscribers of a shard channel on every node.",
+     .arguments = "shardchannel message",
+     .run = publish<true>},
     {.number = 1100,
      .name = "dbsize",
      .arity = 1,

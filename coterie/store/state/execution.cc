@@ -193,9 +193,9 @@ void Execution::pushed(std::string_view key) {
   pushed.emplace_back(db_, Bytes(key));
 }
 
-void Execution::publish(std::string_view channel, std::string_view message) {
+void Execution::publish(std::string_view channel, std::string_view message, bool sharded) {
   COTERIE_ASSERT(context_.published != nullptr);
-  context_.published->push_back({Payload::copy_of(channel), Payload::copy_of(message)});
+  context_.published->push_back({Payload::copy_of(channel), Payload::copy_of(message), sharded});
 }
 
 bool Execution::block(std::span<const std::string_view> keys, int64_t deadline_ms) {

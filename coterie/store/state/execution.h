@@ -151,7 +151,7 @@ class Execution {
   // LPUSH and its kin call it for each key they pushed to. Waiters are served after the command, or
   // after the whole EXEC it stands in.
   void pushed(std::string_view key);
-  void publish(std::string_view channel, std::string_view message);
+  void publish(std::string_view channel, std::string_view message, bool sharded = false);
 
   // Blocking. A blocking handler first tries to be served, by serving_key() alone if there is one,
   // else by its keys in order; when there is nothing to have it calls block(). True: it waits, and

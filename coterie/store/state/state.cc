@@ -59,6 +59,16 @@ uint64_t State::expiring_in(uint8_t db) const {
 }
 uint64_t State::memory_bytes() const { return impl_->keyspace.memory_bytes(); }
 
+State::SlotKeys State::keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const {
+  SlotKeys keys{data().keyspace.slot_size(db, slot), {}};
+  data().keyspace.visit_slot(db, slot, 0, [&](const Record& record) {
+    if (keys.first.size() == most) return false;
+    keys.first.push_back(record.key.view());
+    return true;
+  });
+  return keys;
+}
+
 std::optional<SessionView> State::session(SessionId id) const {
   const Session* session = impl_->sessions.find(id);
   if (session == nullptr) return std::nullopt;

@@ -69,6 +69,7 @@ struct SessionOpened {
 struct Published {
   Payload channel;
   Payload message;
+  bool sharded = false;  // by SPUBLISH, whose channels are apart from the others
 };
 
 // What an applied entry brings about outside of the state.
@@ -126,6 +127,13 @@ class State {
   uint64_t keys_in(uint8_t db) const;
   uint64_t expiring_in(uint8_t db) const;  // of keys_in() those that have a time to live
   uint64_t memory_bytes() const;           // estimate of what keys and values take
+
+  // With the expired that are not removed yet. The views hold until the state changes.
+  struct SlotKeys {
+    uint64_t count = 0;
+    std::vector<std::string_view> first;  // `most` of them at most
+  };
+  SlotKeys keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const;
 
   std::optional<SessionView> session(SessionId id) const;
   std::vector<SessionId> sessions_of(NodeId node) const;

@@ -1,0 +1,162 @@
+// See failovers.h. The push messages have the form that redis-py and node-redis read.
+#include "coterie/server/client/failovers.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/client/errors.h"
+#include "coterie/server/client/hub.h"
+#include "coterie/server/client/local_command.h"
+
+namespace coterie::server {
+
+namespace {
+
+constexpr std::string_view the_only_shard = "[\"1\"]";
+
+bool takes_pushes(const Connection& connection) {
+  return connection.info().protocol == resp::Protocol::resp3;
+}
+
+// Libraries move by swapping the socket for a new one: what the old one has set up since its
+// handshake would be lost unnoticed. A closed connection they notice.
+bool can_move(const Connection& connection, uint8_t first_db) {
+  return takes_pushes(connection) && connection.subscriptions() == 0 && !connection.blocked() &&
+         !connection.transaction().active() && connection.watched().empty() &&
+         connection.info().db == first_db;
+}
+
+}  // namespace
+
+void Failovers::turn() {
+  const NodeId leader = hub_.gateway().leader();
+  if (leader) lost_at_.reset();
+  if (!leader && !lost_at_) lost_at_ = hub_.now().monotonic;
+  if (leader != leader_) {
+    if (leader_) push_failover(true);
+    leader_ = leader;
+    if (leader) {
+      push_failover(false);
+      announce(Topology(hub_).primary);
+    }
+  }
+  if (waiting_.empty() || electing()) return;
+  const Topology topology(hub_);
+  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+    Connection* connection = hub_.find(waiting.client);
+    if (connection == nullptr) continue;
+    ReplyBuilder reply;
+    waiting.describe(hub_, topology, reply);
+    connection->on_answer(waiting.sequence, reply.take());
+  }
+}
+
+bool Failovers::electing() const {
+  return !hub_.gateway().leader() &&
+         (!lost_at_ || hub_.now().monotonic - *lost_at_ < election_patience);
+}
+
+Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
+  if (!call.in_transaction && electing()) {
+    waiting_.push_back({call.connection.info().id, call.connection.answer_later(), describe});
+  } else {
+    describe(hub_, Topology(hub_), call.reply);
+  }
+  return Outcome::done;
+}
+
+// Libraries count the two messages, so each listener gets both or none.
+void Failovers::push_failover(bool begins) {
+  ReplyBuilder out;
+  out.push(begins ? 4 : 3);
+  out.bulk(begins ? "FAILING_OVER" : "FAILED_OVER");
+  out.integer(++last_number_);
+  if (begins) out.integer(election_patience.ns / seconds(1).ns);
+  out.bulk(the_only_shard);
+  const Payload message = out.take();
+  for (auto& [client, listener] : listeners_) {
+    Connection& connection = *hub_.find(client);
+    if (takes_pushes(connection) && std::exchange(listener.failing_over, begins) != begins)
+      connection.deliver(message);
+  }
+}
+
+void Failovers::announce(const Endpoint& primary) {
+  const std::optional<Endpoint> former = std::exchange(announced_, primary);
+  if (!former || former->node == primary.node) return;
+  const std::string& name = hub_.settings().sentinel_name;
+  publish("+switch-master", fmt::format("{} {} {} {} {}", name, former->host, former->port,
+                                        primary.host, primary.port));
+  publish("+slave", fmt::format("slave {} {} {} @ {} {} {}", former->address(), former->host,
+                                former->port, name, primary.host, primary.port));
+}
+
+// Who subscribes to * at a server does not expect the events of a Sentinel.
+void Failovers::publish(std::string_view channel, const std::string& message) {
+  const Personality personality = hub_.settings().personality;
+  if (personality == Personality::sentinel) hub_.deliver(channel, message, Hub::Audience::all);
+  if (personality == Personality::any)
+    hub_.deliver(channel, message, Hub::Audience::without_wildcard);
+}
+
+void Failovers::notify(const ClientInfo& client, bool wants_endpoint) {
+  Listener& listener = listeners_[client.id];
+  listener.wants_endpoint = wants_endpoint;
+  listener.db = client.db;
+}
+
+bool Failovers::move_clients() {
+  const Topology topology(hub_);
+  const std::vector<Endpoint> nodes = topology.all();
+  const auto target = std::find_if(nodes.begin(), nodes.end(), [&](const Endpoint& node) {
+    return node.online && node.node != topology.self.node;
+  });
+  if (target == nodes.end()) return false;
+  // A pool knows by the number that its connections tell it of one event.
+  if (moving_number_ == 0) moving_number_ = ++last_number_;
+  bool any = false;
+  for (auto& [client, listener] : listeners_) {
+    Connection& connection = *hub_.find(client);
+    // node-redis splits the endpoint at its first colon, which an IPv6 address does not survive.
+    if (listener.wants_endpoint && target->host.find(':') != std::string::npos) continue;
+    if (!listener.moving && can_move(connection, listener.db)) {
+      listener.moving = true;
+      ReplyBuilder out;
+      out.push(4);
+      out.bulk("MOVING");
+      out.integer(moving_number_);
+      out.integer(moving_seconds);
+      listener.wants_endpoint ? out.bulk(target->address()) : out.null();
+      connection.deliver(resp::convert(out.take(), resp::Protocol::resp3));
+    }
+    any = any || listener.moving;
+  }
+  return any;
+}
+
+Outcome run_client_maint_notifications(LocalCall& call) {
+  const Words words = call.words;
+  if (call.hub.settings().personality == Personality::single)
+    return call.refuse(unknown_subcommand_error("client", words[1]));
+  const bool on = same_word(words[2], "on");
+  const bool has_type = words.size() == 5 && same_word(words[3], "moving-endpoint-type");
+  if ((!on && !same_word(words[2], "off")) || (words.size() > 3 && !has_type))
+    return call.refuse(syntax_error);
+  // A node has one address, whichever kind is asked for.
+  const auto is = [&](std::string_view type) { return has_type && same_word(words[4], type); };
+  if (has_type && !is("internal-ip") && !is("internal-fqdn") && !is("external-ip") &&
+      !is("external-fqdn") && !is("none"))
+    return call.refuse(syntax_error);
+  if (!on) {
+    call.hub.failovers().forget(call.connection.info().id);
+  } else if (takes_pushes(call.connection)) {
+    call.hub.failovers().notify(call.connection.info(), !is("none"));
+  } else {
+    return call.refuse("ERR maintenance notifications need RESP3: send HELLO 3 first");
+  }
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+}  // namespace coterie::server

@@ -1,0 +1,70 @@
+// What clients learn of a change of leader, and of the stop of their node: the events of Sentinel
+// (+switch-master), and the push messages of CLIENT MAINT_NOTIFICATIONS. Those who ask for the
+// primary during an election wait for its result, as their writes do.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coterie/server/client/connection.h"
+#include "coterie/server/client/topology.h"
+
+namespace coterie::server {
+
+// A node that has known no leader for this long says that the primary is down.
+inline constexpr Duration election_patience = seconds(2);
+// A node that stops serves the clients that were told to move for this long at most.
+inline constexpr int64_t moving_seconds = 3;
+
+class Failovers {
+ public:
+  explicit Failovers(Hub& hub) : hub_(hub) {}
+
+  void turn();
+
+  // Replies with what `describe` writes: now, or when the election under way has ended.
+  using Describe = void (*)(const Hub& hub, const Topology& topology, ReplyBuilder& reply);
+  Outcome reply_about_primary(LocalCall& call, Describe describe);
+
+  // CLIENT MAINT_NOTIFICATIONS ON and OFF.
+  void notify(const ClientInfo& client, bool wants_endpoint);
+  void forget(ClientId client) { listeners_.erase(client); }
+
+  // The node is about to stop: sends MOVING to those who can move and have not been told. Returns
+  // whether any who were told are still here.
+  bool move_clients();
+
+ private:
+  struct Listener {
+    bool wants_endpoint = true;
+    uint8_t db = 0;  // when it asked
+    bool failing_over = false;
+    bool moving = false;
+  };
+  struct Waiting {
+    ClientId client;
+    uint64_t sequence;
+    Describe describe;
+  };
+
+  bool electing() const;
+  void push_failover(bool begins);
+  void announce(const Endpoint& primary);
+  void publish(std::string_view channel, const std::string& message);
+
+  Hub& hub_;
+  NodeId leader_;                      // as of the last turn
+  std::optional<Instant> lost_at_;     // since when there is none
+  std::optional<Endpoint> announced_;  // the last primary
+  int64_t last_number_ = 0;            // of a notification
+  int64_t moving_number_ = 0;
+  std::map<ClientId, Listener> listeners_;
+  std::vector<Waiting> waiting_;  // one for a connection at most
+};
+
+Outcome run_client_maint_notifications(LocalCall& call);
+
+}  // namespace coterie::server
