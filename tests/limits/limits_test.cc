@@ -15,6 +15,7 @@
 #include "coterie/base/test_golden.h"
 #include "coterie/node/session.h"
 #include "coterie/protocol/raft/io.h"
+#include "coterie/server/client/other_nodes.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client_listener.h"
 #include "coterie/server/http/http_server.h"
@@ -83,6 +84,10 @@ Group requests() {
         "one entry of the log, with the watched keys"},
        {"the same in memory, until `EXEC`", bytes(clients.transaction_memory_max),
         "`EXEC` is refused", "many small commands take more than their bytes"},
+       {"a question to another node, or its answer (`PUBSUB`, `CLIENT LIST`)",
+        bytes(node::question_bytes_max), "error", "the link carries the log too"},
+       {"different ones in a transaction", count(server::questions_per_transaction_max),
+        "the rest counts this node's clients only", "all nodes work on them at once"},
        {"watched keys",
         fmt::format("{}, {} of names", count(clients.watched_max),
                     bytes(clients.watched_bytes_max)),

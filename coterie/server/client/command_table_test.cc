@@ -95,9 +95,11 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
   ASSERT_NE(redis, nullptr);
   FakeNode node;
   TestClient client(node.hub);
-  const std::set<std::string> of_redis_7_2 = {"client|no-touch", "client|setinfo"};
+  const std::set<std::string> of_redis_7_2 = {"client|no-touch", "client|setinfo",
+                                              "client|maint_notifications", "cluster|myshardid"};
   for (const CommandDefinition* command : command_table().all()) {
     if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;
+    if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};
     const ReplyValue ours = ReplyValue::parse(client.call(words)).elements.at(0);
     const ReplyValue theirs = ReplyValue::parse(redis->ask(words)).elements.at(0);
