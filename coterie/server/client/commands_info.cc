@@ -1,5 +1,5 @@
 // INFO and ROLE. Clients decide by redis_version, role, maxmemory_policy and a few more; the truth
-// about the cluster is under # Coterie. Every node says master, for every node takes writes.
+// about the cluster is under # Coterie. What a node says of its role is in topology.h.
 #include <set>
 #include <string>
 
@@ -37,13 +37,13 @@ std::string server_section(const Facts& facts) {
   const int64_t uptime = (facts.hub.now().monotonic - facts.hub.started()).ns / 1'000'000'000;
   return fmt::format(
       "# "
-      "Server\r\nredis_version:7.2.0\r\nredis_mode:standalone\r\ncoterie_version:{}\r\narch_bits:{}"
+      "Server\r\nredis_version:7.2.0\r\nredis_mode:{}\r\ncoterie_version:{}\r\narch_bits:{}"
       "\r\n"
       "process_id:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nserver_time_usec:{}\r\nuptime_in_seconds:{}"
       "\r\nuptime_in_days:{}\r\n",
-      facts.hub.settings().version, sizeof(void*) * 8, facts.status.process_id,
-      facts.status.replica, port_of(facts.hub.settings().listen), facts.hub.now().wall.ms * 1000,
-      uptime, uptime / 86'400);
+      mode_name(facts.hub), facts.hub.settings().version, sizeof(void*) * 8,
+      facts.status.process_id, facts.status.replica, port_of(facts.hub.settings().listen),
+      facts.hub.now().wall.ms * 1000, uptime, uptime / 86'400);
 }
 
 std::string clients_section(const Facts& facts) {
@@ -121,16 +121,12 @@ std::string stats_section(const Facts& facts) {
 }
 
 std::string replication_section(const Facts& facts) {
-  return fmt::format(
-      "# "
-      "Replication\r\nrole:master\r\nconnected_slaves:0\r\nmaster_failover_state:no-"
-      "failover\r\nmaster_replid:{}\r\n"
-      "master_repl_offset:{}\r\n",
-      facts.status.cluster, facts.status.applied);
+  return "# Replication\r\n" + replication_info(facts.hub);
 }
 
-// The sharded kind, which Coterie is not: a client for one server is the right one.
-std::string cluster_section(const Facts& /*facts*/) { return "# Cluster\r\ncluster_enabled:0\r\n"; }
+std::string cluster_section(const Facts& facts) {
+  return fmt::format("# Cluster\r\ncluster_enabled:{:d}\r\n", mode_name(facts.hub) == "cluster");
+}
 
 std::string keyspace_section(const Facts& facts) {
   std::string text = "# Keyspace\r\n";
@@ -198,10 +194,7 @@ Outcome run_info(LocalCall& call) {
 }
 
 Outcome run_role(LocalCall& call) {
-  call.reply.array(3);
-  call.reply.bulk("master");
-  call.reply.integer(static_cast<int64_t>(call.hub.gateway().status().applied.value));
-  call.reply.array(0);
+  reply_role(call.hub, call.reply);
   return Outcome::done;
 }
 
@@ -221,7 +214,7 @@ constexpr CommandDefinition definitions[] = {
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale,
      .kind = state::CommandClass::cluster,
      .group = "server",
-     .summary = "The role as Redis clients expect it: master on every node.",
+     .summary = "The role as Redis clients expect it: by default master on every node.",
      .run_locally = run_role},
 };
 
