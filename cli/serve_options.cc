@@ -16,7 +16,7 @@
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[15] = {
+const ServeSetting serve_settings[16] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
@@ -42,6 +42,8 @@ const ServeSetting serve_settings[15] = {
      "the name by which Sentinel clients ask for the primary"},
     {"log-level", &ServeSettings::log_level, "debug|info|warning|error", "how much is logged"},
     {"log-format", &ServeSettings::log_format, "text|json", "how it is logged"},
+    {"enable-debug-command", &ServeSettings::enable_debug_command, "no|local|yes",
+     "who may send DEBUG: nobody, clients on this machine, or all"},
     {"insecure-network", &ServeSettings::insecure_network, "",
      "let --cluster and --http be reached from other machines. There is no encryption and no "
      "password on them: whoever "
@@ -152,11 +154,13 @@ ServeSettings without_slips(ServeSettings settings) {
   for (std::string ServeSettings::*value :
        {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
         &ServeSettings::request_timeout, &ServeSettings::maxclients, &ServeSettings::log_level,
-        &ServeSettings::log_format, &ServeSettings::insecure_network})
+        &ServeSettings::log_format, &ServeSettings::enable_debug_command,
+        &ServeSettings::insecure_network})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::log_level,
-        &ServeSettings::log_format, &ServeSettings::insecure_network})
+        &ServeSettings::log_format, &ServeSettings::enable_debug_command,
+        &ServeSettings::insecure_network})
     settings.*word = in_lower_case(settings.*word);
   return settings;
 }
@@ -276,6 +280,11 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_TRY(format, one_of<LogFormat>("--log-format", settings.log_format,
                                         {{"text", LogFormat::text}, {"json", LogFormat::json}}));
   options.log_format = format;
+  using enum server::DebugAccess;
+  COTERIE_TRY(debug,
+              one_of<server::DebugAccess>("--enable-debug-command", settings.enable_debug_command,
+                                          {{"no", no}, {"local", local}, {"yes", yes}}));
+  options.debug_access = debug;
   COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
                                      {{"true", true}, {"false", false}}));
   static_cast<void>(insecure);

@@ -29,6 +29,7 @@ struct ServeSettings {
   std::string sentinel_name = "mymaster";
   std::string log_level = "info";
   std::string log_format = "text";
+  std::string enable_debug_command = "no";
   std::string insecure_network = "false";
 };
 
@@ -39,7 +40,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[15];
+extern const ServeSetting serve_settings[16];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

@@ -22,6 +22,7 @@
 
 namespace coterie::state {
 class Activity;
+class Observer;
 class State;
 }  // namespace coterie::state
 
@@ -50,6 +51,8 @@ class ClientSink {
   virtual void on_answers(Ticket /*ticket*/, const std::vector<Payload>& /*answers*/) {}
   // As on_published, for SPUBLISH.
   virtual void on_shard_published(const Payload& /*channel*/, const Payload& /*message*/) {}
+  // Who is told of the commands that are executed; it outlives the node. nullptr: nobody.
+  virtual state::Observer* observer() { return nullptr; }
   // A message published anywhere in the cluster, at its place in the log.
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
@@ -80,6 +83,16 @@ struct MemoryUse {
   std::string_view allocator = {};  // empty: not known
 };
 
+// Of this node's snapshots, since it was started.
+struct SaveStatus {
+  WallTime last;         // when the last one was durable; else the start
+  uint64_t changes = 0;  // commands that have changed something since that one
+  uint64_t made = 0;
+  bool failed = false;  // the last attempt
+  std::optional<Duration> last_took;
+  std::optional<Duration> running_for;  // none: none is being made, or asked for
+};
+
 struct NodeStatus {
   NodeId node;
   int64_t process_id = 0;
@@ -90,6 +103,8 @@ struct NodeStatus {
   Term term;
   Index commit, applied, first, last;
   Index snapshot;
+  SaveStatus saves;
+  uint64_t waiting = 0;  // requests of its clients that have their place in a line (BLPOP)
   uint64_t keys = 0;
   uint64_t log_bytes = 0;
   uint64_t data_bytes = 0;  // an estimate, from keys and values alone
@@ -123,6 +138,14 @@ class Gateway {
   // The client is gone: no reply is wanted. A waiting BLPOP is taken out of the line by an entry; a
   // write already on its way is still applied.
   virtual void cancel(Ticket ticket) = 0;
+  // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
+  // unless it is served before. False: it does not wait there.
+  virtual bool unblock(Ticket /*ticket*/) { return false; }
+  // Answered when a snapshot with all that is applied now is durable. It is made even if the ticket
+  // is cancelled. None: the node is in no cluster yet.
+  virtual std::optional<Ticket> save() { return {}; }
+  // For the observer: of the request of this node's session that is being applied. 0: none.
+  virtual Ticket ticket_of(uint64_t /*number*/) const { return 0; }
   // Bytes of requests that wait for an answer: connections stop reading from their clients above a
   // bound.
   virtual uint64_t pending_bytes() const = 0;

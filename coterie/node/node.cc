@@ -261,6 +261,12 @@ Ticket Node::read(const state::CommandDefinition& definition, uint8_t db,
 
 void Node::cancel(Ticket ticket) { replica_ ? replica_->cancel(ticket) : early_.cancel(ticket); }
 
+std::optional<Ticket> Node::save() {
+  if (!replica_) return {};
+  replica_->save(next_ticket_);
+  return next_ticket_++;
+}
+
 uint64_t Node::pending_bytes() const {
   return replica_ ? replica_->pending_bytes() : early_.pending_bytes();
 }

@@ -57,6 +57,9 @@ class Node : public world::Process, public Gateway {
   Ticket read(const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale) override;
   void cancel(Ticket ticket) override;
+  bool unblock(Ticket ticket) override { return replica_ && replica_->unblock(ticket); }
+  std::optional<Ticket> save() override;
+  Ticket ticket_of(uint64_t number) const override { return replica_->session().ticket_of(number); }
   uint64_t pending_bytes() const override;
   size_t arguments_max() const override;
   const state::State* local_state() const override {

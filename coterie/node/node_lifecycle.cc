@@ -197,6 +197,7 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
              sink_.on_shard_published(channel, message);
            },
        .note = [this](world::LogLevel level, std::string text) { world_.log(level, text); }});
+  replica_->observe_by(sink_.observer());
   phase_ = Phase::running;
   for (const auto& [node, peer] : peers_) {
     if (peer.heard && same_cluster(node)) replica_->on_hello(peer.hello);
@@ -285,6 +286,8 @@ NodeStatus Node::status() const {
     status.first = raft->first_index();
     status.last = raft->last_index();
     status.snapshot = raft->snapshot().index;
+    status.saves = replica_->save_status();
+    status.waiting = replica_->session().waiting();
     status.log_bytes = raft->log_bytes();
     status.applied = replica_->state().applied();
     status.keys = replica_->state().keys();

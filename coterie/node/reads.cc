@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/store/state/observer.h"
 
 namespace coterie::node {
 
@@ -113,6 +114,7 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
   COTERIE_ASSERT(command.has_value());
   std::vector<std::string_view> args(command->argc());
   for (uint32_t i = 0; i < command->argc(); ++i) args[i] = command->arg(i);
+  if (state::Observer* observer = state.observer()) observer->set_origin({{}, read.ticket, true});
   if (state::is_long_read(state, *read.definition, command->db(), args)) {
     COTERIE_COVERAGE_MARK("reads: a long read in slices");
     long_reads_.emplace_back(
@@ -158,6 +160,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
       it = rounds_.erase(it);
     }
   }
+  if (state::Observer* observer = state.observer()) observer->clear_origin();
   if (!early.empty()) {
     take_back({std::move(early), 0, {}, now.monotonic, false});
     retry_at_ = now.monotonic + retry_interval;

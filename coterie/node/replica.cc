@@ -9,6 +9,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
 
 namespace coterie::node {
@@ -102,7 +103,22 @@ void Replica::read(Ticket ticket, const state::CommandDefinition& definition, ui
 }
 
 void Replica::cancel(Ticket ticket) {
-  if (!reads_.cancel(ticket) && !copies_.cancel(ticket)) session_.cancel(ticket, world_.now());
+  if (!saves_.cancel(ticket) && !reads_.cancel(ticket) && !copies_.cancel(ticket))
+    session_.cancel(ticket, world_.now());
+}
+
+bool Replica::unblock(Ticket ticket) {
+  world_.want_turn();
+  return session_.unblock(ticket, world_.now());
+}
+
+void Replica::save(Ticket ticket) {
+  world_.want_turn();
+  saves_.submit(ticket, state_.applied());
+}
+
+SaveStatus Replica::save_status() const {
+  return saves_.status(state_.revision(), snapshots_.making(), world_.now());
 }
 
 void Replica::on_message(NodeId, raft::Message&& message) {
@@ -375,6 +391,7 @@ void Replica::end_turn() {
   apply_committed();
   reads_.serve(state_, level_of_all(), now);
   copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
+  saves_.answer_up_to(raft_.snapshot().index, now);
   snapshot_if_due();
   const bool more = snapshots_.work(snapshot_bytes_a_turn);
   if (more || chunk_waits() || !to_apply_.empty() || !effects_.empty() || reads_.wants_turn() ||
@@ -427,12 +444,14 @@ void Replica::apply_committed() {
 
 void Replica::apply(const Entry& entry) {
   applied_.clear();
+  if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
   state_.apply(entry, applied_);
   if (entry.kind == EntryKind::membership) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))
       applied_membership_ = *membership;
   }
-  for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, world_.now());
+  const Now now = world_.now();
+  for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, now);
   for (SessionId closed : applied_.closed) session_.closed(closed);
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
   for (const state::Published& published : applied_.published) {
@@ -445,7 +464,8 @@ void Replica::snapshot_if_due() {
   if (snapshots_.making() || snapshots_.receiving()) return;
   if (world_.now().monotonic < snapshot_from_) return;
   const uint64_t log_bytes = raft_.log_bytes();
-  if (log_bytes < options_.snapshot_log_bytes || state_.applied() <= raft_.snapshot().index) return;
+  const bool due = log_bytes >= options_.snapshot_log_bytes || saves_.wanted();
+  if (!due || state_.applied() <= raft_.snapshot().index) return;
   // A follower that is being sent the present one would have to begin again: it is waited for,
   // within bounds.
   const auto& progress = raft_.progress();
@@ -453,11 +473,13 @@ void Replica::snapshot_if_due() {
     return peer.second.snapshotting && peer.second.recently_active;
   });
   if (sending && log_bytes < 4 * options_.snapshot_log_bytes) return;
+  saves_.begun(state_.revision(), world_.now());
   snapshots_.make(state_, COTERIE_MUTANT("snapshot-with-newest-members") ? raft_.membership()
                                                                          : applied_membership_);
 }
 
 void Replica::on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written) {
+  saves_.ended(written, world_.now());
   if (!written && !COTERIE_MUTANT("snapshot-not-written-counts")) {
     COTERIE_COVERAGE_MARK("replica: a snapshot could not be made");
     snapshot_from_ = world_.now().monotonic + snapshot_retry;
@@ -486,6 +508,8 @@ void Replica::on_snapshot_received(const raft::SnapshotPoint& point,
   }
   to_apply_.clear();
   std::erase_if(effects_.committed, [&](const Entry& entry) { return entry.index <= point.index; });
+  state->observe_by(state_.observer());
+  saves_.installed(state->revision(), world_.now());
   state_ = *std::move(state);
   applied_membership_ = point.membership;
   log_.reset(point.index.next());
@@ -502,6 +526,7 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
   answers.insert(answers.end(), std::make_move_iterator(reads.begin()),
                  std::make_move_iterator(reads.end()));
   for (auto& answer : copies_.take_answers()) answers.push_back(std::move(answer));
+  for (auto& saved : saves_.take_answers()) answers.push_back(std::move(saved));
   return answers;
 }
 

@@ -20,6 +20,7 @@
 #include "coterie/node/gateway.h"
 #include "coterie/node/proposal_queue.h"
 #include "coterie/node/reads.h"
+#include "coterie/node/saves.h"
 #include "coterie/node/session.h"
 #include "coterie/node/snapshots.h"
 #include "coterie/node/wire.h"
@@ -65,6 +66,10 @@ class Replica {
   void read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
             std::span<const std::string_view> args, bool stale);
   void cancel(Ticket ticket);
+  bool unblock(Ticket ticket);
+  void save(Ticket ticket);
+  SaveStatus save_status() const;
+  void observe_by(state::Observer* observer) { state_.observe_by(observer); }
 
   void on_message(NodeId from, raft::Message&& message);
   void on_forward(NodeId from, Forward&& forward);
@@ -91,7 +96,9 @@ class Replica {
   const state::State& state() const { return state_; }
   const Session& session() const { return session_; }
   uint64_t pending_bytes() const { return session_.pending_bytes() + reads_.pending_bytes(); }
-  bool idle() const { return session_.pending() == 0 && reads_.pending_bytes() == 0; }
+  bool idle() const {
+    return session_.pending() == 0 && reads_.pending_bytes() == 0 && !saves_.wanted();
+  }
   Instant last_read_granted() const { return reads_.last_granted(); }
 
  private:
@@ -135,6 +142,7 @@ class Replica {
   Copies copies_{world_, log_};
   ProposalQueue proposals_;
   Snapshots snapshots_;
+  Saves saves_{state_.revision(), world_.now()};
   std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft
   Instant chunks_from_{0};            // none are taken before
   Instant snapshot_from_{0};          // none is begun before

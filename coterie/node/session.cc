@@ -62,6 +62,23 @@ void Session::cancel(Ticket ticket, Now now) {
   }
 }
 
+bool Session::unblock(Ticket ticket, Now now) {
+  const auto found = std::ranges::find_if(waiting_, [&](auto one) { return one.second == ticket; });
+  if (ticket == 0 || found == waiting_.end()) return false;
+  submit_cancellation(found->first, now);
+  return true;
+}
+
+size_t Session::waiting() const {
+  return static_cast<size_t>(
+      std::ranges::count_if(waiting_, [](auto one) { return one.second != 0; }));
+}
+
+Ticket Session::ticket_of(uint64_t number) const {
+  const uint64_t position = number - first_number_;
+  return position < requests_.size() && requests_[position].wanted ? requests_[position].ticket : 0;
+}
+
 void Session::release(Request& request) {
   if (std::exchange(request.wanted, false)) pending_bytes_ -= memory_of(request);
 }

@@ -57,6 +57,8 @@ class Session {
   // No reply is wanted any more: what was not sent is forgotten, a waiting request is taken out of
   // its line.
   void cancel(Ticket ticket, Now now);
+  // See Gateway::unblock.
+  bool unblock(Ticket ticket, Now now);
 
   // The blocks to give to the leader now, as one frame; empty: nothing. Called at the end of a turn
   // when a leader is known, until it has nothing more or the link to the leader has enough.
@@ -92,6 +94,10 @@ class Session {
   SessionId id() const { return id_; }
   // The numbers of requests that were sent and whose replies somebody still waits for.
   std::vector<uint64_t> awaited() const;
+  // How many of them wait in the state.
+  size_t waiting() const;
+  // Of a request that is not answered yet. 0: nobody waits for it.
+  Ticket ticket_of(uint64_t number) const;
   // Of requests that somebody waits for. Those whose outcome was given up are not among them: they
   // may stay for as long as there is no majority, but the window bounds them.
   uint64_t pending_bytes() const { return pending_bytes_; }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "coterie/base/payload.h"
+#include "coterie/server/client/socket_facts.h"
 
 namespace coterie::server {
 
@@ -31,6 +32,7 @@ class StreamHost {
   // Bytes taken from output() that the client's socket has not taken yet. When they have become
   // fewer, the stream's on_sent() is called.
   virtual size_t unsent_bytes() const = 0;
+  virtual SocketFacts socket() const { return {}; }
 
  protected:
   ~StreamHost() = default;

@@ -69,8 +69,10 @@ class ClientConnection final : public StreamHost,
 
   void touch() override;
   size_t unsent_bytes() const override { return queue_.bytes(); }
+  SocketFacts socket() const override { return {descriptor_, local, buffer_bytes_}; }
 
   const uint64_t id;
+  std::string local;            // the address that the client has connected to
   world::TimerId timer = 0;     // the listener's: linger or drain
   bool listed_changed = false;  // the listener's: it is in its list already
 
@@ -82,6 +84,7 @@ class ClientConnection final : public StreamHost,
   bool take_output();
 
   world::TcpSocket socket_;
+  int descriptor_ = socket_.native_handle();
   const ClientLimits& limits_;
   ConnectionEvents& events_;
   std::unique_ptr<ByteStream> stream_;

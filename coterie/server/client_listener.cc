@@ -104,9 +104,11 @@ void ClientListener::Impl::on_accepted(TcpSocket socket) {
   world::set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keep_alive_s);
   if (clients_.size() >= limits_.clients_max) return refuse(std::move(socket));
   ++counts_.accepted;
+  const auto local = socket.local_endpoint(error);
   auto connection =
       std::make_shared<ClientConnection>(++last_id_, std::move(socket), limits_, *this);
   const world::HostPort address{remote.address().to_string(), remote.port()};
+  connection->local = world::HostPort{local.address().to_string(), local.port()}.text();
   connection->set_stream(factory_(address.text(), *connection));
   COTERIE_ASSERT(connection->has_stream());
   clients_.emplace(connection->id, connection);

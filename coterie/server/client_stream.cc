@@ -22,6 +22,7 @@ class ClientStream final : public ByteStream, private ConnectionHost {
  private:
   void touch() override { host_.touch(); }
   size_t unsent_bytes() const override { return host_.unsent_bytes(); }
+  SocketFacts socket() const override { return host_.socket(); }
 
   StreamHost& host_;
   std::unique_ptr<Connection> connection_;

@@ -13,6 +13,8 @@
 // Of jemalloc; null where the program was linked without it.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                              void* new_value, size_t new_bytes) noexcept;
+extern "C" __attribute__((weak)) void malloc_stats_print(void (*write)(void*, const char*),
+                                                         void* to, const char* options) noexcept;
 
 namespace coterie::server {
 
@@ -67,6 +69,23 @@ void ProcessMemory::sample(Instant now) {
   if (now - sampled_ < sample_interval) return;
   sampled_ = now;
   peak_bytes_ = std::max(peak_bytes_, allocated_bytes());
+}
+
+void ProcessMemory::add_allocator_facts(ProcessFacts& facts) {
+  if (mallctl == nullptr) return;
+  facts.allocator_active_bytes = ask_allocator<size_t>("stats.active");
+  facts.allocator_resident_bytes = ask_allocator<size_t>("stats.resident");
+}
+
+std::string ProcessMemory::allocator_report() {
+  std::string report;
+  const auto append = [](void* to, const char* text) { *static_cast<std::string*>(to) += text; };
+  if (malloc_stats_print != nullptr) malloc_stats_print(append, &report, nullptr);
+  return report;
+}
+
+void ProcessMemory::return_unused() {
+  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // all arenas
 }
 
 }  // namespace coterie::server

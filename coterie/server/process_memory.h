@@ -9,6 +9,7 @@
 
 #include "coterie/base/time.h"
 #include "coterie/node/gateway.h"
+#include "coterie/server/client/host_process.h"
 
 namespace coterie::server {
 
@@ -19,6 +20,11 @@ class ProcessMemory {
   node::MemoryUse use();
   // For the peak: looks if the last look was long enough ago. Cheap, for every turn.
   void sample(Instant now);
+
+  // Of jemalloc; without it they do nothing. The figures are as of the last use().
+  static void add_allocator_facts(ProcessFacts& facts);
+  static std::string allocator_report();
+  static void return_unused();
 
  private:
   uint64_t peak_bytes_ = 0;

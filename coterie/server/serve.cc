@@ -17,6 +17,7 @@
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/process_memory.h"
+#include "coterie/server/this_process.h"
 #include "coterie/world/net/descriptors.h"
 #include "coterie/world/net/net_world.h"
 
@@ -99,6 +100,7 @@ class Server {
               "LimitNOFILE= under systemd)",
               shares_.clients, options_.clients_max));
     }
+    process_ = std::make_unique<ThisProcess>(*world_, [this] { begin_end(); });
     hub_ = std::make_unique<Hub>(settings());
     node::NodeOptions node_settings = node_options(options_);
     node_settings.memory_use = [this] { return memory_.use(); };
@@ -138,6 +140,8 @@ class Server {
   Settings settings() {
     Settings settings;
     settings.password = options_.password;
+    settings.debug_access = options_.debug_access;
+    settings.process = process_.get();
     settings.limits.clients_max = shares_.clients;
     settings.listen = options_.listen.text();
     settings.personality = options_.personality;
@@ -217,6 +221,7 @@ class Server {
   uint64_t refused_counted_ = 0;
   ProcessMemory memory_;
   std::unique_ptr<world::NetWorld> world_;
+  std::unique_ptr<ThisProcess> process_;
   std::unique_ptr<Hub> hub_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<ClientListener> listener_;

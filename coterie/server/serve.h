@@ -37,6 +37,7 @@ struct ServeOptions {
   Duration request_timeout = seconds(10);
   size_t clients_max = 10'000;  // fewer where the process may not open so many files
   std::string password;         // empty: none is asked for, and clients beyond loopback are refused
+  DebugAccess debug_access = DebugAccess::no;
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
 };

@@ -81,8 +81,15 @@ void expect_same_row(const ReplyValue& ours, const ReplyValue& theirs) {
   EXPECT_EQ(flags_in(ours.elements[2]), flags_in(theirs.elements[2])) << name;
   for (const size_t place : {1, 3, 4, 5}) {
     // Redis 7.0 wants an argument of the command in COMMAND GETKEYS, 7.2 does not.
-    if (name == "command|getkeys" && place == 1) continue;
+    if (name.starts_with("command|getkeys") && place == 1) continue;
     EXPECT_EQ(ours.elements[place].text, theirs.elements[place].text) << name << " " << place;
+  }
+  EXPECT_EQ(flags_in(ours.elements[6]), flags_in(theirs.elements[6])) << name;
+  static const std::set<std::string> other_tips_in_7_2 = {
+      "acl|deluser",    "acl|save",      "acl|setuser", "client|setname", "config|resetstat",
+      "config|rewrite", "latency|reset", "msetnx",      "randomkey",      "scan"};
+  if (!other_tips_in_7_2.contains(name)) {
+    EXPECT_EQ(flags_in(ours.elements[7]), flags_in(theirs.elements[7])) << name;
   }
   EXPECT_EQ(keys_in(ours.elements[8]), keys_in(theirs.elements[8])) << name;
 }

@@ -8,6 +8,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/store/state/errors.h"
 #include "coterie/store/state/numbers.h"
 
 namespace coterie::server {
@@ -23,14 +24,30 @@ bool printable_word(std::string_view text) {
 
 std::string flags_of(const Connection& connection) {
   std::string flags;
+  if (connection.info().monitor) flags += 'O';
   if (connection.info().no_evict) flags += 'e';
   if (connection.info().no_touch) flags += 'T';
   if (connection.subscriptions() > 0) flags += 'P';
   if (connection.transaction().active()) flags += 'x';
-  if (connection.blocked()) flags += 'b';
+  if (connection.blocked() || connection.paused()) flags += 'b';
   if (connection.info().stale_reads) flags += 'r';
   if (connection.ending()) flags += 'c';
   return flags.empty() ? "N" : flags;
+}
+
+std::string local_address(const Hub& hub, const Connection& connection) {
+  const SocketFacts socket = connection.socket();
+  return socket.local.empty() ? hub.settings().listen : socket.local;
+}
+
+// Arguments are not copied out of the input, and replies have no buffer of a fixed size.
+std::string buffers_of(const Connection& connection) {
+  const size_t input = connection.input_bytes(), gathered = connection.gathered_output_bytes();
+  const size_t room = connection.socket().receive_buffer_bytes + connection.input_buffer_bytes();
+  return fmt::format(
+      "qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} tot-mem={}",
+      input, room - std::min(room, input), connection.transaction().bytes(), gathered,
+      connection.replies_waiting(), connection.output_bytes(), connection.total_bytes());
 }
 
 std::string describe(const Hub& hub, const Connection& connection) {
@@ -38,22 +55,18 @@ std::string describe(const Hub& hub, const Connection& connection) {
   const Instant now = hub.now().monotonic;
   const Transaction& transaction = connection.transaction();
   return fmt::format(
-      "id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
-      "multi={} qbuf={} "
-      "qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} tot-mem={} events={} "
-      "cmd={} user=default "
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} {} events={}{} cmd={} user=default "
       "redir=-1 resp={} lib-name={} lib-ver={}",
-      info.id, info.remote, hub.settings().listen, info.name,
-      (now - info.created).ns / 1'000'000'000, (now - info.last_active).ns / 1'000'000'000,
-      flags_of(connection), info.db, connection.channels().size(), connection.patterns().size(),
+      info.id, info.remote, local_address(hub, connection), connection.socket().descriptor,
+      info.name, (now - info.created).ns / 1'000'000'000,
+      (now - info.last_active).ns / 1'000'000'000, flags_of(connection), info.db,
+      connection.channels().size(), connection.patterns().size(),
       connection.shard_channels().size(),
       transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
-      connection.input_bytes(), transaction.bytes(), connection.output_bytes(),
-      connection.replies_waiting(), connection.output_bytes(),
-      sizeof(Connection) + connection.input_buffer_bytes() + connection.output_bytes() +
-          transaction.bytes(),
-      connection.wants_input() ? "r" : "", info.last_command, static_cast<int>(info.protocol),
-      info.client_library, info.client_library_version);
+      buffers_of(connection), connection.wants_input() ? "r" : "",
+      connection.output_bytes() > connection.gathered_output_bytes() ? "w" : "", info.last_command,
+      static_cast<int>(info.protocol), info.client_library, info.client_library_version);
 }
 
 bool is_type(const Connection& connection, std::string_view type) {
@@ -105,14 +118,15 @@ Outcome run_client_setinfo(LocalCall& call) {
 
 Outcome list_by_id(LocalCall& call) {
   std::string text;
+  std::set<int64_t> listed;
   for (std::string_view word : call.words.subspan(3)) {
     const auto id = state::parse_integer(word);
     if (!id || *id < 0) {
       call.reply.error("ERR Invalid client ID");
       return Outcome::done;
     }
-    if (const Connection* client = call.hub.find(static_cast<ClientId>(*id)))
-      text += describe(call.hub, *client) + "\n";
+    const Connection* client = call.hub.find(static_cast<ClientId>(*id));
+    if (client != nullptr && listed.insert(*id).second) text += describe(call.hub, *client) + "\n";
   }
   call.reply.raw(resp::reply_text(text).view());
   return Outcome::done;
@@ -182,12 +196,13 @@ Outcome run_client_reply(LocalCall& call) {
 
 struct KillFilter {
   std::optional<ClientId> id;
-  std::string_view remote, listen, type, user;
+  std::optional<std::string_view> remote, listen;
+  std::string_view type, user;
   bool skip_me = true;
 
   bool matches(const Hub& hub, const Connection& client) const {
-    return (!id || client.info().id == *id) && (remote.empty() || client.info().remote == remote) &&
-           (listen.empty() || hub.settings().listen == listen) &&
+    return (!id || client.info().id == *id) && (!remote || client.info().remote == remote) &&
+           (!listen || local_address(hub, client) == listen) &&
            (type.empty() || is_type(client, type)) && (user.empty() || user == "default");
   }
 };
@@ -232,7 +247,7 @@ Outcome run_client_kill(LocalCall& call) {
   }
   int64_t killed = 0;
   for (const auto& [id, client] : call.hub.connections()) {
-    if (!filter.matches(call.hub, *client)) continue;
+    if (client->cut_off() || !filter.matches(call.hub, *client)) continue;
     if (client == &call.connection) {
       if (filter.skip_me) continue;
       client->close_after_replies();
@@ -250,6 +265,49 @@ Outcome run_client_kill(LocalCall& call) {
     call.reply.error("ERR No such client");
   }
   return Outcome::done;
+}
+
+Outcome run_client_unblock(LocalCall& call) {
+  if (call.words.size() > 4) return call.refuse(subcommand_syntax_error(call.words));
+  ReplyBuilder theirs;
+  if (call.words.size() == 3 || same_word(call.words[3], "timeout")) {
+    theirs.null_array();
+  } else if (same_word(call.words[3], "error")) {
+    theirs.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  } else {
+    return call.refuse("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const auto id = state::parse_integer(call.words[2]);
+  if (!id) return call.refuse(state::errors::not_an_integer);
+  Connection* client = call.hub.find(static_cast<ClientId>(*id));
+  call.reply.integer(client != nullptr && client->unblock(theirs.take()) ? 1 : 0);
+  return Outcome::done;
+}
+
+Outcome run_client_pause(LocalCall& call) {
+  if (call.words.size() > 4) return call.refuse(subcommand_syntax_error(call.words));
+  const bool all = call.words.size() == 3 || same_word(call.words[3], "all");
+  if (!all && !same_word(call.words[3], "write"))
+    return call.refuse("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  const auto ms = state::parse_integer(call.words[2]);
+  if (!ms) return call.refuse("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return call.refuse(state::errors::timeout_negative);
+  if (*ms > Pause::duration_max.ms()) return call.refuse(state::errors::timeout_out_of_range);
+  Connection& connection = call.connection;
+  if (!call.in_transaction && connection.waiting()) return Outcome::held;
+  call.hub.begin_pause(all ? Pause::Mode::all : Pause::Mode::writes, milliseconds(*ms));
+  if (call.in_transaction || call.hub.gateway().pending_bytes() == 0) return call.ok();
+  // Writes that are on their way are applied before the OK: any command behind them in the log tells when.
+  const std::string_view any_key = "paused";
+  const auto to_ok = [](Reply answer) { return is_error(answer) ? answer : reply_ok(); };
+  connection.ask_log(*state::command_by_number(state::number::revisions), 0, {&any_key, 1},
+                     std::make_unique<ReplyPlan>(FunctionPlan{to_ok}));
+  return Outcome::done;
+}
+
+Outcome run_client_unpause(LocalCall& call) {
+  call.hub.end_pause();
+  return call.ok();
 }
 
 constexpr CommandDefinition client_subcommands[] = {
@@ -289,7 +347,7 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|no-evict",
      .arity = 3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
-     .summary = "Accepted; nothing is ever evicted.",
+     .summary = "Close this one last when clients together take too much memory.",
      .arguments = "(ON|OFF)",
      .run_locally = run_client_no_evict},
     {.name = "client|no-touch",
@@ -298,6 +356,12 @@ constexpr CommandDefinition client_subcommands[] = {
      .summary = "Accepted; there are no access times.",
      .arguments = "(ON|OFF)",
      .run_locally = run_client_no_touch},
+    {.name = "client|pause",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "Hold back the commands of this node's clients, or only their writes.",
+     .arguments = "<milliseconds> [WRITE|ALL]",
+     .run_locally = run_client_pause},
     {.name = "client|reply",
      .arity = 3,
      .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
@@ -316,6 +380,17 @@ constexpr CommandDefinition client_subcommands[] = {
      .summary = "Give this connection a name.",
      .arguments = "<name>",
      .run_locally = run_client_setname},
+    {.name = "client|unblock",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "End the command that a client waits in, as a timeout or with an error.",
+     .arguments = "<id> [TIMEOUT|ERROR]",
+     .run_locally = run_client_unblock},
+    {.name = "client|unpause",
+     .arity = 2,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "End a pause of writes.",
+     .run_locally = run_client_unpause},
     state::help_of("client|help"),
 };
 

@@ -4,6 +4,9 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
+#include "coterie/server/client/command_traits.h"
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
@@ -16,6 +19,11 @@ namespace {
 using enum state::CommandFlag;
 using enum state::KeyFlag;
 using state::CommandDefinition;
+
+// Of COMMAND INFO and DOCS: each name brings up to some kilobytes, made within one turn.
+constexpr size_t names_max = 1'024;
+constexpr std::string_view too_many_names =
+    "ERR at most 1024 commands can be named: name none for all";
 
 struct FlagName {
   uint32_t flag;
@@ -56,45 +64,6 @@ std::vector<const CommandDefinition*> public_commands() {
     if (command->kind != state::CommandClass::internal) commands.push_back(command);
   }
   return commands;
-}
-
-// By the whole name: "get", "client|list".
-const CommandDefinition* find_whole(std::string_view name) {
-  const size_t bar = name.find('|');
-  if (bar == name.npos) return command_table().find(name);
-  const std::string_view words[] = {name.substr(0, bar), name.substr(bar + 1)};
-  const CommandDefinition* command = command_table().find(words);
-  return command != nullptr && command->name_words == 2 ? command : nullptr;
-}
-
-// A subcommand is of the group of its command.
-std::string_view group_of(const CommandDefinition& command) {
-  if (command.name_words == 1) return command.group;
-  return command_table().find(command.name.substr(0, command.name.find('|')))->group;
-}
-
-// Redis' ACL categories, which are not named as its groups are. None for the group "server".
-std::string_view category_of(std::string_view group) {
-  if (group == "generic") return "keyspace";
-  if (group == "sorted-set") return "sortedset";
-  if (group == "transactions") return "transaction";
-  return group == "server" ? std::string_view{} : group;
-}
-
-std::vector<std::string_view> categories_of(const CommandDefinition& command) {
-  std::vector<std::string_view> categories;
-  const auto add = [&](uint32_t flag, std::string_view name) {
-    if ((command.flags & flag) != 0) categories.push_back(name);
-  };
-  add(flag_write, "write");
-  add(flag_readonly, "read");
-  if (const std::string_view own = category_of(group_of(command)); !own.empty())
-    categories.push_back(own);
-  add(flag_admin, "admin");
-  categories.push_back((command.flags & flag_fast) != 0 ? "fast" : "slow");
-  add(flag_blocking, "blocking");
-  add(flag_admin, "dangerous");
-  return categories;
 }
 
 void reply_words(ReplyBuilder& reply, const std::vector<std::string_view>& words) {
@@ -147,6 +116,7 @@ void reply_keys(ReplyBuilder& reply, const state::KeySpecification& keys) {
 void reply_info(ReplyBuilder& reply, const CommandDefinition& command) {
   const state::KeyRange range = state::plain_key_range(command.keys);
   std::vector<std::string_view> flags = names_of(flag_names, command.flags);
+  if (command.group == "scripting" && !command.keys.empty()) flags.push_back("no_mandatory_keys");
   if (!range.whole) flags.push_back("movablekeys");
   reply.array(10);
   reply.bulk(command.name);
@@ -155,36 +125,62 @@ void reply_info(ReplyBuilder& reply, const CommandDefinition& command) {
   reply.integer(range.first);
   reply.integer(range.last);
   reply.integer(range.step);
-  const std::vector<std::string_view> categories = categories_of(command);
+  std::vector<std::string_view> categories;
+  for (std::string_view category : acl_categories()) {
+    if (in_category(command, category)) categories.push_back(category);
+  }
   reply.set(categories.size());
   for (std::string_view category : categories) reply.simple("@" + std::string(category));
-  reply.array(0);  // tips
+  const std::vector<std::string_view> tips = tips_of(command);
+  reply.set(tips.size());
+  for (std::string_view tip : tips) reply.bulk(tip);
   reply.array(command.keys.size());
   for (const state::KeySpecification& keys : command.keys) reply_keys(reply, keys);
   reply.array(command.subcommands.size());
   for (const CommandDefinition& subcommand : command.subcommands) reply_info(reply, subcommand);
 }
 
+// A block or a choice is named after its first part.
+std::string_view name_of(const Argument& argument) {
+  if (!argument.name.empty()) return argument.name;
+  return argument.token.empty() && !argument.parts.empty() ? name_of(argument.parts[0])
+                                                           : argument.token;
+}
+
+void reply_arguments(ReplyBuilder& reply, const std::vector<Argument>& arguments) {
+  static constexpr std::string_view types[] = {"string", "pure-token", "block", "oneof"};
+  reply.bulk("arguments");
+  reply.array(arguments.size());
+  for (const Argument& argument : arguments) {
+    std::vector<std::string_view> flags;
+    if (argument.optional) flags.emplace_back("optional");
+    if (argument.multiple) flags.emplace_back("multiple");
+    reply.map(3 + (argument.token.empty() ? 0 : 1) + (argument.parts.empty() ? 0 : 1));
+    reply.bulk("name");
+    reply.bulk(name_of(argument));
+    reply.bulk("type");
+    reply.bulk(argument.name == "key" ? "key" : types[static_cast<size_t>(argument.type)]);
+    if (!argument.token.empty()) {
+      reply.bulk("token");
+      reply.bulk(argument.token);
+    }
+    reply.bulk("flags");
+    reply_words(reply, flags);
+    if (!argument.parts.empty()) reply_arguments(reply, argument.parts);
+  }
+}
+
 void reply_docs(ReplyBuilder& reply, const CommandDefinition& command) {
   reply.bulk(command.name);
-  reply.map(command.subcommands.empty() ? 4 : 5);
+  reply.map(4);
   reply.bulk("summary");
   reply.bulk(command.summary);
   reply.bulk("since");
   reply.bulk("0.1.0");
   reply.bulk("group");
   reply.bulk(group_of(command));
-  // As one argument whose name is the whole syntax: what redis-cli shows as a hint.
-  reply.bulk("arguments");
-  reply.array(command.arguments.empty() ? 0 : 1);
-  if (!command.arguments.empty()) {
-    reply.map(2);
-    reply.bulk("name");
-    reply.bulk(command.arguments);
-    reply.bulk("type");
-    reply.bulk("string");
-  }
-  if (command.subcommands.empty()) return;
+  if (command.subcommands.empty())
+    return reply_arguments(reply, parse_arguments(command.arguments));
   reply.bulk("subcommands");
   reply.map(command.subcommands.size());
   for (const CommandDefinition& subcommand : command.subcommands) reply_docs(reply, subcommand);
@@ -203,22 +199,24 @@ Outcome run_command_count(LocalCall& call) {
 }
 
 Outcome run_command_info(LocalCall& call) {
+  if (call.words.size() - 2 > names_max) return call.refuse(too_many_names);
   if (call.words.size() == 2) return run_command(call);
   call.reply.array(call.words.size() - 2);
   for (std::string_view name : call.words.subspan(2)) {
-    const CommandDefinition* command = find_whole(name);
+    const CommandDefinition* command = find_by_whole_name(name);
     command != nullptr ? reply_info(call.reply, *command) : call.reply.null();
   }
   return Outcome::done;
 }
 
 Outcome run_command_docs(LocalCall& call) {
+  if (call.words.size() - 2 > names_max) return call.refuse(too_many_names);
   std::vector<const CommandDefinition*> commands;
   if (call.words.size() == 2) {
     commands = public_commands();
   } else {
     for (std::string_view name : call.words.subspan(2)) {
-      if (const CommandDefinition* command = find_whole(name)) commands.push_back(command);
+      if (const CommandDefinition* command = find_by_whole_name(name)) commands.push_back(command);
     }
   }
   call.reply.map(commands.size());
@@ -239,15 +237,17 @@ Outcome run_command_list(LocalCall& call) {
     call.reply.error(syntax_error);
     return Outcome::done;
   }
+  if (value.size() > call.hub.limits().name_bytes_max)
+    return call.refuse(
+        fmt::format("ERR a filter has at most {} bytes", call.hub.limits().name_bytes_max));
   std::vector<std::string_view> names;
-  for (const CommandDefinition* command : public_commands()) {
-    const std::vector<std::string_view> categories = categories_of(*command);
-    const bool in_category =
-        same_word(value, command->group) ||
-        std::any_of(categories.begin(), categories.end(),
-                    [&](std::string_view category) { return same_word(value, category); });
-    if (by_module || (by_category && !in_category)) continue;
-    if (by_pattern && !state::glob_matches(value, command->name)) continue;
+  const std::string_view category = find_category(value);
+  const std::string pattern = upper_case(value);
+  for (const CommandDefinition* command : commands_and_subcommands()) {
+    const bool belongs =
+        category.empty() ? same_word(value, group_of(*command)) : in_category(*command, category);
+    if (by_module || (by_category && !belongs)) continue;
+    if (by_pattern && !state::glob_matches(pattern, upper_case(command->name))) continue;
     names.push_back(command->name);
   }
   call.reply.array(names.size());
@@ -255,20 +255,39 @@ Outcome run_command_list(LocalCall& call) {
   return Outcome::done;
 }
 
+// Where a specification gives the worst case, the arguments tell what is really done.
+uint16_t flags_for(const CommandDefinition& command, const state::KeySpecification& keys,
+                   Words words) {
+  const auto has = [&](size_t from, std::string_view option) {
+    return std::ranges::any_of(words.subspan(from), [&](auto w) { return same_word(w, option); });
+  };
+  if (command.name == "set" && !has(3, "get")) return key_ow | key_update;
+  if (command.name == "bitfield" && !has(2, "set") && !has(2, "incrby")) return key_ro | key_access;
+  return static_cast<uint16_t>(keys.flags & ~(key_variable_flags | key_incomplete));
+}
+
+template <bool with_flags>
 Outcome run_command_getkeys(LocalCall& call) {
   const Words words = call.words.subspan(2);
   const CommandDefinition* command = command_table().find(words);
-  if (command == nullptr) {
-    call.reply.error("ERR Invalid command specified");
-  } else if (command->keys.empty()) {
-    call.reply.error("ERR The command has no key arguments");
-  } else if (!state::arity_fits(*command, words.size())) {
-    call.reply.error("ERR Invalid number of arguments specified for command");
-  } else if (const auto places = state::find_keys(command->keys, words)) {
-    call.reply.array(places->size());
-    for (size_t place : *places) call.reply.bulk(words[place]);
-  } else {
-    call.reply.error("ERR Invalid arguments specified for command");
+  if (command == nullptr) return call.refuse("ERR Invalid command specified");
+  if (std::ranges::all_of(command->keys,
+                          [](const auto& keys) { return (keys.flags & key_not_key) != 0; }))
+    return call.refuse("ERR The command has no key arguments");
+  if (!state::arity_fits(*command, words.size()))
+    return call.refuse("ERR Invalid number of arguments specified for command");
+  std::vector<std::pair<size_t, uint16_t>> found;
+  for (const state::KeySpecification& keys : command->keys) {
+    const auto places = state::find_keys({&keys, 1}, words);
+    if (!places) return call.refuse("ERR Invalid arguments specified for command");
+    const uint16_t flags = flags_for(*command, keys, words);
+    for (const size_t place : *places) found.emplace_back(place, flags);
+  }
+  call.reply.array(found.size());
+  for (const auto& [place, flags] : found) {
+    if (with_flags) call.reply.array(2);
+    call.reply.bulk(words[place]);
+    if (with_flags) reply_words(call.reply, names_of(key_flag_names, flags));
   }
   return Outcome::done;
 }
@@ -290,7 +309,13 @@ constexpr CommandDefinition command_subcommands[] = {
      .flags = flag_loading | flag_stale,
      .summary = "The keys of a whole command.",
      .arguments = "<command> [<arg> ...]",
-     .run_locally = run_command_getkeys},
+     .run_locally = run_command_getkeys<false>},
+    {.name = "command|getkeysandflags",
+     .arity = -3,
+     .flags = flag_loading | flag_stale,
+     .summary = "The same, each with what is done to it.",
+     .arguments = "<command> [<arg> ...]",
+     .run_locally = run_command_getkeys<true>},
     {.name = "command|info",
      .arity = -2,
      .flags = flag_loading | flag_stale,

@@ -8,6 +8,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/server/client/recorder.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/numbers.h"
 
@@ -44,7 +45,10 @@ bool same_secret(std::string_view given, std::string_view secret) {
 bool authenticate(LocalCall& call, std::string_view user, std::string_view password) {
   const std::string& secret = call.hub.settings().password;
   const bool right = secret.empty() || same_secret(password, secret);
-  if (user != "default" || !right) return false;
+  if (user != "default" || !right) {
+    ++call.hub.counters().passwords_refused;
+    return false;
+  }
   call.connection.set_authenticated(true);
   return true;
 }
@@ -90,6 +94,7 @@ Outcome run_reset(LocalCall& call) {
   info.stale_reads = false;
   info.no_evict = false;
   info.no_touch = false;
+  call.hub.recorder().set_monitor(info, false);
   info.replies = ClientInfo::Replies::on;
   connection.set_authenticated(call.hub.settings().password.empty());
   call.reply.simple("RESET");

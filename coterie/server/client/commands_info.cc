@@ -1,12 +1,19 @@
 // INFO and ROLE. Clients decide by redis_version, role, maxmemory_policy and a few more; the truth
 // about the cluster is under # Coterie. What a node says of its role is in topology.h.
-#include <set>
+//
+// Names and meanings are those of Redis. A field that Coterie has no true value for is left out.
+#include <algorithm>
 #include <string>
 
 #include <fmt/format.h>
 
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/server/client/node_facts.h"
+#include "coterie/server/client/parameters.h"
+#include "coterie/server/client/recorder.h"
+#include "coterie/store/state/cluster_settings.h"
+#include "coterie/store/state/reclaim.h"
 
 namespace coterie::server {
 
@@ -15,17 +22,32 @@ namespace {
 using enum state::CommandFlag;
 using state::CommandDefinition;
 
-struct Facts {
-  const Hub& hub;
-  node::NodeStatus status;
+using Facts = NodeFacts;
+
+// The lines of a section.
+struct Fields {
+  explicit Fields(std::string_view title) : text(fmt::format("# {}\r\n", title)) {}
+
+  template <class Value>
+  void add(std::string_view name, const Value& value) {
+    text += fmt::format("{}:{}\r\n", name, value);
+  }
+  void bytes(std::string_view name, uint64_t value) {
+    text += fmt::format("{0}:{1}\r\n{0}_human:{2}\r\n", name, value, human_bytes(value));
+  }
+  void fraction(std::string_view name, double value, std::string_view unit = {}) {
+    text += fmt::format("{}:{:.2f}{}\r\n", name, value, unit);
+  }
+
+  std::string text;
 };
 
-std::string human_bytes(uint64_t bytes) {
-  static constexpr const char* units[] = {"B", "K", "M", "G", "T"};
-  auto size = static_cast<double>(bytes);
-  size_t unit = 0;
-  while (size >= 1024 && unit + 1 < std::size(units)) size /= 1024, ++unit;
-  return unit == 0 ? fmt::format("{}B", bytes) : fmt::format("{:.2f}{}", size, units[unit]);
+int64_t whole_seconds(std::optional<Duration> duration) {
+  return duration ? duration->ms() / 1'000 : -1;
+}
+
+std::string parameter(const Facts& facts, std::string_view name) {
+  return find_parameter(name)->value(facts.hub.settings(), facts.hub.cluster_settings());
 }
 
 std::string_view port_of(std::string_view address) {
@@ -34,90 +56,187 @@ std::string_view port_of(std::string_view address) {
 }
 
 std::string server_section(const Facts& facts) {
-  const int64_t uptime = (facts.hub.now().monotonic - facts.hub.started()).ns / 1'000'000'000;
-  return fmt::format(
-      "# "
-      "Server\r\nredis_version:7.2.0\r\nredis_mode:{}\r\ncoterie_version:{}\r\narch_bits:{}"
-      "\r\n"
-      "process_id:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nserver_time_usec:{}\r\nuptime_in_seconds:{}"
-      "\r\nuptime_in_days:{}\r\n",
-      mode_name(facts.hub), facts.hub.settings().version, sizeof(void*) * 8,
-      facts.status.process_id, facts.status.replica, port_of(facts.hub.settings().listen),
-      facts.hub.now().wall.ms * 1000, uptime, uptime / 86'400);
+  const Hub& hub = facts.hub;
+  const int64_t uptime = whole_seconds(hub.now().monotonic - hub.started());
+  Fields out("Server");
+  out.add("redis_version", "7.2.0");
+  out.add("redis_git_sha1", "00000000");  // as in a Redis that was not built from its repository
+  out.add("redis_git_dirty", 0);
+  out.add("redis_mode", mode_name(hub));
+  out.add("coterie_version", hub.settings().version);
+  out.add("os", facts.process.system);
+  out.add("arch_bits", sizeof(void*) * 8);
+  out.add("process_id", facts.status.process_id);
+  out.add("run_id", facts.status.replica);
+  out.add("tcp_port", port_of(hub.settings().listen));
+  out.add("server_time_usec", hub.now().wall.ms * 1'000);
+  out.add("uptime_in_seconds", uptime);
+  out.add("uptime_in_days", uptime / 86'400);
+  out.add("executable", facts.process.executable);
+  out.add("io_threads_active", 0);
+  return out.text;
 }
 
+// A client is blocked from when its command has its place in the line, not from when it was sent.
 std::string clients_section(const Facts& facts) {
-  size_t subscribers = 0;
-  for (const auto& [id, connection] : facts.hub.connections())
-    subscribers += connection->subscriptions() > 0 ? 1 : 0;
-  return fmt::format(
-      "# "
-      "Clients\r\nconnected_clients:{}\r\ncluster_connections:0\r\nmaxclients:{}\r\nblocked_"
-      "clients:{}\r\n"
-      "pubsub_clients:{}\r\ntracking_clients:0\r\n",
-      facts.hub.connections().size(), facts.hub.limits().clients_max, facts.hub.blocked_clients(),
-      subscribers);
+  Fields out("Clients");
+  out.add("connected_clients", facts.hub.connections().size());
+  out.add("cluster_connections", 0);
+  out.add("maxclients", facts.hub.limits().clients_max);
+  out.add("client_recent_max_input_buffer", facts.largest_input_bytes);
+  out.add("client_recent_max_output_buffer", facts.largest_output_bytes);
+  out.add("blocked_clients", facts.status.waiting + facts.paused_clients);
+  out.add("pubsub_clients", facts.subscribers);
+  out.add("watching_clients", facts.watching_clients);
+  out.add("tracking_clients", 0);
+  static constexpr std::string_view paused[] = {"none", "write", "all"};
+  out.add("paused_actions", paused[static_cast<size_t>(facts.hub.pause().mode())]);
+  return out.text;
 }
 
-// Names and meanings are those of Redis. The dataset is an estimate from keys and values.
+// The dataset is an estimate from keys and values.
 std::string memory_section(const Facts& facts) {
   const node::MemoryUse& memory = facts.status.memory;
   const uint64_t used = memory.allocated_bytes, peak = memory.allocated_peak_bytes;
-  const auto share = [](uint64_t part, uint64_t whole) {
-    return whole == 0 ? 0.0 : static_cast<double>(part) / static_cast<double>(whole);
+  Fields out("Memory");
+  const auto compare = [&](const std::string& name, uint64_t outer, uint64_t inner) {
+    out.fraction(name + "_ratio", ratio(outer, inner));
+    out.add(name + "_bytes", static_cast<int64_t>(outer - inner));
   };
-  std::string text = "# Memory\r\n";
-  const auto bytes = [&text](std::string_view name, uint64_t value) {
-    text += fmt::format("{}:{}\r\n{}_human:{}\r\n", name, value, name, human_bytes(value));
-  };
-  bytes("used_memory", used);
-  if (memory.resident_bytes > 0) bytes("used_memory_rss", memory.resident_bytes);
-  bytes("used_memory_peak", peak);
-  text += fmt::format("used_memory_peak_perc:{:.2f}%\r\nused_memory_dataset:{}\r\n",
-                      share(used, peak) * 100, facts.status.data_bytes);
-  if (memory.machine_bytes > 0) bytes("total_system_memory", memory.machine_bytes);
-  text += "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
-  if (memory.resident_bytes > 0) {
-    text += fmt::format("mem_fragmentation_ratio:{:.2f}\r\nmem_fragmentation_bytes:{}\r\n",
-                        share(memory.resident_bytes, used),
-                        static_cast<int64_t>(memory.resident_bytes - used));
+  out.bytes("used_memory", used);
+  if (memory.resident_bytes > 0) out.bytes("used_memory_rss", memory.resident_bytes);
+  out.bytes("used_memory_peak", peak);
+  out.fraction("used_memory_peak_perc", 100 * ratio(used, peak), "%");
+  out.add("used_memory_overhead", facts.overhead_bytes());
+  out.add("used_memory_startup", facts.process.startup_bytes);
+  out.add("used_memory_dataset", facts.status.data_bytes);
+  out.fraction("used_memory_dataset_perc",
+               100 * ratio(facts.status.data_bytes, facts.grown_bytes()), "%");
+  if (memory.machine_bytes > 0) out.bytes("total_system_memory", memory.machine_bytes);
+  out.bytes("maxmemory", static_cast<uint64_t>(facts.hub.cluster_settings().maxmemory));
+  out.add("maxmemory_policy", parameter(facts, "maxmemory-policy"));
+  if (const ProcessFacts& process = facts.process; process.allocator_active_bytes > 0) {
+    out.add("allocator_allocated", used);
+    out.add("allocator_active", process.allocator_active_bytes);
+    out.add("allocator_resident", process.allocator_resident_bytes);
+    compare("allocator_frag", process.allocator_active_bytes, used);
+    compare("allocator_rss", process.allocator_resident_bytes, process.allocator_active_bytes);
+    compare("rss_overhead", memory.resident_bytes, process.allocator_resident_bytes);
   }
-  if (!memory.allocator.empty()) text += fmt::format("mem_allocator:{}\r\n", memory.allocator);
-  return text;
+  if (memory.resident_bytes > 0) compare("mem_fragmentation", memory.resident_bytes, used);
+  out.add("mem_not_counted_for_evict", facts.overhead_bytes());
+  out.add("mem_replication_backlog", facts.status.log_bytes);
+  out.add("mem_clients_normal", facts.clients_bytes);
+  if (!memory.allocator.empty()) out.add("mem_allocator", memory.allocator);
+  out.add("active_defrag_running", 0);
+  out.add("lazyfree_pending_objects", state::reclaim_backlog());
+  return out.text;
 }
 
 // While a node has no data yet it answers LOADING: a client that waits for `loading:0` comes when
-// it is served.
+// it is served. A snapshot is both a save and a rewrite of the log.
 std::string persistence_section(const Facts& facts) {
-  return fmt::format(
-      "# "
-      "Persistence\r\nloading:{}\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_"
-      "in_progress:0\r\n"
-      "rdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_last_"
-      "bgrewrite_status:ok\r\n"
-      "aof_last_write_status:{}\r\naof_current_size:{}\r\n",
-      facts.status.role == "starting" ? 1 : 0, facts.status.disk_full ? "err" : "ok",
-      facts.status.log_bytes);
+  const node::SaveStatus& saves = facts.status.saves;
+  Fields out("Persistence");
+  out.add("loading", facts.status.role == "starting" ? 1 : 0);
+  out.add("async_loading", 0);
+  out.add("rdb_changes_since_last_save", saves.changes);
+  out.add("rdb_bgsave_in_progress", saves.running_for ? 1 : 0);
+  out.add("rdb_last_save_time", saves.last.ms / 1'000);
+  out.add("rdb_last_bgsave_status", saves.failed ? "err" : "ok");
+  out.add("rdb_last_bgsave_time_sec", whole_seconds(saves.last_took));
+  out.add("rdb_current_bgsave_time_sec", whole_seconds(saves.running_for));
+  out.add("rdb_saves", saves.made);
+  out.add("aof_enabled", 1);
+  out.add("aof_rewrite_in_progress", saves.running_for ? 1 : 0);
+  out.add("aof_rewrite_scheduled", 0);  // what is asked for counts as in progress
+  out.add("aof_last_rewrite_time_sec", whole_seconds(saves.last_took));
+  out.add("aof_current_rewrite_time_sec", whole_seconds(saves.running_for));
+  out.add("aof_last_bgrewrite_status", saves.failed ? "err" : "ok");
+  out.add("aof_rewrites", saves.made);
+  out.add("aof_last_write_status", facts.status.disk_full ? "err" : "ok");
+  out.add("aof_current_size", facts.status.log_bytes);
+  return out.text;
 }
 
 std::string stats_section(const Facts& facts) {
-  const Counters& counters = facts.hub.counters();
-  return fmt::format(
-      "# "
-      "Stats\r\ntotal_connections_received:{}\r\ntotal_commands_processed:{}\r\ninstantaneous_ops_"
-      "per_sec:{:.0f}\r\n"
-      "total_net_input_bytes:{}\r\ntotal_net_output_bytes:{}\r\nrejected_connections:{}\r\nevicted_"
-      "keys:0\r\n"
-      "evicted_clients:0\r\npubsub_channels:{}\r\npubsub_patterns:{}\r\ntotal_error_replies:{}\r\n"
-      "client_output_buffer_limit_disconnections:{}\r\nprotocol_errors:{}\r\nmessages_delivered:{}"
-      "\r\n"
-      "times_overloaded:{}\r\nincomplete_requests_bytes:{}\r\ntimes_input_full:{}\r\n",
-      counters.connections_accepted + counters.connections_rejected, counters.commands,
-      facts.hub.commands_per_second(), counters.input_bytes, facts.hub.output_bytes(),
-      counters.connections_rejected, facts.hub.subscriptions().channels(),
-      facts.hub.subscriptions().patterns(), counters.error_replies, counters.output_limit_closed,
-      counters.protocol_errors, counters.messages_delivered, counters.turns_overloaded,
-      facts.hub.input().total_bytes(), facts.hub.input().times_full());
+  const Hub& hub = facts.hub;
+  const Counters& counters = hub.counters();
+  const auto& keys = hub.activity().counters;
+  Fields out("Stats");
+  out.add("total_connections_received",
+          counters.connections_accepted + counters.connections_rejected);
+  out.add("total_commands_processed", counters.commands);
+  out.add("instantaneous_ops_per_sec", fmt::format("{:.0f}", hub.per_second().commands));
+  out.add("total_net_input_bytes", counters.input_bytes);
+  out.add("total_net_output_bytes", hub.output_bytes());
+  out.fraction("instantaneous_input_kbps", hub.per_second().input_bytes / 1'024);
+  out.fraction("instantaneous_output_kbps", hub.per_second().output_bytes / 1'024);
+  out.add("rejected_connections", counters.connections_rejected);
+  out.add("expired_keys", keys.expired);
+  out.add("evicted_keys", keys.evicted);
+  out.add("evicted_clients", counters.clients_evicted);
+  out.add("keyspace_hits", keys.hits);
+  out.add("keyspace_misses", keys.misses);
+  out.add("pubsub_channels", hub.subscriptions().channels());
+  out.add("pubsub_patterns", hub.subscriptions().patterns());
+  out.add("latest_fork_usec", 0);  // snapshots need no fork
+  out.add("total_forks", 0);
+  out.add("total_error_replies", counters.error_replies);
+  out.add("acl_access_denied_auth", counters.passwords_refused);
+  out.add("client_output_buffer_limit_disconnections", counters.output_limit_closed);
+  out.add("protocol_errors", counters.protocol_errors);
+  out.add("messages_delivered", counters.messages_delivered);
+  out.add("times_overloaded", counters.turns_overloaded);
+  out.add("incomplete_requests_bytes", hub.input().total_bytes());
+  out.add("times_input_full", hub.input().times_full());
+  return out.text;
+}
+
+std::string cpu_section(const Facts& facts) {
+  const auto lines = [](std::string_view whose, const ProcessorTime& time) {
+    return fmt::format("used_cpu_sys{0}:{1:.6f}\r\nused_cpu_user{0}:{2:.6f}\r\n", whose,
+                       time.system.seconds(), time.user.seconds());
+  };
+  return "# CPU\r\n" + lines("", facts.process.all_threads) +
+         lines("_children", facts.process.children) +
+         lines("_main_thread", facts.process.main_thread);
+}
+
+std::string modules_section(const Facts& /*facts*/) { return Fields("Modules").text; }
+
+std::string commandstats_section(const Facts& facts) {
+  Fields out("Commandstats");
+  for (const auto& [name, counts] : facts.hub.recorder().statistics.commands()) {
+    const auto ns = static_cast<uint64_t>(counts.spent.ns);
+    out.text += fmt::format(
+        "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
+        name, counts.calls, ns / 1'000, ratio(ns, counts.calls) / 1'000, counts.rejected,
+        counts.failed);
+  }
+  return out.text;
+}
+
+std::string errorstats_section(const Facts& facts) {
+  Fields out("Errorstats");
+  for (const auto& [code, count] : facts.hub.recorder().statistics.errors())
+    out.text += fmt::format("errorstat_{}:count={}\r\n", code, count);
+  return out.text;
+}
+
+std::string latencystats_section(const Facts& facts) {
+  Fields out("Latencystats");
+  if (!facts.hub.settings().latency_histograms) return out.text;
+  for (const auto& [name, counts] : facts.hub.recorder().statistics.commands()) {
+    if (counts.latencies.count() == 0) continue;
+    std::string values;
+    for (const double percent : facts.hub.settings().latency_percentiles) {
+      values += fmt::format("{}p{}={:.3f}", values.empty() ? "" : ",", percent,
+                            counts.latencies.percentile(percent).seconds() * 1e6);
+    }
+    out.add(fmt::format("latency_percentiles_usec_{}", name), values);
+  }
+  return out.text;
 }
 
 std::string replication_section(const Facts& facts) {
@@ -162,30 +281,37 @@ std::string coterie_section(const Facts& facts) {
 struct Section {
   std::string_view name;
   std::string (*text)(const Facts&);
+  bool by_default = true;
 };
 
 constexpr Section sections[] = {
-    {"server", server_section},   {"clients", clients_section},
-    {"memory", memory_section},   {"persistence", persistence_section},
-    {"stats", stats_section},     {"replication", replication_section},
-    {"cluster", cluster_section}, {"keyspace", keyspace_section},
+    {"server", server_section},
+    {"clients", clients_section},
+    {"memory", memory_section},
+    {"persistence", persistence_section},
+    {"stats", stats_section},
+    {"replication", replication_section},
+    {"cpu", cpu_section},
+    {"modules", modules_section},
+    {"commandstats", commandstats_section, false},
+    {"errorstats", errorstats_section},
+    {"latencystats", latencystats_section, false},
+    {"cluster", cluster_section},
+    {"keyspace", keyspace_section},
     {"coterie", coterie_section},
 };
 
 Outcome run_info(LocalCall& call) {
-  const auto wanted = [&](std::string_view name) {
-    if (call.words.size() == 1) return true;
-    for (std::string_view word : call.words.subspan(1)) {
-      if (same_word(word, name) || same_word(word, "all") || same_word(word, "default") ||
-          same_word(word, "everything"))
-        return true;
-    }
-    return false;
+  const auto named = [&](std::string_view name) {
+    return std::ranges::any_of(call.words.subspan(1),
+                               [&](auto word) { return same_word(word, name); });
   };
-  const Facts facts{call.hub, call.hub.gateway().status()};
+  const bool all = named("all") || named("everything");
+  const bool defaults = call.words.size() == 1 || named("default");
+  const Facts facts(call.hub);
   std::string text;
   for (const Section& section : sections) {
-    if (!wanted(section.name)) continue;
+    if (!all && !(defaults && section.by_default) && !named(section.name)) continue;
     if (!text.empty()) text += "\r\n";
     text += section.text(facts);
   }
@@ -219,6 +345,26 @@ constexpr CommandDefinition definitions[] = {
 };
 
 }  // namespace
+
+std::string human_bytes(uint64_t bytes) {
+  static constexpr const char* units[] = {"B", "K", "M", "G", "T"};
+  auto size = static_cast<double>(bytes);
+  size_t unit = 0;
+  while (size >= 1024 && unit + 1 < std::size(units)) size /= 1024, ++unit;
+  return unit == 0 ? fmt::format("{}B", bytes) : fmt::format("{:.2f}{}", size, units[unit]);
+}
+
+NodeFacts::NodeFacts(Hub& of)
+    : hub(of), status(of.gateway().status()), process(of.process().facts()) {
+  for (const auto& [id, client] : hub.connections()) {
+    clients_bytes += client->total_bytes();
+    largest_input_bytes = std::max<uint64_t>(largest_input_bytes, client->input_bytes());
+    largest_output_bytes = std::max<uint64_t>(largest_output_bytes, client->output_bytes());
+    if (client->subscriptions() > 0) ++subscribers;
+    if (!client->watched().empty()) ++watching_clients;
+    if (client->paused()) ++paused_clients;
+  }
+}
 
 std::span<const CommandDefinition> info_commands() { return definitions; }
 

@@ -8,6 +8,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
+#include "coterie/server/client/recorder.h"
 
 namespace coterie::server {
 
@@ -50,7 +51,7 @@ void Connection::on_end_of_input() {
     blocking_ = false;
     ending_ = true;
     flush();
-  } else if (!input_waits_) {
+  } else if (!input_waits_ || paused_) {
     ending_ = true;
   }
   finish();
@@ -75,6 +76,7 @@ void Connection::on_disconnect() {
   replies_.clear();
   unsubscribe_all();
   unwatch();
+  hub_.recorder().set_monitor(info_, false);
   transaction_.end();
   hub_.input().update(info_.id, std::exchange(accounted_bytes_, 0), 0, false);
   hub_.account_memory(std::exchange(accounted_memory_, 0), 0);
@@ -120,7 +122,7 @@ void Connection::give_up_request() {
 // Parses and starts what is there, as far as it may be.
 void Connection::process() {
   size_t commands_left = hub_.limits().commands_per_turn_max;
-  input_waits_ = false;
+  input_waits_ = paused_ = false;
   while (!ending_) {
     if (!may_go_on()) {
       input_waits_ = parser_.waiting_bytes() > 0;
@@ -154,7 +156,7 @@ void Connection::process() {
   account_input();
   if (end_of_input_ && !input_waits_) ending_ = true;
   // What is held back has somebody who will take it up.
-  COTERIE_ASSERT(!input_waits_ || !replies_.empty() || hub_.overloaded() || scheduled);
+  COTERIE_ASSERT(!input_waits_ || !replies_.empty() || hub_.overloaded() || scheduled || paused_);
   hub_.check_load();
   flush();
   finish();
@@ -189,7 +191,7 @@ void Connection::on_answer(uint64_t sequence, Reply reply) {
         "has been carried out",
         reply.size(), bound));
   }
-  if (is_error(reply)) ++hub_.counters().error_replies;
+  if (is_error(reply)) hub_.recorder().count_error(reply.view().substr(1));
   replies_.answered(sequence, std::move(reply));
   flush();
   finish();
@@ -202,7 +204,10 @@ void Connection::flush() {
     if (!reply->silent && !closed_) output_.add(reply->reply, reply->protocol);
     replies_.pop_front();
   }
-  if (replies_.empty()) barrier_ = blocking_ = false;
+  if (replies_.empty()) {
+    if (barrier_) info_.last_active = hub_.now().monotonic;  // it was waiting, not idle
+    barrier_ = blocking_ = false;
+  }
   check_output();
 }
 
@@ -215,6 +220,11 @@ size_t Connection::memory_bytes() const {
          (blocking_ ? parser_.waiting_bytes() : 0);
 }
 
+size_t Connection::total_bytes() const {
+  return sizeof(Connection) + socket().receive_buffer_bytes + parser_.buffer_bytes() +
+         output_bytes() + transaction_.bytes() + watched_bytes_ + subscription_bytes;
+}
+
 void Connection::account_memory() {
   const size_t bytes = cut_off_ || disconnected_ ? 0 : memory_bytes();
   hub_.account_memory(std::exchange(accounted_memory_, bytes), bytes);
@@ -223,7 +233,7 @@ void Connection::account_memory() {
 void Connection::check_output() {
   account_memory();
   const ConnectionLimits& limits = hub_.limits();
-  const bool subscriber = subscriptions() > 0;
+  const bool subscriber = subscriptions() > 0 || info_.monitor;
   const size_t bound = subscriber ? limits.output_bytes_subscribed_max : limits.output_bytes_max;
   const size_t bytes = output_bytes();
   if (closed_ || bytes <= bound) return;
@@ -264,7 +274,7 @@ void Connection::push(const Reply& message) {
 }
 
 void Connection::answer(Reply reply) {
-  if (is_error(reply)) ++hub_.counters().error_replies;
+  if (is_error(reply)) hub_.recorder().count_error(reply.view().substr(1));
   if (replies_.empty()) return send(reply);
   PendingReply pending;
   pending.reply = std::move(reply);

@@ -36,6 +36,7 @@
 #include "coterie/server/client/output.h"
 #include "coterie/server/client/reply_queue.h"
 #include "coterie/server/client/settings.h"
+#include "coterie/server/client/socket_facts.h"
 #include "coterie/server/client/subscriptions.h"
 #include "coterie/server/client/transaction.h"
 #include "coterie/server/resp/request_parser.h"
@@ -55,6 +56,7 @@ class ConnectionHost {
   // Bytes taken from output() that have not left yet. The connection's on_sent() is called when
   // they have become fewer.
   virtual size_t unsent_bytes() const = 0;
+  virtual SocketFacts socket() const { return {}; }
 
  protected:
   ~ConnectionHost() = default;
@@ -73,6 +75,8 @@ struct ClientInfo {
   bool stale_reads = false;  // READONLY
   bool no_evict = false;
   bool no_touch = false;
+  bool monitor = false;     // Recorder::set_monitor
+  bool upper_case = false;  // it wrote the name of its last command so
   enum class Replies : uint8_t { on, off, skip_next, skip_this } replies = Replies::on;
   std::string_view last_command = "NULL";  // "client|list"
 };
@@ -145,6 +149,8 @@ class Connection {
   // Past the log. REQUIRES: nothing is under way through it
   void ask_read(const state::CommandDefinition& command, uint8_t db, Words args, bool stale,
                 std::unique_ptr<ReplyPlan> plan);
+  // Ends the command that waits for others, with `reply`. False: none waits.
+  bool unblock(Reply reply);
   // From the node's answer to the reply.
   Reply resolve(PublishPlan& plan, Reply answer);
   Reply resolve(WatchPlan& plan, Reply answer);
@@ -187,6 +193,10 @@ class Connection {
   const ReplyQueue& replies() const { return replies_; }
   bool blocked() const { return blocking_; }
   bool ending() const { return ending_; }
+  bool paused() const { return paused_; }
+  SocketFacts socket() const { return host_.socket(); }
+  size_t gathered_output_bytes() const { return output_.gathered_bytes(); }
+  size_t total_bytes() const;  // all memory that it takes, about
 
  private:
   struct UndecidedRead {
@@ -210,7 +220,8 @@ class Connection {
   Outcome execute(Words words);
   Outcome refuse(std::string_view error);
   Outcome refuse_unknown(Words words);
-  Outcome refuse_arity(const state::CommandDefinition& command);
+  Outcome reject(const state::CommandDefinition& command, std::string_view error);
+  Outcome run_recorded(const state::CommandDefinition& command, LocalCall& call);
   Outcome queue(const state::CommandDefinition& command, Words words);
   Outcome read(const state::CommandDefinition& command, Words args);
   Outcome write(const state::CommandDefinition& command, Words args);
@@ -243,6 +254,7 @@ class Connection {
   bool input_waits_ = false;  // input waits for something other than more input
   bool end_of_input_ = false;
   bool blocking_ = false;  // the barrier is a command that waits for others
+  bool paused_ = false;    // its next command is held back by CLIENT PAUSE
   bool ending_ = false;    // no more is read or started; closed when the replies have gone
   bool closed_ = false;
   bool cut_off_ = false;

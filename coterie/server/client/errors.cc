@@ -14,15 +14,15 @@ std::string_view shown(std::string_view word, size_t bytes_max) {
   return word.substr(0, bytes_max).substr(0, word.substr(0, bytes_max).find('\0'));
 }
 
-std::string upper(std::string_view word) {
+}  // namespace
+
+std::string upper_case(std::string_view word) {
   std::string out(word);
   for (char& c : out) {
     if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
   }
   return out;
 }
-
-}  // namespace
 
 std::string unknown_command_error(Words words) {
   std::string args;
@@ -35,7 +35,12 @@ std::string unknown_command_error(Words words) {
 
 std::string unknown_subcommand_error(std::string_view command, std::string_view subcommand) {
   return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
-                     shown(subcommand, shown_bytes_max), upper(command));
+                     shown(subcommand, shown_bytes_max), upper_case(command));
+}
+
+std::string subcommand_syntax_error(Words words) {
+  return fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
+                     shown(words[1], shown_bytes_max), upper_case(words[0]));
 }
 
 std::string wrong_arity_error(std::string_view command) {

@@ -17,7 +17,11 @@ inline constexpr std::string_view syntax_error = "ERR syntax error";
 // "ERR unknown command 'foo', with args beginning with: 'a' 'b' "
 std::string unknown_command_error(Words words);
 std::string unknown_subcommand_error(std::string_view command, std::string_view subcommand);
+// For arguments that a subcommand does not take. `words`: the whole request.
+std::string subcommand_syntax_error(Words words);
 std::string wrong_arity_error(std::string_view command);
 std::string subscriber_error(std::string_view command);
+
+std::string upper_case(std::string_view word);
 
 }  // namespace coterie::server

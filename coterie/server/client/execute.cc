@@ -11,6 +11,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/server/client/recorder.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/nesting.h"
 
@@ -54,6 +55,23 @@ std::string check_nested(const state::CommandDefinition& command, Words args) {
   return {};
 }
 
+bool writes(const CommandDefinition& command) {
+  return !is_local(command) && command.kind != CommandClass::read;
+}
+
+// REQUIRES: a pause is active
+bool is_paused(Hub& hub, const Connection& connection, const CommandDefinition& command,
+               Words /*words*/) {
+  if (hub.pause().mode() == Pause::Mode::all) return true;
+  if (command.name != "exec") return writes(command);
+  for (std::string_view rest = connection.transaction().encoded(); !rest.empty();) {
+    const auto queued = state::CommandView::check(rest);
+    if (writes(*state::command_by_number(queued->command()))) return true;
+    rest.remove_prefix(queued->size_bytes());
+  }
+  return false;
+}
+
 }  // namespace
 
 Outcome Connection::refuse(std::string_view error) {
@@ -72,14 +90,16 @@ Outcome Connection::refuse_unknown(Words words) {
   return refuse(unknown_command_error(words));
 }
 
-Outcome Connection::refuse_arity(const CommandDefinition& command) {
-  return refuse(refusal(*this, command, wrong_arity_error(command.name)));
+Outcome Connection::reject(const CommandDefinition& command, std::string_view error) {
+  ++hub_.recorder().statistics.of(command).rejected;
+  return refuse(refusal(*this, command, error));
 }
 
 Outcome Connection::execute(Words words) {
   const CommandDefinition* command = command_table().find(words[0]);
   if (command == nullptr) return refuse_unknown(words);
-  if (!state::arity_fits(*command, words.size())) return refuse_arity(*command);
+  if (!state::arity_fits(*command, words.size()))
+    return reject(*command, wrong_arity_error(command->name));
   if (words.size() > state::batch_arguments_max_level_1 &&
       words.size() - 1 > hub_.gateway().arguments_max()) {
     return refuse(fmt::format("ERR too many arguments: at most {} until all nodes run this version",
@@ -89,14 +109,22 @@ Outcome Connection::execute(Words words) {
     const CommandDefinition* subcommand = state::find_subcommand(*command, words[1]);
     if (subcommand == nullptr) return refuse(unknown_subcommand_error(command->name, words[1]));
     command = subcommand;
-    if (!state::arity_fits(*command, words.size())) return refuse_arity(*command);
+    if (!state::arity_fits(*command, words.size()))
+      return reject(*command, wrong_arity_error(command->name));
   }
   info_.last_command = command->name;
+  info_.upper_case = words[0][0] < 'a';
   if (!info_.authenticated && (command->flags & state::flag_no_auth) == 0)
-    return refuse(refusal(*this, *command, not_authenticated_error));
+    return reject(*command, not_authenticated_error);
   if (subscriptions() > 0 && info_.protocol == resp::Protocol::resp2 &&
       (command->flags & state::flag_runs_subscribed) == 0) {
-    return refuse(refusal(*this, *command, subscriber_error(command->name)));
+    return reject(*command, subscriber_error(command->name));
+  }
+  if (info_.monitor && !is_local(*command))
+    return reject(*command, "ERR Replica can't interact with the keyspace");
+  if (hub_.pause().active() && is_paused(hub_, *this, *command, words)) {
+    paused_ = true;
+    return Outcome::held;
   }
   if (transaction_.active() && (command->flags & state::flag_runs_in_multi) == 0)
     return queue(*command, words);
@@ -135,10 +163,24 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
   return Outcome::done;
 }
 
+Outcome Connection::run_recorded(const CommandDefinition& command, LocalCall& call) {
+  const size_t writes_before = replies_.log_under_way();
+  const Instant began = hub_.process().monotonic();
+  if (run_local(command, call) == Outcome::held) return Outcome::held;
+  // A transaction that went to the log is recorded when it is applied.
+  if (replies_.log_under_way() > writes_before && command.name == "exec") return Outcome::done;
+  state::ObservedCall done{command, info_.db, call.words.subspan(command.name_words)};
+  done.spent = hub_.process().monotonic() - began;
+  const bool failed = call.reply.view().starts_with('-');
+  if (failed && call.in_transaction) hub_.recorder().count_error(call.reply.view().substr(1));
+  hub_.recorder().executed_locally(*this, done, failed);
+  return Outcome::done;
+}
+
 Outcome Connection::answer_locally(const CommandDefinition& command, Words words) {
   ReplyBuilder reply;
   LocalCall call{hub_, *this, words, reply};
-  if (run_local(command, call) == Outcome::held) return Outcome::held;
+  if (run_recorded(command, call) == Outcome::held) return Outcome::held;
   if (reply.size() > 0) answer_for_all_nodes(command, words, reply.take());
   return Outcome::done;
 }
@@ -244,6 +286,18 @@ void Connection::answer_when_complete(Reply own) {
   answer_later();
 }
 
+// The log decides: what was given to the command before the entry that ends it is its reply.
+bool Connection::unblock(Reply reply) {
+  if (!blocking_) return false;
+  PendingReply& waiting = replies_.at(replies_.end_sequence() - 1);
+  if (waiting.ready || waiting.plan != nullptr || !hub_.gateway().unblock(waiting.ticket))
+    return false;
+  waiting.plan = std::make_unique<ReplyPlan>(FunctionPlan{[reply = std::move(reply)](Reply answer) {
+    return answer.view().starts_with("-UNBLOCKED") ? reply : answer;
+  }});
+  return true;
+}
+
 // --- From the node's answer to the reply.
 
 Reply Connection::resolve(PublishPlan& plan, Reply answer) {
@@ -278,7 +332,7 @@ Reply Connection::resolve(ExecPlan& plan, Reply answer) {
     ReplyBuilder reply;
     LocalCall call{hub_, *this, views, reply};
     call.in_transaction = true;
-    const Outcome outcome = run_local(*command_table().find(views), call);
+    const Outcome outcome = run_recorded(*command_table().find(views), call);
     COTERIE_ASSERT(outcome == Outcome::done);
     if (info_.protocol != before) {  // HELLO: its own reply is the first in the new one
       out.raw(resp::protocol_mark(info_.protocol));

@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/client/recorder.h"
 
 namespace coterie::server {
 
@@ -34,6 +35,16 @@ Hub::Hub(Settings settings)
   ReplyBuilder queued;
   queued.simple("QUEUED");
   queued_ = queued.take();
+  recorder_ = std::make_unique<Recorder>(*this);
+}
+
+Hub::~Hub() = default;
+
+state::Observer* Hub::observer() { return recorder_.get(); }
+
+HostProcess& Hub::process() const {
+  static HostProcess none;
+  return settings_.process != nullptr ? *settings_.process : none;
 }
 
 // Of n nodes the k-th gives out the ids k, k + n, k + 2n ...: no two clients of a cluster share one.
@@ -81,10 +92,37 @@ Connection* Hub::find(ClientId id) const {
   return found == connections_.end() ? nullptr : found->second;
 }
 
-size_t Hub::blocked_clients() const {
-  return static_cast<size_t>(
-      std::count_if(connections_.begin(), connections_.end(),
-                    [](const auto& item) { return item.second->blocked(); }));
+Connection* Hub::requester(node::Ticket ticket) const {
+  const auto found = expected_.find(ticket);
+  return found == expected_.end() ? nullptr : found->second.connection;
+}
+
+void Hub::begin_pause(Pause::Mode mode, Duration duration) {
+  // now_ may be that of the turn before.
+  pause_.begin(mode, std::max(now_.monotonic, process().monotonic()) + duration);
+  process().want_turn_at(pause_.until());
+}
+
+void Hub::end_pause() {
+  pause_.end();
+  for (const auto& [id, connection] : connections_) {
+    if (!connection->paused()) continue;
+    connection->info().last_active = now_.monotonic;
+    schedule(*connection);
+  }
+}
+
+// Who waits for the node, or only listens, is not idle.
+void Hub::close_idle() {
+  if (settings_.idle_seconds_max == 0) return;
+  for (const auto& [id, client] : connections_) {
+    if (client->waiting() || client->paused() || client->output_bytes() > 0 ||
+        client->subscriptions() > 0 || client->info().monitor ||
+        now_.monotonic - client->info().last_active <= seconds(settings_.idle_seconds_max))
+      continue;
+    client->close_at_once();
+    client->touch();
+  }
 }
 
 uint64_t Hub::output_bytes() const {
@@ -93,7 +131,10 @@ uint64_t Hub::output_bytes() const {
   return bytes;
 }
 
-void Hub::change_settings(Settings settings) { settings_ = std::move(settings); }
+void Hub::change_settings(Settings settings) {
+  settings_ = std::move(settings);
+  recorder_->settings_changed();
+}
 
 const state::ClusterSettings& Hub::cluster_settings() const {
   const state::State* state = gateway_->local_state();
@@ -104,7 +145,8 @@ void Hub::reset_counters() {
   activity_.counters = {};
   counters_ = Counters{};
   counters_.output_bytes -= output_bytes();  // what open connections have sent counts no more
-  sampled_commands_ = 0;
+  sampled_traffic_ = {};
+  recorder_->statistics.reset();
 }
 
 void Hub::turn(Now now) {
@@ -113,7 +155,11 @@ void Hub::turn(Now now) {
     has_turned_ = true;
     started_ = sampled_ = now.monotonic;
   }
-  sample_rate();
+  if (now.monotonic - sampled_ >= sample_interval) {
+    sample_rate();
+    close_idle();
+  }
+  if (pause_.active() && now.monotonic >= pause_.until()) end_pause();
   check_load();
   keep_memory_limit();
   share_input();
@@ -132,19 +178,24 @@ void Hub::share_input() {
   }
 }
 
-// Closing the one with the most spares the many that are merely behind.
+// Closing the one with the most spares the many that are merely behind. Those with CLIENT
+// NO-EVICT come last.
 void Hub::keep_memory_limit() {
+  const auto rank = [](const Connection* client) {
+    return std::pair(!client->info().no_evict, client->memory_bytes());
+  };
   const uint64_t share =
       static_cast<uint64_t>(cluster_settings().maxmemory) / 100 * limits().clients_percent_max;
   const uint64_t bound = share > 0 ? share : limits().clients_bytes_max;
   while (memory_bytes_ > bound) {
     Connection* most = nullptr;
     for (const auto& [id, connection] : connections_) {
-      if (connection->cut_off()) continue;
-      if (most == nullptr || connection->memory_bytes() > most->memory_bytes()) most = connection;
+      if (connection->cut_off() || connection->memory_bytes() == 0) continue;
+      if (most == nullptr || rank(connection) > rank(most)) most = connection;
     }
     if (most == nullptr) return;
     COTERIE_COVERAGE_MARK("the clients together have too much waiting");
+    ++counters_.clients_evicted;
     most->close_for(fmt::format(
         "{} bytes wait for it, more than for any other, and {} for all clients together; the limit "
         "is {} bytes",
@@ -267,11 +318,14 @@ void Hub::deliver(std::string_view channel, std::string_view message, Audience a
 }
 
 void Hub::sample_rate() {
-  const Duration since = now_.monotonic - sampled_;
-  if (since < sample_interval) return;
-  commands_per_second_ =
-      static_cast<double>(counters_.commands - sampled_commands_) / since.seconds();
-  sampled_commands_ = counters_.commands;
+  const double since = (now_.monotonic - sampled_).seconds();
+  const Traffic total{static_cast<double>(counters_.commands),
+                      static_cast<double>(counters_.input_bytes),
+                      static_cast<double>(output_bytes())};
+  const Traffic before = std::exchange(sampled_traffic_, total);
+  per_second_ = {(total.commands - before.commands) / since,
+                 (total.input_bytes - before.input_bytes) / since,
+                 (total.output_bytes - before.output_bytes) / since};
   sampled_ = now_.monotonic;
 }
 

@@ -21,11 +21,14 @@
 #include "coterie/server/client/failovers.h"
 #include "coterie/server/client/input_budget.h"
 #include "coterie/server/client/other_nodes.h"
+#include "coterie/server/client/pause.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client/subscriptions.h"
 #include "coterie/store/state/activity.h"
 
 namespace coterie::server {
+
+class Recorder;  // recorder.h
 
 // For INFO: since the start or since CONFIG RESETSTAT.
 struct Counters {
@@ -36,6 +39,8 @@ struct Counters {
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;         // of connections that are gone; the others count their own
   uint64_t output_limit_closed = 0;  // for what they left unread, or had waiting
+  uint64_t clients_evicted = 0;      // of them for the limit of all clients together
+  uint64_t passwords_refused = 0;
   uint64_t protocol_errors = 0;
   uint64_t messages_delivered = 0;
   uint64_t turns_overloaded = 0;  // times that pending_bytes_max was reached
@@ -44,6 +49,7 @@ struct Counters {
 class Hub final : public node::ClientSink {
  public:
   explicit Hub(Settings settings);
+  ~Hub() override;
   Hub(const Hub&) = delete;
   Hub& operator=(const Hub&) = delete;
 
@@ -66,6 +72,7 @@ class Hub final : public node::ClientSink {
     other_nodes_.on_answers(ticket, answers);
   }
   void on_shard_published(const Payload& channel, const Payload& message) override;
+  state::Observer* observer() override;
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_published(const Payload& channel, const Payload& message) override;
   state::Activity* key_activity() override { return &activity_; }
@@ -79,7 +86,15 @@ class Hub final : public node::ClientSink {
   const ConnectionLimits& limits() const { return settings_.limits; }
   Now now() const { return now_; }
   Instant started() const { return started_; }
-  double commands_per_second() const { return commands_per_second_; }
+  struct Traffic {
+    double commands = 0, input_bytes = 0, output_bytes = 0;
+  };
+  const Traffic& per_second() const { return per_second_; }
+  HostProcess& process() const;
+  Recorder& recorder() { return *recorder_; }
+  const Pause& pause() const { return pause_; }
+  void begin_pause(Pause::Mode mode, Duration duration);
+  void end_pause();
   Counters& counters() { return counters_; }
   const Counters& counters() const { return counters_; }
   uint64_t output_bytes() const;  // of all connections, ever
@@ -118,7 +133,7 @@ class Hub final : public node::ClientSink {
 
   const std::map<ClientId, Connection*>& connections() const { return connections_; }
   Connection* find(ClientId id) const;
-  size_t blocked_clients() const;
+  Connection* requester(node::Ticket ticket) const;  // nullptr: nobody waits for its reply
 
  private:
   struct Expected {
@@ -126,6 +141,7 @@ class Hub final : public node::ClientSink {
     uint64_t sequence;
   };
   void sample_rate();
+  void close_idle();
   void resume_held();
   void share_input();
   void keep_memory_limit();
@@ -149,8 +165,9 @@ class Hub final : public node::ClientSink {
   Counters counters_;
   bool overloaded_ = false;
   Instant sampled_;
-  uint64_t sampled_commands_ = 0;
-  double commands_per_second_ = 0;
+  Traffic sampled_traffic_, per_second_;
+  Pause pause_;
+  std::unique_ptr<Recorder> recorder_;
   Reply ok_, queued_;
 };
 

@@ -4,11 +4,14 @@
 #include <algorithm>
 #include <vector>
 
+#include "coterie/server/client/errors.h"
+
 namespace coterie::server {
 
 using state::CommandDefinition;
 
 // Each at the end of its file.
+std::span<const CommandDefinition> acl_commands();          // commands_acl.cc
 std::span<const CommandDefinition> client_commands();       // commands_client.cc
 std::span<const CommandDefinition> cluster_commands();      // commands_cluster.cc
 std::span<const CommandDefinition> command_commands();      // commands_command.cc
@@ -16,17 +19,14 @@ std::span<const CommandDefinition> config_commands();       // commands_config.c
 std::span<const CommandDefinition> connection_commands();   // commands_connection.cc
 std::span<const CommandDefinition> coterie_commands();      // commands_coterie.cc
 std::span<const CommandDefinition> info_commands();         // commands_info.cc
+std::span<const CommandDefinition> latency_commands();      // commands_latency.cc
+std::span<const CommandDefinition> memory_commands();       // commands_memory.cc
 std::span<const CommandDefinition> pubsub_commands();       // commands_pubsub.cc
+std::span<const CommandDefinition> server_commands();       // commands_server.cc
 std::span<const CommandDefinition> transaction_commands();  // commands_transaction.cc
 std::span<const CommandDefinition> wait_commands();         // commands_wait.cc
 
 namespace {
-
-std::string upper(std::string_view word) {
-  std::string out(word);
-  for (char& c : out) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  return out;
-}
 
 // `text` as lines below what it explains.
 void add_lines(std::vector<std::string>& lines, std::string_view text) {
@@ -36,9 +36,10 @@ void add_lines(std::vector<std::string>& lines, std::string_view text) {
   }
 }
 
-// HELP: written from the definitions of the subcommands.
+}  // namespace
+
 void reply_help(const CommandDefinition& command, ReplyBuilder& reply) {
-  std::vector<std::string> lines{upper(command.name) +
+  std::vector<std::string> lines{upper_case(command.name) +
                                  " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"};
   if (!command.alone.empty()) {
     lines.emplace_back("(no subcommand)");
@@ -46,7 +47,7 @@ void reply_help(const CommandDefinition& command, ReplyBuilder& reply) {
   }
   for (const CommandDefinition& subcommand : command.subcommands) {
     if (subcommand.summary.empty()) continue;
-    lines.push_back(upper(subcommand.name.substr(command.name.size() + 1)));
+    lines.push_back(upper_case(subcommand.name.substr(command.name.size() + 1)));
     if (!subcommand.arguments.empty()) lines.back().append(" ").append(subcommand.arguments);
     add_lines(lines, subcommand.summary);
   }
@@ -56,17 +57,39 @@ void reply_help(const CommandDefinition& command, ReplyBuilder& reply) {
   for (const std::string& line : lines) reply.simple(line);
 }
 
-}  // namespace
-
 const state::CommandTable& command_table() {
   static const state::CommandTable table = [] {
     const std::vector<state::CommandTable::Part> parts = {
+        acl_commands(),     latency_commands(), memory_commands(), server_commands(),
         client_commands(),  command_commands(), config_commands(), connection_commands(),
         coterie_commands(), info_commands(),    pubsub_commands(), transaction_commands(),
         cluster_commands(), wait_commands()};
     return state::CommandTable(parts, &state::command_table());
   }();
   return table;
+}
+
+const CommandDefinition* find_by_whole_name(std::string_view name) {
+  const size_t bar = name.find('|');
+  if (bar == name.npos) return command_table().find(name);
+  const std::string_view words[] = {name.substr(0, bar), name.substr(bar + 1)};
+  const CommandDefinition* command = command_table().find(words);
+  return command != nullptr && command->name_words == 2 ? command : nullptr;
+}
+
+Outcome LocalCall::ok() {
+  reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome LocalCall::refuse(std::string_view error) {
+  reply.error(error);
+  return Outcome::done;
+}
+
+Outcome LocalCall::text(std::string_view lines) {
+  reply.raw(resp::reply_text(lines).view());
+  return Outcome::done;
 }
 
 Outcome run_local(const CommandDefinition& command, LocalCall& call) {

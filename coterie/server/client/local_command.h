@@ -21,13 +21,17 @@ struct LocalCall {
   ReplyBuilder& reply;  // exactly one reply; or none, when the function has seen to it by itself
   bool in_transaction = false;  // executed by EXEC: it must answer at once
 
-  Outcome refuse(std::string_view error) {
-    reply.error(error);
-    return Outcome::done;
-  }
+  // Each writes the reply, and returns Outcome::done.
+  Outcome ok();
+  Outcome refuse(std::string_view error);
+  Outcome text(std::string_view lines);
 };
 
 const state::CommandTable& command_table();
+// "get", "client|list", in any case. nullptr: there is none.
+const state::CommandDefinition* find_by_whole_name(std::string_view name);
+// HELP: written from the definitions of the subcommands.
+void reply_help(const state::CommandDefinition& command, ReplyBuilder& reply);
 
 // Answered here.
 inline bool is_local(const state::CommandDefinition& command) {

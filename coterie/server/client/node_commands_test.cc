@@ -125,11 +125,9 @@ TEST(Info, WithoutAProcessOfItsOwnMemoryIsTheEstimate) {
   node.gateway.current.data_bytes = 100;
   node.gateway.current.memory = {.allocated_bytes = 100, .allocated_peak_bytes = 100};
   TestClient client(node.hub);
-  EXPECT_EQ(ask(client, {"INFO", "memory"}).text,
-            "# Memory\r\nused_memory:100\r\nused_memory_human:100B\r\nused_memory_peak:100\r\n"
-            "used_memory_peak_human:100B\r\nused_memory_peak_perc:100.00%\r\n"
-            "used_memory_dataset:100\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\n"
-            "maxmemory_policy:noeviction\r\n");
+  const std::string text = ask(client, {"INFO", "memory"}).text;
+  EXPECT_THAT(text, StartsWith("# Memory\r\nused_memory:100\r\n"));
+  EXPECT_THAT(text, ::testing::Not(::testing::ContainsRegex("rss|allocator|system|fragmentation")));
 }
 
 TEST(Info, SaysLoadingWhileTheNodeHasNoData) {
@@ -162,17 +160,21 @@ TEST(Command, DescribesTheTable) {
   TestClient client(node.hub);
   const resp::Value all = ask(client, {"COMMAND"});
   EXPECT_EQ(static_cast<int64_t>(all.elements.size()), ask(client, {"COMMAND", "COUNT"}).integer);
-  EXPECT_EQ(ask(client, {"COMMAND", "LIST"}).elements.size(), all.elements.size());
+  size_t with_subcommands = 0;
+  for (const resp::Value& row : all.elements)
+    with_subcommands += 1 + row.elements[9].elements.size();
+  EXPECT_EQ(ask(client, {"COMMAND", "LIST"}).elements.size(), with_subcommands);
   EXPECT_EQ(ask(client, {"COMMAND", "INFO"}), all);
   EXPECT_THAT(shown(client, {"COMMAND", "INFO", "get", "nosuch"}),
               StartsWith("[[\"get\", 2, [readonly, fast], 1, 1, 1, [@read, @string, @fast], [], "
                          "[[\"flags\", [RO, access]"));
-  EXPECT_THAT(shown(client, {"COMMAND", "INFO", "del"}), HasSubstr("[@write, @keyspace, @slow]"));
+  EXPECT_THAT(shown(client, {"COMMAND", "INFO", "del"}), HasSubstr("[@keyspace, @write, @slow]"));
   EXPECT_THAT(shown(client, {"COMMAND", "INFO", "get", "nosuch"}), HasSubstr(", nil]"));
   EXPECT_THAT(shown(client, {"COMMAND", "DOCS", "GET"}),
               StartsWith("[\"get\", [\"summary\", \"The value of a key.\""));
   EXPECT_EQ(ask(client, {"COMMAND", "DOCS"}).elements.size(), all.elements.size() * 2);
-  EXPECT_THAT(shown(client, {"COMMAND", "DOCS", "set"}), HasSubstr("[\"name\", \"key value [NX"));
+  EXPECT_THAT(shown(client, {"COMMAND", "DOCS", "set"}),
+              HasSubstr("[\"name\", \"key\", \"type\", \"key\""));
   EXPECT_EQ(shown(client, {"COMMAND", "DOCS", "nosuch"}), "[]");
   EXPECT_EQ(shown(client, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "setn*"}), "[\"setnx\"]");
   EXPECT_THAT(shown(client, {"COMMAND", "LIST", "FILTERBY", "ACLCAT", "list"}),

@@ -20,6 +20,7 @@ class Output {
 
   size_t size_bytes() const { return (pieces_.empty() ? 0 : pieces_bytes_) + tail_.size(); }
   bool empty() const { return size_bytes() == 0; }
+  size_t gathered_bytes() const { return tail_.size(); }  // in the piece that is being filled
   // All of it. The taker removes pieces and leaves none.
   std::vector<Payload>& pieces();
   void clear();

@@ -128,10 +128,37 @@ Result<void> set_clients_memory(Settings& settings, std::string_view text) {
   return {};
 }
 
+std::string percentiles(const Settings& settings) {
+  return fmt::format("{}", fmt::join(settings.latency_percentiles, " "));
+}
+
+Result<void> set_percentiles(Settings& settings, std::string_view text) {
+  settings.latency_percentiles.clear();
+  for (const std::string_view word : split(text)) {
+    const auto percent = state::parse_double(word);
+    if (!percent || *percent < 0 || *percent > 100)
+      return fail(Fault::invalid, "percentiles must be numbers from 0 to 100");
+    settings.latency_percentiles.push_back(*percent);
+  }
+  return {};
+}
+
+std::string debug_access(const Settings& settings) {
+  static constexpr const char* names[] = {"no", "local", "yes"};
+  return names[static_cast<size_t>(settings.debug_access)];
+}
+
 std::vector<Parameter> node_parameters() {
   return {
       {"client-output-buffer-limit", {}, output_limits, set_output_limits},
+      number<&Settings::spike_ms>("latency-monitor-threshold", syntax::integer()),
+      number<&Settings::latency_histograms>("latency-tracking", syntax::yes_or_no),
+      {"latency-tracking-info-percentiles", {}, percentiles, set_percentiles},
       {"maxmemory-clients", {}, clients_memory, set_clients_memory},
+      number<&Settings::slow_microseconds>("slowlog-log-slower-than", syntax::integer(-1)),
+      number<&Settings::slow_log_length>("slowlog-max-len",
+                                         syntax::integer(0, slow_log_length_max)),
+      number<&Settings::idle_seconds_max>("timeout", syntax::integer(0, INT32_MAX)),
       number<&Settings::tracking_table_max_keys>("tracking-table-max-keys", syntax::integer()),
   };
 }
@@ -176,12 +203,12 @@ std::vector<Parameter> fixed_parameters() {
       fixed("daemonize", "no"),
       fixed("databases", to_string(state::databases)),
       fixed("dir", ""),
+      {"enable-debug-command", {}, debug_access},
       fixed("min-replicas-to-write", "0", "min-slaves-to-write"),
       fixed("port", "0"),
       fixed("replica-read-only", "no", "slave-read-only"),  // every node takes writes
       fixed("replicaof", "", "slaveof"),
       fixed("requirepass", ""),
-      fixed("timeout", "0"),
       {"client-query-buffer-limit",
        {},
        [](const Settings& s) { return to_string(s.limits.request.request_bytes_max); }},

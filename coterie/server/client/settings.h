@@ -80,6 +80,12 @@ enum class Personality {
   sentinel,  // followers say so too
 };
 
+class HostProcess;  // host_process.h
+
+enum class DebugAccess : uint8_t { no, local, yes };  // who may send DEBUG
+
+inline constexpr int64_t slow_log_length_max = 100'000;
+
 struct Settings {
   ConnectionLimits limits;
   std::string password;        // empty: none is asked for
@@ -87,7 +93,15 @@ struct Settings {
   Personality personality = Personality::any;
   std::string sentinel_name = "mymaster";
   std::string version = "0.1.0";
-  std::string listen;  // the address that clients connect to, for CLIENT LIST and INFO
+  std::string listen;            // the address that clients connect to, for CLIENT LIST and INFO
+  int64_t idle_seconds_max = 0;  // then a client is closed; 0: never
+  DebugAccess debug_access = DebugAccess::no;
+  int64_t slow_microseconds = 10'000;  // for the slow log; negative: there is none
+  int64_t slow_log_length = 128;
+  int64_t spike_ms = 0;  // for LATENCY; 0: no spikes are kept
+  bool latency_histograms = true;
+  std::vector<double> latency_percentiles = {50, 99, 99.9};  // that INFO shows
+  HostProcess* process = nullptr;  // outlives the hub; nullptr: the node has none of its own
   size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited
   size_t tracking_table_bytes_max = 256u << 20;
   std::map<std::string_view, std::string> without_effect;  // parameters that are only remembered

@@ -11,6 +11,7 @@
 #include "coterie/server/client/hub.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/store/state/batch.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/state.h"
 
 namespace coterie::server {
@@ -173,6 +174,17 @@ class StateGateway : public node::Gateway {
   }
   void cancel(node::Ticket ticket) override { cancelled.push_back(ticket); }
   uint64_t pending_bytes() const override { return pending_bytes_; }
+  node::Ticket ticket_of(uint64_t number) const override { return tickets_.at(number); }
+  bool unblock(node::Ticket ticket) override {
+    for (const auto& [number, its] : tickets_) {
+      if (its != ticket || !state.waiting(session_, number)) continue;
+      const std::string text = std::to_string(number);
+      const std::string_view args[] = {text};
+      write(*state::command_by_number(state::number::cancel_request), 0, args);
+      return true;
+    }
+    return false;
+  }
   node::NodeStatus status() const override { return {}; }
   std::optional<uint64_t> state_digest() const override { return state.digest(); }
   const state::State* local_state() const override { return &state; }
@@ -184,6 +196,7 @@ class StateGateway : public node::Gateway {
 
   // Applies the oldest write. Its answers wait for deliver().
   void apply_next() {
+    observe();
     const uint64_t number = first_number_ + applied_;
     const std::string command = std::move(log_.front());
     log_.erase(log_.begin());
@@ -204,7 +217,9 @@ class StateGateway : public node::Gateway {
     reads_.erase(reads_.begin() + static_cast<std::ptrdiff_t>(i));
     pending_bytes_ -= bytes_of(read);
     const std::vector<std::string_view> args(read.args.begin(), read.args.end());
+    observe().set_origin({{}, read.ticket, true});
     answers_.emplace_back(read.ticket, state.read(*read.definition, read.db, args));
+    observe().clear_origin();
   }
   void deliver(size_t i) {
     const auto [ticket, reply] = answers_[i];
@@ -227,6 +242,7 @@ class StateGateway : public node::Gateway {
   }
 
   std::vector<node::Ticket> cancelled;
+  bool as_another_node = false;  // to the observer
 
  private:
   struct Read {
@@ -241,6 +257,11 @@ class StateGateway : public node::Gateway {
     return bytes;
   }
 
+  state::Observer& observe() {
+    state.observe_by(sink->observer());
+    state.observer()->own_session = as_another_node ? SessionId(0) : session_;
+    return *state.observer();
+  }
   state::ApplyEffects apply_block(const state::BlockHeader& about, std::string_view command) {
     state::BlockHeader header = about;
     header.count = 1;

@@ -14,6 +14,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/activity.h"
 #include "coterie/store/state/executor.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/state_data.h"
 
@@ -70,6 +71,7 @@ class Application {
     block.each([this](uint64_t number, const CommandView& command) {
       if (!stopped_) request(number, command);
     });
+    if (state_.observer != nullptr) state_.observer->clear_origin();
   }
 
  private:
@@ -99,6 +101,8 @@ class Application {
       return;
     }
     if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
+    if (Observer* observer = state_.observer)
+      observer->set_origin({session_->node, number, session_id_ == observer->own_session});
     std::optional<Reply> reply = executor_.execute(session_id_, number, command);
     session_->applied(reply ? *reply : Reply{});
     if (reply) effects_.replies.push_back({session_id_, number, *std::move(reply)});

@@ -23,6 +23,7 @@ std::span<const CommandDefinition> sorted_set_range_commands();    // commands_s
 std::span<const CommandDefinition> sorted_set_combine_commands();  // commands_sorted_set_combine.cc
 std::span<const CommandDefinition> key_commands();                 // commands_key.cc
 std::span<const CommandDefinition> expiry_commands();              // commands_expiry.cc
+std::span<const CommandDefinition> memory_commands();              // commands_memory.cc
 std::span<const CommandDefinition> blocking_commands();            // commands_blocking.cc
 std::span<const CommandDefinition> commands_elsewhere();           // commands_elsewhere.cc
 
@@ -47,10 +48,10 @@ bool names_a_command(std::string_view name) {
          });
 }
 
-// Others carry it out: the state machine only knows that there is such a command.
+// Others carry it out: the state machine only knows that there is such a command, and perhaps
+// some of its subcommands.
 bool known_by_name_alone(const CommandDefinition& command) {
-  return command.kind == CommandClass::connection && command.run_locally == nullptr &&
-         command.subcommands.empty();
+  return command.kind == CommandClass::connection && command.run_locally == nullptr;
 }
 
 }  // namespace
@@ -63,6 +64,7 @@ const CommandTable& command_table() {
                   hash_expiry_commands(), set_combine_commands(), sorted_set_range_commands(),
                   sorted_set_combine_commands(), key_commands(), expiry_commands(),
                   blocking_commands(), commands_elsewhere()});
+    parts.push_back(memory_commands());
     return CommandTable(parts);
   }();
   return table;

@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/transaction.h"
 
 namespace coterie::state {
@@ -115,6 +116,7 @@ std::optional<Reply> Executor::execute(SessionId session, uint64_t number,
     cancel(session, args_, reply);
   } else if (command->kind == CommandClass::blocking &&
              arity_fits(*command, args_.size() + command->name_words)) {
+    const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
     with_leave.may_block = true;
     Execution execution(with_leave, *command, request.db(), args_, reply);
@@ -132,6 +134,7 @@ std::optional<Reply> Executor::execute(SessionId session, uint64_t number,
 void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
+  const Observation observation(state_.observer, command, db, args, reply);
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);
@@ -184,6 +187,7 @@ void Executor::serve_waiters() {
   // Serving may push in turn, as a command that moves between lists does.
   for (size_t i = 0; i < pushed_.size(); ++i) {
     const auto [db, key] = pushed_[i];
+    if (state_.observer != nullptr) state_.observer->clear_origin();
     serve_key(db, key.view());
   }
   pushed_.clear();

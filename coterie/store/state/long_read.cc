@@ -8,6 +8,7 @@
 
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/large_reply.h"
+#include "coterie/store/state/observer.h"
 
 namespace coterie::state {
 
@@ -33,6 +34,9 @@ struct LongRead::Impl {
   std::vector<std::string_view> args;  // views of `words`
   ReplyBuilder reply;
   LargeReplyUse large;
+  Observer* observer = nullptr;
+  RequestOrigin origin;
+  std::optional<ObservedCall> call;  // none: it is not observed
 };
 
 LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t db,
@@ -40,7 +44,13 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
     : impl_(std::make_unique<Impl>()) {
   impl_->words.assign(args.begin(), args.end());
   impl_->args.assign(impl_->words.begin(), impl_->words.end());
+  if (Observer* observer = state.observer(); observer != nullptr && observer->interested()) {
+    impl_->observer = observer;
+    impl_->origin = observer->origin();
+    observer->begin(impl_->call.emplace(ObservedCall{command, db, impl_->args}));
+  }
   run_read(state.data(), chance, command, db, impl_->args, impl_->reply, &impl_->large);
+  if (impl_->call) impl_->observer->suspend(*impl_->call);
 }
 
 LongRead::~LongRead() = default;
@@ -49,8 +59,18 @@ LongRead& LongRead::operator=(LongRead&&) noexcept = default;
 
 std::optional<Reply> LongRead::advance(size_t elements) {
   LargeReply* large = impl_->large.reply.get();  // nullptr: a short one, which is there
-  if (large != nullptr && !large->write(std::max<size_t>(elements, 1), impl_->reply))
-    return std::nullopt;
+  Observer* observer = impl_->observer;
+  if (observer != nullptr) {
+    observer->set_origin(impl_->origin);
+    observer->resume(*impl_->call);
+  }
+  const bool complete =
+      large == nullptr || large->write(std::max<size_t>(elements, 1), impl_->reply);
+  if (observer != nullptr) {
+    complete ? observer->end(*impl_->call, impl_->reply.view()) : observer->suspend(*impl_->call);
+    observer->clear_origin();
+  }
+  if (!complete) return std::nullopt;
   return impl_->reply.take();
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/store/state/executor.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/state_data.h"
 
 namespace coterie::state {
@@ -28,7 +29,10 @@ State::~State() = default;
 Reply State::read(const CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, uint64_t chance) const {
   ReplyBuilder reply;
-  run_read(*impl_, chance, definition, db, args, reply);
+  {
+    const Observation observation(impl_->observer, definition, db, args, reply);
+    run_read(*impl_, chance, definition, db, args, reply);
+  }
   return reply.take();
 }
 
@@ -36,6 +40,9 @@ const StateData& State::data() const { return *impl_; }
 
 void State::report_to(Activity* activity) { impl_->activity = activity; }
 const ClusterSettings& State::settings() const { return impl_->settings; }
+
+void State::observe_by(Observer* observer) { impl_->observer = observer; }
+Observer* State::observer() const { return impl_->observer; }
 
 Index State::applied() const { return impl_->applied; }
 Term State::applied_term() const { return impl_->applied_term; }

@@ -27,6 +27,7 @@
 namespace coterie::state {
 
 class Activity;
+class Observer;
 struct ClusterSettings;
 struct StateData;
 
@@ -114,6 +115,9 @@ class State {
 
   // From now on this state and its copies note there what is done to keys. nullptr: nowhere.
   void report_to(Activity* activity);
+  // Likewise, which commands are executed (observer.h).
+  void observe_by(Observer* observer);
+  Observer* observer() const;
   const ClusterSettings& settings() const;
 
   Index applied() const;

@@ -25,6 +25,7 @@ struct StateData {
   Creations creations;  // from feature level 2 on
   ClusterSettings settings;
   Activity* activity = nullptr;  // the node's own; not replicated
+  Observer* observer = nullptr;  // likewise
   Sessions sessions;
   Waiters waiters;
   OnceTable once;
