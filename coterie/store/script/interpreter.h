@@ -1,0 +1,96 @@
+// Runs Lua 5.1 scripts as Redis does, as a pure function: what a run does and answers, and whether
+// it stays within its budgets, follows from its Invocation and the answers of its Host alone.
+//
+// Every run begins with the same bytes at the same (low 32 bits of) addresses: an image of the heap
+// that was taken when the source had been compiled. Nothing of a run outlasts it. Each thread keeps
+// images of recent sources, which saves time and changes nothing else.
+// See docs/decisions/0015-scripts.md.
+//
+// No function of this header may be called from within a Host.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/base/reply.h"
+#include "coterie/base/result.h"
+
+namespace coterie::script {
+
+// Part of the format of the log, as is the cost of everything in steps. A step is an instruction of
+// Lua, or other work of about as many nanoseconds.
+struct Limits {
+  static constexpr uint64_t source_bytes_max = 1u << 20;
+  static constexpr uint64_t load_steps_max = 20'000'000;  // to compile, and to run a library's body
+  static constexpr uint64_t load_bytes_max = 16u << 20;   // of the heap meanwhile
+  static constexpr uint64_t heap_bytes_max = 256u << 20;  // of a run, garbage included
+  static constexpr uint64_t reply_bytes_max = 256u << 20;
+  static constexpr int nesting_max = 1'000;  // of replies, JSON, MessagePack and patterns
+};
+
+inline constexpr std::string_view redis_version = "7.2.0";  // as scripts are told
+
+using Words = std::span<const std::string_view>;
+
+// What a script reaches through the table `redis`.
+class Host {
+ public:
+  struct Answer {
+    std::string_view reply;  // canonical (base/reply.h); valid until the next call
+    uint64_t steps = 0;      // above those that were left: the run ends, the reply is not read
+  };
+  virtual ~Host() = default;
+  // REQUIRES: words is not empty.
+  virtual Answer call(Words words, uint64_t steps_left) = 0;
+  virtual bool is_command(Words words) const = 0;
+  virtual void log(int level, std::string_view text) = 0;  // 0: debug, to 3: warning
+};
+
+struct Invocation {
+  std::string_view source;         // one that load_script() or load_library() has accepted
+  std::string_view source_name;    // a script's SHA-1, a library's name: finds the image
+  std::optional<size_t> function;  // of a library: its place among those of load_library()
+  std::string_view name;           // of the script or function, for errors
+  Words keys;
+  Words arguments;
+  uint64_t seed = 0;  // of math.random
+  uint64_t steps_max = 0;
+};
+
+enum class Ending : uint8_t {
+  answered,  // it returned, or raised an error
+  out_of_steps,
+  out_of_memory,
+};
+struct Outcome {
+  Ending ending = Ending::answered;
+  Reply reply;         // empty unless it answered
+  uint64_t steps = 0;  // used
+};
+Outcome run(const Invocation& invocation, Host& host);
+
+struct Function {
+  std::string name;
+  std::optional<std::string> description;
+  uint8_t flags = 0;  // Flag (shebang.h)
+};
+
+// Both compile the source, of which a first line that begins with #! is passed over; of a library
+// the body is run, which registers its functions. `steps_left` is lowered by those used. Messages
+// are whole error replies. Fault::timed_out: a budget was used up.
+Result<void> load_script(std::string_view sha1, std::string_view source, uint64_t& steps_left);
+Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
+                                           uint64_t& steps_left);
+
+// What this thread holds between runs. Differs from replica to replica.
+struct MemoryUse {
+  uint64_t heap_bytes = 0;    // of the last run
+  uint64_t images_bytes = 0;  // of compiled sources
+};
+MemoryUse memory_use();
+
+}  // namespace coterie::script
