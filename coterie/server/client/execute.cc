@@ -14,6 +14,7 @@
 #include "coterie/server/client/recorder.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/nesting.h"
+#include "coterie/store/state/transaction.h"
 
 namespace coterie::server {
 
@@ -36,6 +37,23 @@ std::string refusal(Connection& connection, const CommandDefinition& command,
   connection.unwatch();
   if (error.starts_with("ERR ")) error.remove_prefix(4);
   return "EXECABORT Transaction discarded because of: " + std::string(error);
+}
+
+// The error for a command that would break the promise of ONERROR ROLLBACK; empty: none.
+std::string rollback_error(Hub& hub, const Transaction& transaction,
+                           const CommandDefinition& command, Words args) {
+  if (command.number == state::number::onerror) {
+    if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
+    if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
+    // At an older feature level the others would be executed without it.
+    const state::State* state = hub.gateway().local_state();
+    if (state == nullptr || !state::is_known_at(command, state->feature_level()))
+      return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
+             "caught up";
+  }
+  if (!transaction.rolls_back() || !is_local(command)) return {};
+  return fmt::format("ERR '{}' cannot be rolled back: send it outside the transaction",
+                     command.name);
 }
 
 // ONCE and FENCE hold another command. What can be known of it is checked before the log, with the

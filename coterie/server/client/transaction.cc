@@ -5,6 +5,7 @@
 
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/store/state/batch.h"
+#include "coterie/store/state/transaction.h"
 
 namespace coterie::server {
 
@@ -22,6 +23,7 @@ void Transaction::end() {
   active_ = false;
   broken_ = false;
   only_state_ = true;
+  rolls_back_ = false;
   state_commands_ = 0;
   bytes_ = 0;
   items_.clear();
@@ -44,6 +46,7 @@ void Transaction::queue_state(const state::CommandDefinition& command,
   if (broken_) return;
   const size_t size = state::encode_command(encoded_, command.number, db_, args);
   ++state_commands_;
+  if (command.number == state::number::onerror) rolls_back_ = true;
   add_item({}, size);
 }
 

@@ -56,6 +56,7 @@ class Transaction {
   // The database that commands queued now will act on.
   uint8_t db() const { return db_; }
   bool only_state() const { return only_state_; }
+  bool rolls_back() const { return rolls_back_; }  // it began with ONERROR ROLLBACK
 
   void begin(uint8_t db);
   void refuse();  // marks it broken and frees what was queued
@@ -78,6 +79,7 @@ class Transaction {
   bool active_ = false;
   bool broken_ = false;
   bool only_state_ = true;
+  bool rolls_back_ = false;
   uint8_t db_ = 0;
   size_t state_commands_ = 0;
   size_t bytes_ = 0;

@@ -22,6 +22,8 @@ constexpr ClusterSetting table[] = {
     {"maxmemory-samples", &ClusterSettings::maxmemory_samples, syntax::integer(1, 64)},
     {"lfu-log-factor", &ClusterSettings::lfu_log_factor, syntax::integer(0, INT32_MAX)},
     {"lfu-decay-time", &ClusterSettings::lfu_decay_time, syntax::integer(0, INT32_MAX)},
+    {"script-steps-max", &ClusterSettings::script_steps_max,
+     syntax::integer(10'000, 1'000'000'000)},
     {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
     {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
     {"hll-sparse-max-bytes", &ClusterSettings::hll_sparse_max_bytes, syntax::bytes()},

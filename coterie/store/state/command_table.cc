@@ -14,6 +14,7 @@ namespace coterie::state {
 
 // Each at the end of its file.
 std::span<const CommandDefinition> core_commands();                // executor_wrappers.cc
+std::span<const CommandDefinition> script_commands();              // commands_script.cc
 std::span<const CommandDefinition> counter_commands();             // commands_counter.cc
 std::span<const CommandDefinition> string_range_commands();        // commands_string_range.cc
 std::span<const CommandDefinition> bitmap_commands();              // commands_bitmap.cc
@@ -59,6 +60,7 @@ bool known_by_name_alone(const CommandDefinition& command) {
 const CommandTable& command_table() {
   static const CommandTable table = [] {
     auto parts = parts_of_types(std::make_index_sequence<std::variant_size_v<ValueContent>>{});
+    parts.push_back(script_commands());
     parts.insert(parts.end(),
                  {core_commands(), counter_commands(), string_range_commands(), bitmap_commands(),
                   hash_expiry_commands(), set_combine_commands(), sorted_set_range_commands(),

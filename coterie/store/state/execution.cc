@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coterie/store/state/activity.h"
+#include "coterie/store/state/undo.h"
 
 namespace coterie::state {
 
@@ -65,6 +66,16 @@ KeyPlace Execution::place(std::string_view key) const {
   return last_place_;
 }
 
+KeyPlace Execution::place_to_change(std::string_view key) {
+  const KeyPlace at = place(key);
+  if (context_.undo != nullptr) context_.undo->save(db_, at);
+  return at;
+}
+
+void Execution::prepare_to_change_all() {
+  if (context_.undo != nullptr) context_.undo->save_all();
+}
+
 const Record* Execution::find(std::string_view key) const {
   const Record* record = peek(key);
   if (record != nullptr) note_use(*record);
@@ -84,13 +95,13 @@ const ClusterSettings& Execution::settings() const {
 }
 
 Edit Execution::edit(std::string_view key) {
-  const KeyPlace at = place(key);
+  const KeyPlace at = place_to_change(key);
   return Edit(this, at, writable().find_for_write(db_, at, now_ms()), false);
 }
 
 Edit Execution::edit_or_create(std::string_view key, ValueType type) {
   COTERIE_ASSERT(!editing_);
-  const KeyPlace at = place(key);
+  const KeyPlace at = place_to_change(key);
   if (Record* record = writable().find_for_write(db_, at, now_ms()))
     return Edit(this, at, record, false);
   if (writable().put(db_, at, Value(type), Revision{}, no_deadline) != INT64_MIN) note_expiry(key);
@@ -99,7 +110,7 @@ Edit Execution::edit_or_create(std::string_view key, ValueType type) {
 
 void Execution::put(std::string_view key, Value value, int64_t deadline_ms) {
   COTERIE_ASSERT(!editing_);
-  const KeyPlace at = place(key);
+  const KeyPlace at = place_to_change(key);
   const Record* record = nullptr;
   const int64_t deadline_before =
       writable().put(db_, at, std::move(value), take_revision(), deadline_ms, &record);
@@ -115,7 +126,7 @@ void Execution::put(std::string_view key, Value value, int64_t deadline_ms) {
 bool Execution::erase(std::string_view key) {
   COTERIE_ASSERT(!editing_);
   const uint64_t records_before = writable().records(db_);
-  if (!writable().erase(db_, place(key), now_ms())) {
+  if (!writable().erase(db_, place_to_change(key), now_ms())) {
     if (writable().records(db_) < records_before) note_expiry(key);
     return false;
   }
@@ -132,7 +143,7 @@ bool Execution::delete_key(std::string_view key) {
 
 bool Execution::set_deadline(std::string_view key, int64_t deadline_ms) {
   COTERIE_ASSERT(!editing_);
-  const KeyPlace at = place(key);
+  const KeyPlace at = place_to_change(key);
   if (deadline_ms <= now_ms()) return delete_key(key);
   if (writable().find(db_, at, now_ms()) == nullptr) return false;
   note_change(key);
@@ -142,6 +153,7 @@ bool Execution::set_deadline(std::string_view key, int64_t deadline_ms) {
 
 void Execution::flush(uint8_t db) {
   COTERIE_ASSERT(!editing_);
+  prepare_to_change_all();
   if (writable().size(db, now_ms()) > 0) take_revision();
   writable().flush(db);
   changed_all_keys();
@@ -175,7 +187,11 @@ void Execution::publish_event(std::string_view event, std::string_view key) cons
 }
 
 void Execution::note_creation(const KeyPlace& place) {
-  if (context_.creations != nullptr) context_.creations->note(db_, place, take_revision());
+  if (context_.undo != nullptr) {
+    context_.undo->note_creation(db_, place, take_revision());
+  } else if (context_.creations != nullptr) {
+    context_.creations->note(db_, place, take_revision());
+  }
   notify(EventClass::new_key, "new", place.key);
 }
 

@@ -28,6 +28,9 @@
 
 namespace coterie::state {
 
+class Executor;
+class Undo;
+
 // A live key under change. No other change may be made while an Edit exists. When it ends and the
 // value is a list, hash or set without elements, the key is removed.
 class Edit {
@@ -71,11 +74,15 @@ class Execution {
     Activity* activity = nullptr;               // REQUIRES: settings
     int64_t now_ms = 0;
     bool may_block = false;  // false inside EXEC, for a waiter being served, and for reads
+    bool in_script = false;
     std::optional<std::string_view> serving_key;
     Creations* creations = nullptr;  // nullptr: the entry's feature level knows none
     uint16_t feature_level = feature_level_known;
     std::optional<uint64_t> chance;  // see chance()
     LargeReplyUse* large = nullptr;  // nullptr: large replies too are written at once
+    const StateData* state = nullptr;
+    Executor* executor = nullptr;  // nullptr: read only
+    Undo* undo = nullptr;          // nullptr: changes are final
   };
 
   Execution(const Context& context, const CommandDefinition& command, uint8_t db,
@@ -166,6 +173,11 @@ class Execution {
   // From here on keys are those of another database. REQUIRES: it exists
   void use_database(uint8_t db) { db_ = db; }
 
+  bool in_script() const { return context_.in_script; }
+  // For the commands about scripts, which reach more than keys.
+  const StateData& state() const { return *context_.state; }
+  Executor* executor() const { return context_.executor; }
+
   // For the core: what block() asked for.
   struct BlockRequest {
     std::vector<std::string_view> keys;
@@ -183,6 +195,9 @@ class Execution {
     return *context_.writable;
   }
   KeyPlace place(std::string_view key) const;
+  // One of these comes before every change, so that it can be undone.
+  KeyPlace place_to_change(std::string_view key);
+  void prepare_to_change_all();
   void note_creation(const KeyPlace& place);
   void note_use(const Record& record) const;
   void note_change(std::string_view key);

@@ -34,6 +34,8 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
   done ? reply.simple("OK") : reply.error(done.error().message);
 }
 
+}  // namespace
+
 void run_function(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
@@ -45,8 +47,6 @@ void run_function(Execution& execution) {
   }
   COTERIE_ASSERT(reply.size() > before || execution.replies_later());
 }
-
-}  // namespace
 
 void run_read(const StateData& state, std::optional<uint64_t> chance,
               const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
@@ -64,13 +64,9 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     return reply.error(
         fmt::format("ERR '{}' can be used when all nodes run this version", command.name));
   }
-  Execution::Context context;
-  context.keyspace = &state.keyspace;
-  context.now_ms = state.now_ms;
-  context.feature_level = state.feature_level;
+  Execution::Context context = reading_context(state);
   context.chance = chance;
   context.large = large;
-  surround(context, state);
   if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   Execution execution(context, command, db, args, reply);
   run_function(execution);
@@ -82,12 +78,9 @@ const CommandDefinition* Executor::known(uint16_t number) const {
 }
 
 Execution::Context Executor::context(const CommandDefinition& command) {
-  Execution::Context context;
-  context.keyspace = &state_.keyspace;
-  context.now_ms = state_.now_ms;
-  context.feature_level = state_.feature_level;
-  surround(context, state_);
+  Execution::Context context = reading_context(state_);
   if (command.kind == CommandClass::read) return context;
+  context.executor = this;
   context.writable = &state_.keyspace;
   context.revision = &state_.revision;
   context.published = &effects_.published;

@@ -3,6 +3,7 @@
 // requests (cancel_request).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -13,6 +14,7 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/execution.h"
 #include "coterie/store/state/state_data.h"
+#include "coterie/store/state/undo.h"
 
 namespace coterie::state {
 
@@ -30,6 +32,16 @@ class Executor {
   // Answers a waiter and takes it out of its lines.
   void answer(const Waiter& waiter, Reply reply);
 
+  // For scripts, which execute commands in turn.
+  Execution::Context context(const CommandDefinition& command);
+  void begin_undo(std::optional<Undo>& undo) { undo.emplace(state_, effects_, pushed_); }
+  ScriptCache& scripts() { return state_.scripts; }
+  Libraries& libraries() { return state_.libraries; }
+  // Each script that exceeds its budget halves that of the later ones in the entry, down to a
+  // thousandth: a pipeline of endless scripts takes little longer than two.
+  uint64_t script_budget(uint64_t steps) const { return steps >> script_overruns_; }
+  void note_script_overrun() { script_overruns_ = std::min(script_overruns_ + 1, 10); }
+
  private:
   // nullptr: unknown, or of a higher feature level than the state's.
   const CommandDefinition* known(uint16_t number) const;
@@ -39,6 +51,8 @@ class Executor {
                 std::span<const std::string_view> args, ReplyBuilder& reply);
   void run_transaction(const CommandDefinition& transaction, std::span<const std::string_view> args,
                        ReplyBuilder& reply);
+  void run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
+                          size_t count, ReplyBuilder& reply);
   void run_queued(const CommandDefinition& transaction, const CommandView& queued,
                   std::span<const std::string_view> args, ReplyBuilder& reply);
   void run_once(const CommandDefinition& once, uint8_t db, std::span<const std::string_view> args,
@@ -54,7 +68,6 @@ class Executor {
   void wait(SessionId session, uint64_t number, const CommandView& command,
             const Execution::BlockRequest& request);
   void serve_key(uint8_t db, std::string_view key);
-  Execution::Context context(const CommandDefinition& command);
   std::optional<uint64_t> next_chance();
 
   StateData& state_;
@@ -62,6 +75,7 @@ class Executor {
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   uint64_t chances_ = 0;  // given out
+  int script_overruns_ = 0;
 };
 
 // Gives a command the settings of the state, and the place where its accesses are noted.
@@ -70,6 +84,20 @@ inline void surround(Execution::Context& context, const StateData& state) {
   context.event_classes = state.settings.notify_keyspace_events;
   context.activity = state.activity;
 }
+
+// What every command gets. One that changes the state gets more, from Executor::context().
+inline Execution::Context reading_context(const StateData& state) {
+  Execution::Context context;
+  context.state = &state;
+  context.keyspace = &state.keyspace;
+  context.now_ms = state.now_ms;
+  context.feature_level = state.feature_level;
+  surround(context, state);
+  return context;
+}
+
+// Calls the handler of a command whose arity fits.
+void run_function(Execution& execution);
 
 // Serves a command of class read, and number::revisions. `large`: for a reply that is not to be
 // written at once (large_reply.h); `args` live as long as what it holds then.

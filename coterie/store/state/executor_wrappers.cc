@@ -1,6 +1,7 @@
 // The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others,
 // and cancel_request.
 #include <charconv>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -8,6 +9,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/executor.h"
+#include "coterie/store/state/keywords.h"
 #include "coterie/store/state/nesting.h"
 #include "coterie/store/state/transaction.h"
 
@@ -23,6 +25,15 @@ std::optional<uint64_t> parse_number(std::string_view text) {
   if (error != std::errc{} || end != text.data() + text.size() || value > INT64_MAX)
     return std::nullopt;
   return value;
+}
+
+// As the first command of a transaction it does not come here.
+void onerror(Execution& x) { x.reply().error(misplaced_onerror); }
+
+bool begins_with_rollback(std::string_view commands) {
+  const auto first = CommandView::check(commands);
+  return first && first->command() == number::onerror && first->argc() == 1 &&
+         same_word(first->arg(0), "rollback");
 }
 
 }  // namespace
@@ -73,6 +84,8 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     rest.remove_prefix(queued->size_bytes());
   }
   if (!guards_hold(args[0], reply)) return;
+  if (known(number::onerror) != nullptr && begins_with_rollback(args[1]))
+    return run_all_or_nothing(transaction, args[1], count, reply);
   reply.array(count);
   std::vector<std::string_view> queued_args;
   for (std::string_view rest = args[1]; !rest.empty();) {
@@ -81,6 +94,37 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     run_queued(transaction, *queued, queued_args, reply);
     rest.remove_prefix(queued->size_bytes());
   }
+}
+
+void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
+                                  size_t count, ReplyBuilder& reply) {
+  Undo undo(state_, effects_, pushed_);
+  undo.save_all();
+  // What commands can change besides keys.
+  auto tables =
+      std::tie(state_.once, state_.fences, state_.scripts, state_.libraries, state_.settings);
+  auto tables_before = std::apply([](const auto&... all) { return std::tuple(all...); }, tables);
+  ReplyBuilder replies;
+  replies.array(count);
+  replies.simple("OK");
+  commands.remove_prefix(CommandView::check(commands)->size_bytes());
+  std::vector<std::string_view> args;
+  for (size_t place = 1; !commands.empty(); ++place) {
+    const auto queued = CommandView::check(commands);
+    commands.remove_prefix(queued->size_bytes());
+    queued->args(args);
+    ReplyBuilder own;
+    run_queued(transaction, *queued, args, own);
+    if (own.view().starts_with('-') && !own.too_large()) {
+      undo.roll_back();
+      tables = std::move(tables_before);
+      return reply.error(
+          fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
+                      own.view().substr(1, own.size() - 3)));
+    }
+    replies.raw(own.view());
+  }
+  reply.raw(replies.view());
 }
 
 void Executor::run_queued(const CommandDefinition& transaction, const CommandView& queued,
@@ -225,6 +269,16 @@ constexpr CommandDefinition definitions[] = {
      .summary =
          "Applies a command unless the token is below the highest that the resource has seen.",
      .arguments = "resource token command [argument ...]"},
+    {.number = number::onerror,
+     .name = "onerror",
+     .arity = 2,
+     .flags = flag_fast | flag_noscript,
+     .kind = CommandClass::write,
+     .feature_level = 4,
+     .group = "coterie",
+     .summary = "Directly after MULTI: the transaction is undone if one of its commands fails.",
+     .arguments = "ROLLBACK",
+     .run = onerror},
     {.number = 8,
      .name = "configure",
      .arity = -3,

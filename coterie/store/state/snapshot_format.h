@@ -28,6 +28,8 @@ enum class FrameKind : uint8_t {
   once_reply = 9,   // a reply kept for the client before
   fence = 10,       // a resource of FENCE
   creations = 11,   // keys that came to be of late; from version 2 on
+  script = 12,      // the source of a script
+  library = 13,     // the source of a library of functions
   settings = 17,    // of the cluster, unless all are as by default
   timed_hash = 20,  // a record of a hash whose elements each begin with a deadline
   end = 255,        // u64 bytes before this frame, u32 CRC32C of them; the last frame

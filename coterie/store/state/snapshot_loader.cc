@@ -150,6 +150,12 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_once_reply(in);
     case FrameKind::fence:
       return take_fence(in);
+    case FrameKind::script:
+      if (state.feature_level >= 4 && state.scripts.read(in)) return {};
+      return tl::unexpected(malformed("an impossible script"));
+    case FrameKind::library:
+      if (state.feature_level >= 4 && state.libraries.read(in)) return {};
+      return tl::unexpected(malformed("an impossible library"));
     case FrameKind::creations:
       return take_creations(in);
     case FrameKind::end:

@@ -21,6 +21,7 @@ struct SnapshotSource::Impl {
     waiters,
     once,
     fences,
+    scripts,
     creations,
     end,
     done
@@ -40,6 +41,7 @@ struct SnapshotSource::Impl {
   void put_waiter(FrameWriter& frame);
   void put_once(FrameWriter& frame);
   void put_fence(FrameWriter& frame);
+  void put_script(FrameWriter& frame);
   void put_creations(FrameWriter& frame);
 
   void keep_tail(const Bytes& bytes) {
@@ -125,6 +127,9 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
           break;
         case Stage::fences:
           put_fence(frame);
+          break;
+        case Stage::scripts:
+          put_script(frame);
           break;
         case Stage::creations:
           put_creations(frame);
@@ -307,7 +312,7 @@ void SnapshotSource::Impl::put_once(FrameWriter& frame) {
 }
 
 void SnapshotSource::Impl::put_fence(FrameWriter& frame) {
-  if (rank == state.fences.size()) return go_on(Stage::creations);
+  if (rank == state.fences.size()) return go_on(Stage::scripts);
   state.fences.visit(rank++, [&](const Fence& fence) {
     frame.begin(FrameKind::fence);
     frame.put_bytes(fence.resource.view());
@@ -315,6 +320,12 @@ void SnapshotSource::Impl::put_fence(FrameWriter& frame) {
     frame.end();
     return false;
   });
+}
+
+void SnapshotSource::Impl::put_script(FrameWriter& frame) {
+  if (rank < state.scripts.size()) return state.scripts.write(rank++, frame);
+  if (part < state.libraries.size()) return state.libraries.write(part++, frame);
+  go_on(Stage::creations);
 }
 
 void SnapshotSource::Impl::put_creations(FrameWriter& frame) {

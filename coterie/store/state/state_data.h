@@ -9,6 +9,7 @@
 #include "coterie/store/state/fence.h"
 #include "coterie/store/state/keyspace.h"
 #include "coterie/store/state/once.h"
+#include "coterie/store/state/scripts.h"
 #include "coterie/store/state/sessions.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/waiters.h"
@@ -30,6 +31,8 @@ struct StateData {
   Waiters waiters;
   OnceTable once;
   FenceTable fences;
+  ScriptCache scripts;  // both from feature level 4 on
+  Libraries libraries;
 };
 
 struct State::Impl : StateData {};

@@ -19,6 +19,13 @@ namespace coterie::state {
 
 struct StateData;
 
+// A transaction whose first command is ONERROR ROLLBACK ends at the first error, and is undone.
+namespace number {
+inline constexpr uint16_t onerror = 1340;
+}
+inline constexpr std::string_view misplaced_onerror =
+    "ERR ONERROR ROLLBACK must be the first command after MULTI";
+
 struct Guard {
   uint8_t db = 0;
   std::string key;

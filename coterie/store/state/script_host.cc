@@ -1,0 +1,223 @@
+// See script_host.h.
+#include "coterie/store/state/script_host.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/random.h"
+#include "coterie/base/readable.h"
+#include "coterie/store/script/shebang.h"
+#include "coterie/store/state/activity.h"
+#include "coterie/store/state/command_table.h"
+#include "coterie/store/state/errors.h"
+#include "coterie/store/state/executor.h"
+#include "coterie/store/state/keywords.h"
+#include "coterie/store/state/numbers.h"
+#include "coterie/store/state/undo.h"
+
+namespace coterie::state {
+
+namespace {
+
+using script::Words;
+
+constexpr std::string_view not_allowed = "ERR This Redis command is not allowed from script";
+
+// Commands about a node or a connection that the table of the state does not name.
+bool is_about_node(std::string_view name) {
+  constexpr std::string_view names[] = {
+      "acl",        "asking",       "bgrewriteaof", "bgsave",   "cluster", "debug",
+      "failover",   "lastsave",     "latency",      "memory",   "module",  "monitor",
+      "replicaof",  "save",         "sentinel",     "shutdown", "slaveof", "slowlog",
+      "ssubscribe", "sunsubscribe", "wait",         "waitaof"};
+  return std::ranges::any_of(names, [&](std::string_view one) { return same_word(name, one); });
+}
+
+// Of the commands of connections, those whose answer is the same on every replica.
+bool is_answered_by_host(const CommandDefinition& command) {
+  constexpr std::string_view names[] = {"echo", "info", "ping", "select"};
+  return std::ranges::find(names, command.name) != std::end(names);
+}
+
+bool is_callable(const CommandDefinition& command) {
+  if (command.run == nullptr) return is_answered_by_host(command);
+  return (command.flags & flag_noscript) == 0;
+}
+
+bool changes_state(const CommandDefinition& command) {
+  return command.kind == CommandClass::write || (command.flags & flag_write) != 0;
+}
+
+class StateHost final : public script::Host {
+ public:
+  // `may_grow`: it may go on when the state is out of memory.
+  StateHost(Execution& execution, bool may_write, bool may_grow)
+      : state_(execution.state()),
+        executor_(may_write ? execution.executor() : nullptr),
+        db_(execution.db()),
+        chance_(execution.chance().value_or(0)),
+        may_grow_(may_grow) {}
+
+  Answer call(Words words, uint64_t steps_left) override {
+    ReplyBuilder reply(64, script::Limits::reply_bytes_max);
+    const CommandDefinition* command = find(words);
+    uint64_t steps = 50;
+    if (const std::string error = refusal(command, words); !error.empty()) {
+      reply.error(error);
+    } else {
+      steps = steps_of(state_, db_, *command, words);
+      if (steps <= steps_left)
+        steps += execute(*command, words.subspan(command->name_words), reply);
+    }
+    if (reply.too_large()) return {{}, UINT64_MAX};
+    reply_ = reply.take();
+    return {reply_.view(), steps + reply_.size() / 16};
+  }
+
+  bool is_command(Words words) const override {
+    return find(words) != nullptr || is_about_node(words[0]);
+  }
+
+  void log(int level, std::string_view text) override {
+    Activity* activity = state_.activity;
+    if (activity == nullptr || activity->script_lines.size() >= ScriptLine::per_turn_max) return;
+    activity->script_lines.push_back({level, readable(text, ScriptLine::bytes_max)});
+  }
+
+  void roll_back() {
+    if (undo_) undo_->roll_back();
+  }
+
+ private:
+  const CommandDefinition* find(Words words) const {
+    const CommandDefinition* command = command_table().find(words);
+    if (command == nullptr || !is_known_at(*command, state_.feature_level)) return nullptr;
+    return command->subcommands.empty() || words.size() == 1 ? command : nullptr;
+  }
+
+  // Empty: it may be executed.
+  std::string refusal(const CommandDefinition* command, Words words) const {
+    if (command == nullptr && !is_about_node(words[0]))
+      return "ERR Unknown Redis command called from script";
+    if (command != nullptr && !arity_fits(*command, words.size()))
+      return "ERR Wrong number of args calling Redis command from script";
+    if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
+    if (changes_state(*command) && executor_ == nullptr)
+      return "ERR Write commands are not allowed from read-only scripts.";
+    if ((command->flags & flag_denyoom) != 0 && state_.settings.out_of_memory && !may_grow_)
+      return std::string(errors::out_of_memory);
+    return {};
+  }
+
+  // Returns the steps for the memory that it has added.
+  uint64_t execute(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
+    if (command.run == nullptr) {
+      answer(command.name, args, reply);
+      return 0;
+    }
+    const bool changes = changes_state(command);
+    if (changes && !undo_) executor_->begin_undo(undo_);
+    Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
+    context.chance = mix_seed(chance_, ++calls_);
+    context.undo = changes ? &*undo_ : nullptr;
+    context.in_script = true;
+    // As in Redis, a script that has begun to write is not stopped half way.
+    may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
+    const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
+    Execution execution(context, command, db_, args, reply);
+    run_function(execution);
+    return changes ? (std::max(state_.keyspace.memory_bytes(), bytes_before) - bytes_before) / 4
+                   : 0;
+  }
+
+  void answer(std::string_view name, Words args, ReplyBuilder& reply) {
+    if (name == "select") return select(args[0], reply);
+    if (name == "info") return info(args, reply);
+    if (args.size() > 1) return reply.error("ERR wrong number of arguments for 'ping' command");
+    args.empty() ? reply.simple("PONG") : reply.bulk(args[0]);
+  }
+
+  void select(std::string_view text, ReplyBuilder& reply) {
+    const auto db = parse_integer(text);
+    if (!db) return reply.error(errors::not_an_integer);
+    if (*db < 0 || *db >= databases) return reply.error("ERR DB index is out of range");
+    db_ = static_cast<uint8_t>(*db);
+    reply.simple("OK");
+  }
+
+  // The fields that every replica knows alike.
+  void info(Words sections, ReplyBuilder& reply) const {
+    std::string text;
+    const auto begin = [&](std::string_view section) {
+      const bool wanted = sections.empty() || std::ranges::any_of(sections, [&](auto word) {
+                            return same_word(word, section) || same_word(word, "all") ||
+                                   same_word(word, "default") || same_word(word, "everything");
+                          });
+      if (wanted) text += fmt::format("{}# {}\r\n", text.empty() ? "" : "\r\n", section);
+      return wanted;
+    };
+    if (begin("Server")) text += fmt::format("redis_version:{}\r\n", script::redis_version);
+    if (begin("Memory")) {
+      text += fmt::format("maxmemory:{}\r\nmaxmemory_policy:{}\r\n", state_.settings.maxmemory,
+                          policy_name(state_.settings.policy()));
+    }
+    if (begin("Replication")) text += "role:master\r\n";
+    const bool with_keyspace = begin("Keyspace");
+    for (uint8_t db = 0; with_keyspace && db < databases; ++db) {
+      if (const uint64_t keys = state_.keyspace.size(db, state_.now_ms); keys > 0) {
+        text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, keys,
+                            state_.keyspace.expiring(db, state_.now_ms));
+      }
+    }
+    reply.bulk(text);
+  }
+
+  const StateData& state_;
+  Executor* executor_;  // nullptr: it may only read
+  uint8_t db_;
+  uint64_t chance_;
+  uint64_t calls_ = 0;
+  bool may_grow_;
+  std::optional<Undo> undo_;  // from the first change on
+  Reply reply_;
+};
+
+std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t setting) {
+  const std::string budget =
+      ending == script::Ending::out_of_memory
+          ? fmt::format("{} bytes of memory. Let it do less at a time",
+                        script::Limits::heap_bytes_max)
+      : steps < setting
+          ? fmt::format(
+                "{} steps, which was lowered because scripts just before it have exceeded "
+                "theirs. Send it again",
+                steps)
+          : fmt::format("{} steps. Let it do less at a time, or raise script-steps-max", steps);
+  return "ERR the script was stopped and all its changes were undone: it exceeded its budget of " +
+         budget;
+}
+
+}  // namespace
+
+void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
+  const bool read_only_command = (x.command().flags & flag_readonly) != 0;
+  const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
+  const bool allow_oom = (flags.value_or(0) & script::flag_allow_oom) != 0;
+  if (flags && !no_writes) {
+    if (read_only_command)
+      return x.reply().error("ERR Can not execute a script with write flag using *_ro command.");
+    if (x.settings().out_of_memory && !allow_oom) return x.reply().error(errors::out_of_memory);
+  }
+  const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
+  invocation.steps_max = x.executor() == nullptr ? setting : x.executor()->script_budget(setting);
+  invocation.seed = x.chance().value_or(0);
+  StateHost host(x, !read_only_command && !no_writes, allow_oom);
+  const script::Outcome outcome = script::run(invocation, host);
+  if (outcome.ending == script::Ending::answered) return x.reply().raw(outcome.reply.view());
+  host.roll_back();
+  if (x.executor() != nullptr) x.executor()->note_script_overrun();
+  x.reply().error(overrun_error(outcome.ending, invocation.steps_max, setting));
+}
+
+}  // namespace coterie::state

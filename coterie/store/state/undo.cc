@@ -1,0 +1,86 @@
+// See undo.h.
+#include "coterie/store/state/undo.h"
+
+#include <algorithm>
+
+#include "coterie/store/state/activity.h"
+
+namespace coterie::state {
+
+Undo::Undo(StateData& state, ApplyEffects& effects, Pushed& pushed)
+    : state_(state),
+      effects_(effects),
+      pushed_(pushed),
+      revision_(state.revision),
+      published_count_(effects.published.size()),
+      pushed_count_(pushed.size()),
+      accesses_count_(state.activity == nullptr ? 0 : state.activity->accesses.size()) {}
+
+Undo::Saved* Undo::find(uint8_t db, const KeyPlace& place) {
+  for (Saved& saved : saved_) {
+    if (saved.hash == place.hash && saved.db == db && saved.record.key.view() == place.key)
+      return &saved;
+  }
+  return nullptr;
+}
+
+void Undo::save(uint8_t db, const KeyPlace& place) {
+  if (all_ != nullptr || find(db, place) != nullptr) return;
+  if (saved_.size() == records_max) return save_all();
+  saved_.reserve(8);
+  // An expired one too: its event is still to come.
+  const Record* record = state_.keyspace.find(db, place, INT64_MIN);
+  saved_.push_back({db, place.hash, record != nullptr, record != nullptr ? *record : Record(), {}});
+  if (record == nullptr) saved_.back().record.key = Bytes(place.key);
+}
+
+void Undo::save_all() {
+  if (all_ != nullptr) return;
+  all_ = std::make_unique<All>(All{state_.keyspace, state_.creations});
+  note_creations();
+}
+
+void Undo::note_creation(uint8_t db, const KeyPlace& place, Revision revision) {
+  if (all_ != nullptr) return state_.creations.note(db, place, revision);
+  find(db, place)->created = revision;
+}
+
+// Creations takes them in the order of their revisions.
+void Undo::note_creations() {
+  Saved* created[records_max];
+  Saved** end = created;
+  for (Saved& saved : saved_) {
+    if (saved.created) *end++ = &saved;
+  }
+  std::sort(created, end, [](const Saved* a, const Saved* b) {
+    return std::pair(a->created, a) < std::pair(b->created, b);
+  });
+  for (Saved* saved : std::span(created, end)) {
+    state_.creations.note(saved->db, KeyPlace(saved->record.key.view()),
+                          std::exchange(saved->created, {}));
+  }
+}
+
+void Undo::roll_back() {
+  if (all_ != nullptr) {
+    state_.keyspace = std::move(all_->keyspace);
+    state_.creations = std::move(all_->creations);
+  }
+  for (Saved& saved : saved_) {
+    Record& record = saved.record;
+    const KeyPlace place(record.key.view());
+    state_.keyspace.erase(saved.db, place, state_.now_ms);
+    if (!saved.existed) continue;
+    const Record* restored = nullptr;
+    state_.keyspace.put(saved.db, place, std::move(record.value), record.revision,
+                        record.deadline_ms, &restored);
+    restored->usage = record.usage;
+  }
+  saved_.clear();
+  state_.revision = revision_;
+  effects_.published.resize(published_count_);
+  pushed_.resize(pushed_count_);
+  if (state_.activity != nullptr) state_.activity->accesses.resize(accesses_count_);
+}
+
+}  // namespace coterie::state
