@@ -157,6 +157,8 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
   if (const std::string error = state::nesting_error(transaction, command); !error.empty())
     return refuse(error);
   const Words args = words.subspan(command.name_words);
+  if (const std::string error = rollback_error(hub_, transaction_, command, args); !error.empty())
+    return refuse(error);
   if (sets_only_cluster_settings(command, args)) {
     transaction_.queue_state(*state::command_by_number(state::number::configure), args);
   } else if (is_local(command)) {

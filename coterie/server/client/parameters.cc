@@ -184,6 +184,7 @@ std::vector<Parameter> parameters_without_effect() {
       without_effect("lazyfree-lazy-user-flush", "yes", syntax::yes_or_no),
       without_effect("active-expire-effort", "1", syntax::integer(1, 10)),
       without_effect("activerehashing", "yes", syntax::yes_or_no),
+      without_effect("busy-reply-threshold", "5000", count, "lua-time-limit"),
       without_effect("dynamic-hz", "yes", syntax::yes_or_no),
       without_effect("hz", "10", syntax::integer(0, INT32_MAX)),
       without_effect("maxmemory-eviction-tenacity", "10", syntax::integer(0, 100)),
