@@ -23,7 +23,7 @@ constexpr std::string_view surroundings =
 // depends on it.
 constexpr std::string_view thread_memory =
     "coterie/world/net/ coterie/server/ coterie/client/ cli/ tests/ bench/ "
-    "coterie/store/state/reclaim.cc";
+    "coterie/store/state/reclaim.cc coterie/store/script/interpreter.cc coterie/store/script/run.h";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/ labs/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name
