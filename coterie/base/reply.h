@@ -1,5 +1,5 @@
-// A reply in its one canonical form: RESP3 bytes, with two additions: `*-1\r\n` for RESP2's null
-// array, and `&n\r\n` for pairs that only RESP3 has as arrays of their own. The state machine makes replies, sessions keep them, and server/resp turns them into what
+// A reply in its one canonical form: RESP3 bytes, with three additions: `*-1\r\n` for RESP2's null
+// array, `&n\r\n` for pairs that only RESP3 has as arrays of their own, and `{n\r\n` for a map whose pairs only RESP2 has so. The state machine makes replies, sessions keep them, and server/resp turns them into what
 // a connection has asked for (RESP3, or RESP2 where maps and sets are flat arrays and both nulls
 // differ).
 #pragma once
@@ -38,6 +38,9 @@ class ReplyBuilder {
   // RESP3: an array of arrays of two.
   void pairs(size_t count);
   void pair();
+  // A map of as many pairs, each begun by nested_pair(). RESP2: an array of arrays of two.
+  void nested_map(size_t pairs) { header('{', pairs); }
+  void nested_pair() { raw("}\r\n"); }
   void boolean(bool value);              // RESP2: :1 or :0
   void real(double value);               // RESP2: a bulk string, as Redis prints it
   void raw(std::string_view canonical);  // already canonical: a kept reply inside an array

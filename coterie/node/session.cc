@@ -33,14 +33,15 @@ void Session::submit(Ticket ticket, const state::CommandDefinition& definition, 
   }
   const size_t size_bytes = state::encode_command(turn_, definition.number, db, args);
   if (ticket != 0) last_ticket_ = ticket;
-  requests_.push_back({.ticket = last_ticket_,
-                       .own = ticket == 0,
-                       .bytes = {},
-                       .size_bytes = static_cast<uint32_t>(size_bytes),
-                       .blocking = definition.kind == state::CommandClass::blocking,
-                       .wanted = ticket != 0,
-                       .answered = false,
-                       .deadline = now.monotonic + options_.request_timeout});
+  requests_.push_back(
+      {.ticket = last_ticket_,
+       .own = ticket == 0,
+       .bytes = {},
+       .size_bytes = static_cast<uint32_t>(size_bytes),
+       .blocking = class_of_request(definition, args) == state::CommandClass::blocking,
+       .wanted = ticket != 0,
+       .answered = false,
+       .deadline = now.monotonic + options_.request_timeout});
   if (ticket != 0) pending_bytes_ += memory_of(requests_.back());
 }
 

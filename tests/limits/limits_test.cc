@@ -22,6 +22,7 @@
 #include "coterie/store/log/snapshot.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/state.h"
+#include "coterie/store/state/stream.h"
 #include "coterie/world/net/net_options.h"
 
 namespace coterie {
@@ -177,6 +178,23 @@ Group data() {
         "more than any machine's memory"}}};
 }
 
+Group streams() {
+  return {"Streams",
+          "",
+          {{"fields and values of an entry", bytes(state::StreamEntries::entry_bytes_max),
+            "refused", "it is one piece of memory; Redis: 1 GiB"},
+           {"a block of entries", bytes(state::StreamBlockSize::bytes_max), "the next one is begun",
+            "a removal copies it; `stream-node-max-bytes` sets less"},
+           {"groups of a stream", count(state::StreamGroups::groups_max), "refused",
+            "each frame of a snapshot walks over them"},
+           {"the name of a group, consumer or producer", bytes(state::stream_name_bytes_max),
+            "refused", "it is compared for each entry"},
+           {"`IDMP`: messages of a producer, and their age",
+            fmt::format("{}, {} s", count(state::StreamProducers::messages_max),
+                        count(state::StreamProducers::duration_s_max)),
+            "`XCFGSET` is refused", "as in Redis"}}};
+}
+
 Group cluster() {
   using state::Limits;
   return {
@@ -216,7 +234,7 @@ std::string page() {
       "# Limits\n\n"
       "What is beyond a limit is refused with an error that names it, or as the table says. The "
       "page is written from\nthe code by a test: `COTERIE_REWRITE=1 build/release/limits_test`.\n";
-  for (const Group& group : {requests(), connections(), data(), cluster()}) {
+  for (const Group& group : {requests(), connections(), data(), streams(), cluster()}) {
     text += fmt::format("\n## {}\n\n", group.title);
     if (!group.note.empty()) text += fmt::format("{}\n\n", group.note);
     text += "| what | limit | beyond it | why |\n|---|---|---|---|\n";

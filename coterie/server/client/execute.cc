@@ -148,7 +148,8 @@ Outcome Connection::execute(Words words) {
     return queue(*command, words);
   if (is_local(*command)) return answer_locally(*command, words);
   const Words args = words.subspan(command->name_words);
-  return command->kind == CommandClass::read ? read(*command, args) : write(*command, args);
+  return class_of_request(*command, args) == CommandClass::read ? read(*command, args)
+                                                                : write(*command, args);
 }
 
 // Within MULTI.
@@ -225,7 +226,7 @@ Outcome Connection::read(const CommandDefinition& command, Words args) {
 Outcome Connection::write(const CommandDefinition& command, Words args) {
   if (const std::string error = check_nested(command, args); !error.empty()) return refuse(error);
   if (replies_.reads_under_way() > 0) return Outcome::held;
-  if (command.kind != CommandClass::blocking) {
+  if (class_of_request(command, args) != CommandClass::blocking) {
     std::unique_ptr<ReplyPlan> plan;
     if (publishes(command))
       plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0]), published_to(command)});

@@ -14,7 +14,7 @@ namespace {
 // One token: a scalar with its bytes, or the header of an aggregate.
 struct Token {
   char type = 0;
-  int64_t number = 0;        // the number of elements, pairs or bytes; of $ % * ~ > = &
+  int64_t number = 0;        // the number of elements, pairs or bytes; of $ % * ~ > = & {
   std::string_view line;     // what stands between the type and the line end
   std::string_view payload;  // the bytes of a $ or =
   size_t size_bytes = 0;
@@ -37,6 +37,7 @@ Token token_at(std::string_view bytes) {
     case '~':
     case '>':
     case '&':
+    case '{':
       std::from_chars(token.line.data(), token.line.data() + token.line.size(), token.number);
       break;
     default:
@@ -73,7 +74,7 @@ bool is_null_array(const Token& token) { return token.type == '*' && token.numbe
 bool differs(const Token& token, Protocol protocol) {
   if (protocol == Protocol::resp3) {
     return is_null_array(token) || token.type == protocol_mark_type || token.type == '&' ||
-           token.type == '^';
+           token.type == '^' || token.type == '{' || token.type == '}';
   }
   switch (token.type) {
     case '+':
@@ -91,6 +92,8 @@ void append_token(PayloadBuilder& out, const Token& token, Protocol protocol) {
   const auto number = static_cast<uint64_t>(token.number);
   if (protocol == Protocol::resp3) {
     if (token.type == '&') return append_header(out, '*', number);
+    if (token.type == '{') return append_header(out, '%', number);
+    if (token.type == '}') return;
     return out.append(token.type == '^' ? "*2\r\n" : "_\r\n");
   }
   switch (token.type) {
@@ -101,6 +104,9 @@ void append_token(PayloadBuilder& out, const Token& token, Protocol protocol) {
       return append_header(out, '*', number * 2);
     case '^':
       return;
+    case '}':
+      return out.append("*2\r\n");
+    case '{':
     case '~':
     case '>':
       return append_header(out, '*', number);
@@ -177,7 +183,8 @@ size_t first_reply_bytes(std::string_view canonical) {
     if (token.type == '*' || token.type == '~' || token.type == '>')
       wanted += static_cast<uint64_t>(token.number);
     if (token.type == '%') wanted += static_cast<uint64_t>(token.number) * 2;
-    if (token.type == '&') wanted += static_cast<uint64_t>(token.number) * 3;  // with their marks
+    if (token.type == '&' || token.type == '{')
+      wanted += static_cast<uint64_t>(token.number) * 3;  // with their marks
   }
   return at;
 }

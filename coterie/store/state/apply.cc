@@ -51,12 +51,14 @@ class Application {
         state_.now_ms, Limits::expired_fields_removed_per_entry_max, state_.revision,
         [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); });
     state_.once.expire(state_.now_ms, once_expired_per_entry_max);
+    executor_.serve_waiters();
   }
 
   void block(const BlockView& block) {
     const BlockHeader header = block.header();
     if (!header.session) {
       block.each([this](uint64_t, const CommandView& command) { about_sessions(command); });
+      executor_.serve_waiters();
       return;
     }
     session_id_ = header.session;

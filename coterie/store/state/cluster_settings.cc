@@ -26,6 +26,8 @@ constexpr ClusterSetting table[] = {
      syntax::integer(10'000, 1'000'000'000)},
     {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
     {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
+    {"stream-idmp-duration", &ClusterSettings::stream_idmp_duration, syntax::integer(1, 86'400)},
+    {"stream-idmp-maxsize", &ClusterSettings::stream_idmp_maxsize, syntax::integer(1, 10'000)},
     {"hll-sparse-max-bytes", &ClusterSettings::hll_sparse_max_bytes, syntax::bytes()},
 };
 

@@ -48,6 +48,8 @@ struct ClusterSettings {
   int64_t script_steps_max = 50'000'000;
   int64_t stream_node_max_entries = 100;
   int64_t stream_node_max_bytes = 4'096;
+  int64_t stream_idmp_duration = 100;  // seconds
+  int64_t stream_idmp_maxsize = 100;
   int64_t hll_sparse_max_bytes = 3'000;
 
   // The leader has found the data above maxmemory, and nothing to evict.

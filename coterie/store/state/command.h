@@ -51,6 +51,7 @@ enum CommandFlag : uint32_t {
   flag_runs_in_multi = 1 << 17,     // executed at once within MULTI (EXEC, DISCARD, RESET ...)
   flag_refused_in_multi = 1 << 18,  // cannot be queued
   flag_runs_subscribed = 1 << 19,   // allowed for a RESP2 subscriber
+  flag_needs_streams = 1 << 28,     // as a waiter it is asked again when a stream of its is removed
 };
 inline constexpr uint32_t flags_of_redis = (1 << 16) - 1;
 
@@ -78,6 +79,9 @@ struct CommandDefinition {
   // itself (executor.h), or it only holds subcommands. Of those the connection writes HELP.
   void (*run)(Execution& execution) = nullptr;
   server::Outcome (*run_locally)(server::LocalCall& call) = nullptr;
+  // Of a blocking command that waits only with an option (XREAD): whether `args` have it. Without
+  // it a request is an ordinary read or write.
+  bool (*asks_to_wait)(std::span<const std::string_view> args) = nullptr;
   std::span<const CommandDefinition> subcommands = {};  // in the order of HELP
   std::string_view alone = {};  // for HELP: what it does without a subcommand
   // Of the words of a request those that are its name: the others are its arguments.
@@ -86,6 +90,12 @@ struct CommandDefinition {
 
 constexpr bool is_known_at(const CommandDefinition& command, uint16_t feature_level) {
   return command.feature_level <= feature_level;
+}
+
+inline CommandClass class_of_request(const CommandDefinition& command,
+                                     std::span<const std::string_view> args) {
+  if (command.asks_to_wait == nullptr || command.asks_to_wait(args)) return command.kind;
+  return class_of(command.flags & ~uint32_t{flag_blocking});
 }
 
 // HELP of a command that holds subcommands: "xgroup|help".

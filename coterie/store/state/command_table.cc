@@ -22,6 +22,9 @@ std::span<const CommandDefinition> hash_expiry_commands();         // commands_h
 std::span<const CommandDefinition> set_combine_commands();         // commands_set_combine.cc
 std::span<const CommandDefinition> sorted_set_range_commands();    // commands_sorted_set_range.cc
 std::span<const CommandDefinition> sorted_set_combine_commands();  // commands_sorted_set_combine.cc
+std::span<const CommandDefinition> stream_read_commands();         // commands_stream_read.cc
+std::span<const CommandDefinition> stream_group_commands();        // commands_stream_group.cc
+std::span<const CommandDefinition> stream_info_commands();         // commands_stream_info.cc
 std::span<const CommandDefinition> key_commands();                 // commands_key.cc
 std::span<const CommandDefinition> expiry_commands();              // commands_expiry.cc
 std::span<const CommandDefinition> memory_commands();              // commands_memory.cc
@@ -67,6 +70,8 @@ const CommandTable& command_table() {
                   sorted_set_combine_commands(), key_commands(), expiry_commands(),
                   blocking_commands(), commands_elsewhere()});
     parts.push_back(memory_commands());
+    parts.insert(parts.end(),
+                 {stream_read_commands(), stream_group_commands(), stream_info_commands()});
     return CommandTable(parts);
   }();
   return table;

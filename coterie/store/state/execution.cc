@@ -44,6 +44,13 @@ void Edit::notify(std::string_view event) const {
   if (changed_) execution_->notify(event_class_of(type()), event, place_.key);
 }
 
+Value& Edit::change_unwatched() {
+  COTERIE_ASSERT(record_ != nullptr);
+  if (created_) return change();
+  execution_->take_revision();
+  return record_->value;
+}
+
 Edit::~Edit() {
   if (record_ == nullptr) return;
   execution_->editing_ = false;

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -45,6 +46,8 @@ class Edit {
   ValueType type() const { return record_->value.type(); }
   bool is(ValueType type) const { return record_ != nullptr && record_->value.is(type); }
   Value& change();  // the value, to be changed: the key takes this command's revision
+  // The same for what WATCH does not notice: a key that was there before keeps its revision.
+  Value& change_unwatched();
   // Execution::notify in the class of its type, if the key is there and was changed.
   void notify(std::string_view event) const;
 
@@ -169,6 +172,8 @@ class Execution {
   // time; no_deadline: never) the core answers a null array.
   std::optional<std::string_view> serving_key() const { return context_.serving_key; }
   bool block(std::span<const std::string_view> keys, int64_t deadline_ms);
+  // The handler is called again with these arguments instead. REQUIRES: block() has returned true
+  void wait_with(std::vector<std::string> args) { block_request_->args = std::move(args); }
 
   // From here on keys are those of another database. REQUIRES: it exists
   void use_database(uint8_t db) { db_ = db; }
@@ -182,6 +187,7 @@ class Execution {
   struct BlockRequest {
     std::vector<std::string_view> keys;
     int64_t deadline_ms = no_deadline;
+    std::vector<std::string> args = {};  // empty: those of the request
   };
   const std::optional<BlockRequest>& block_request() const { return block_request_; }
   bool would_block() const { return would_block_; }

@@ -34,6 +34,18 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
   done ? reply.simple("OK") : reply.error(done.error().message);
 }
 
+Payload with_args(const CommandView& command, const std::vector<std::string>& args) {
+  PayloadBuilder out;
+  encode_command(out, command.command(), command.db(),
+                 std::vector<std::string_view>(args.begin(), args.end()));
+  return out.take();
+}
+
+bool needs_streams(const Waiter& waiter) {
+  const uint16_t number = CommandView::check(waiter.command.view())->command();
+  return (command_by_number(number)->flags & flag_needs_streams) != 0;
+}
+
 }  // namespace
 
 void run_function(Execution& execution) {
@@ -57,7 +69,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     for (std::string_view key : args) reply.integer(static_cast<int64_t>(seen(state, db, key)));
     return;
   }
-  if (command.kind != CommandClass::read) {
+  if (class_of_request(command, args) != CommandClass::read) {
     return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
   }
   if (!is_known_at(command, state.feature_level)) {  // as through the log, but there is more to say
@@ -162,7 +174,8 @@ void Executor::wait(SessionId session, uint64_t number, const CommandView& comma
   waiter.session = session;
   waiter.number = number;
   waiter.deadline_ms = request.deadline_ms;
-  waiter.command = Payload::copy_of(command.bytes());
+  waiter.command =
+      request.args.empty() ? Payload::copy_of(command.bytes()) : with_args(command, request.args);
   waiter.keys = distinct_keys(request.keys);
   waiter.db = command.db();
   state_.waiters.add(std::move(waiter));
@@ -184,6 +197,26 @@ void Executor::serve_waiters() {
     serve_key(db, key.view());
   }
   pushed_.clear();
+  if (!state_.keyspace.has_removed_streams()) return;
+  for (const auto& removed : state_.keyspace.take_removed_streams()) serve_removed(removed);
+}
+
+void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
+  std::vector<Waiter> concerned;
+  const auto consider = [&](const Waiter& waiter) {
+    if (waiter.db == removed.db && needs_streams(waiter)) concerned.push_back(waiter);
+    return true;
+  };
+  const std::string_view key = removed.key ? removed.key->view() : "";
+  if (removed.key) {
+    for (uint64_t id = 0; const Waiter* next = state_.waiters.next(removed.db, key, id);
+         id = next->id) {
+      consider(*next);
+    }
+  } else {
+    state_.waiters.visit(0, consider);
+  }
+  for (Waiter& waiter : concerned) ask_again(std::move(waiter), key);
 }
 
 void Executor::serve_key(uint8_t db, std::string_view key) {
@@ -191,25 +224,28 @@ void Executor::serve_key(uint8_t db, std::string_view key) {
   uint64_t last_asked = 0;
   while (const Waiter* next = state_.waiters.next(db, key, last_asked)) {
     if (state_.keyspace.find(db, place, state_.now_ms) == nullptr) return;
-    const Waiter waiter = *next;
-    last_asked = waiter.id;
-    const auto command = CommandView::check(waiter.command.view());
-    COTERIE_ASSERT(command.has_value());
-    const CommandDefinition* definition = command_by_number(command->command());
-    COTERIE_ASSERT(definition != nullptr);
-    std::vector<std::string_view> args;
-    command->args(args);
-    ReplyBuilder reply;
-    Execution::Context serving = context(*definition);
-    serving.serving_key = key;
-    Execution execution(serving, *definition, db, args, reply);
-    run_function(execution);
-    if (execution.would_block()) {
-      COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
-      continue;
-    }
-    answer(waiter, reply.take());
+    last_asked = next->id;
+    ask_again(*next, key);
   }
+}
+
+void Executor::ask_again(Waiter waiter, std::string_view key) {
+  const auto command = CommandView::check(waiter.command.view());
+  COTERIE_ASSERT(command.has_value());
+  const CommandDefinition* definition = command_by_number(command->command());
+  COTERIE_ASSERT(definition != nullptr);
+  std::vector<std::string_view> args;
+  command->args(args);
+  ReplyBuilder reply;
+  Execution::Context serving = context(*definition);
+  serving.serving_key = key;
+  Execution execution(serving, *definition, waiter.db, args, reply);
+  run_function(execution);
+  if (execution.would_block()) {
+    COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
+    return;
+  }
+  answer(waiter, reply.take());
 }
 
 }  // namespace coterie::state

@@ -26,8 +26,8 @@ class Executor {
 
   // Executes a request of a session. None: it waits, its reply comes later.
   std::optional<Reply> execute(SessionId session, uint64_t number, const CommandView& request);
-  // Serves who waits for keys that have been pushed to since the last call. To be called after each
-  // request.
+  // Serves who waits for keys that have been pushed to, or for streams that were removed, since the
+  // last call. To be called after each request, and after whatever else removes keys.
   void serve_waiters();
   // Answers a waiter and takes it out of its lines.
   void answer(const Waiter& waiter, Reply reply);
@@ -68,6 +68,8 @@ class Executor {
   void wait(SessionId session, uint64_t number, const CommandView& command,
             const Execution::BlockRequest& request);
   void serve_key(uint8_t db, std::string_view key);
+  void serve_removed(const Keyspace::RemovedStream& removed);
+  void ask_again(Waiter waiter, std::string_view key);
   std::optional<uint64_t> next_chance();
 
   StateData& state_;

@@ -36,12 +36,14 @@ uint64_t RecordTraits::digest(const Record& record) {
 }
 
 Keyspace::Keyspace() = default;
-Keyspace::Keyspace(const Keyspace& other) : databases_(other.databases_) {
+Keyspace::Keyspace(const Keyspace& other)
+    : databases_(other.databases_), removed_streams_(other.removed_streams_) {
   for (Database& database : databases_) {
     if (database.directory != nullptr) ++database.directory->references;
   }
 }
-Keyspace::Keyspace(Keyspace&& other) noexcept : databases_(std::move(other.databases_)) {
+Keyspace::Keyspace(Keyspace&& other) noexcept
+    : databases_(std::move(other.databases_)), removed_streams_(std::move(other.removed_streams_)) {
   for (Database& database : other.databases_) database = Database{};
 }
 Keyspace& Keyspace::operator=(const Keyspace& other) {
@@ -50,6 +52,7 @@ Keyspace& Keyspace::operator=(const Keyspace& other) {
 }
 Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(databases_, other.databases_);
+  std::swap(removed_streams_, other.removed_streams_);
   return *this;
 }
 Keyspace::~Keyspace() {
@@ -130,6 +133,7 @@ int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision r
       forget_deadline(db, *record);
     forget_fields(db, *record);
     end_before = record->end_ms();
+    if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, record->key});
     record->value = std::move(value);
     record->revision = revision;
     const int64_t deadline_before = std::exchange(record->deadline_ms, deadline_ms);
@@ -162,6 +166,7 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   const SlotTable* table = slot_table(db, place.slot);
   const Record* record = table == nullptr ? nullptr : table->find(place.key, place.hash);
   if (record == nullptr) return false;
+  if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, record->key});
   const bool live = !record->expired(now_ms);
   databases_[db].memory_bytes -= record_bytes(*record);
   if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
@@ -189,6 +194,7 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
 }
 
 void Keyspace::flush(uint8_t db) {
+  if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
   release(databases_[db].directory);
   databases_[db] = Database{};
 }

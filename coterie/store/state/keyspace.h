@@ -17,6 +17,8 @@
 #include <functional>
 #include <optional>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "coterie/base/ids.h"
 #include "coterie/store/state/batch.h"
@@ -106,6 +108,15 @@ class Keyspace {
                     int64_t now_ms);
   void flush(uint8_t db);  // removes all keys
 
+  // The streams that were erased or overwritten, in whichever way, since they were last taken:
+  // consumers that wait for them must be told. No part of the state: none outlasts an entry.
+  struct RemovedStream {
+    uint8_t db = 0;
+    std::optional<Bytes> key;  // none: all that the database had
+  };
+  bool has_removed_streams() const { return !removed_streams_.empty(); }
+  std::vector<RemovedStream> take_removed_streams() { return std::exchange(removed_streams_, {}); }
+
   // Removes up to `most` records whose deadline has passed, the earliest first. Returns how many.
   using Removed = std::function<void(uint8_t db, std::string_view key)>;
   uint64_t remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed = {});
@@ -184,6 +195,7 @@ class Keyspace {
   static uint64_t page_digest(const Page& page);
 
   std::array<Database, databases> databases_;
+  std::vector<RemovedStream> removed_streams_;
 };
 
 template <class Visit>

@@ -12,6 +12,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/store/state/command_table.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/transaction.h"
 
@@ -20,16 +21,20 @@ namespace coterie::state {
 // The command that words mean, encoded. The first word is a name, or #N for the number N.
 inline std::string encoded(const std::vector<std::string>& words, uint8_t db = 0) {
   uint16_t number = 0;
+  size_t name_words = 1;
+  const std::vector<std::string_view> all(words.begin(), words.end());
   if (words[0][0] == '#') {
     number = static_cast<uint16_t>(std::stoi(words[0].substr(1)));
   } else {
-    const CommandDefinition* definition = find_command(words[0]);
+    const CommandDefinition* definition = command_table().find(all);
     EXPECT_NE(definition, nullptr) << words[0];
-    if (definition != nullptr) number = definition->number;
+    if (definition != nullptr) {
+      number = definition->number;
+      name_words = definition->name_words;
+    }
   }
-  const std::vector<std::string_view> args(words.begin() + 1, words.end());
   PayloadBuilder out;
-  encode_command(out, number, db, args);
+  encode_command(out, number, db, std::span(all).subspan(name_words));
   return std::string(out.view());
 }
 

@@ -16,6 +16,7 @@ std::string nesting_error(const CommandDefinition& outer, const CommandDefinitio
                        outer.name, inner.name);
   }
   if (inner.kind == CommandClass::read || inner.kind == CommandClass::write) return {};
+  if (inner.asks_to_wait != nullptr) return {};  // as in a transaction, it does not wait there
   if (inner.kind == CommandClass::blocking) {
     return fmt::format("ERR '{}' cannot hold '{}', which waits: use its form that does not wait",
                        outer.name, inner.name);

@@ -9,6 +9,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/store/state/log_driver.h"
+#include "coterie/store/state/redis_stream_maker.h"
 
 namespace coterie::state {
 
@@ -103,6 +104,7 @@ class RandomLog {
 
   Words data() {
     if (random_.chance(0.05)) return expiring_fields();
+    if (random_.chance(0.12)) return RedisStreamMaker(random_).beyond_comparison();
     switch (random_.below(19)) {
       case 16:
       case 17:

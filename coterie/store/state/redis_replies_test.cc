@@ -17,6 +17,7 @@
 #include "coterie/store/state/redis_command_maker.h"
 #include "coterie/store/state/redis_corner_cases.h"
 #include "coterie/store/state/redis_server.h"
+#include "coterie/store/state/redis_stream_maker.h"
 #include "coterie/store/state/reply_value.h"
 
 namespace coterie::state {
@@ -350,6 +351,9 @@ TEST(RedisComparison, LeavesNoDataCommandOut) {
     RedisCommandMaker maker(seed);
     for (int i = 0; i < 200; ++i) maker.add(commands);
   }
+  Random random(1);
+  for (int i = 0; i < 1'000; ++i) commands.push_back(RedisStreamMaker(random).next());
+  commands.push_back({"XCFGSET"});  // Redis 7 lacks it: see stream_test.cc
   std::set<const CommandDefinition*> compared;
   for (const Words& words : commands) compared.insert(find_command(words[0]));
   for (const CommandDefinition* command : all_commands()) {

@@ -30,6 +30,8 @@ struct ReplyValue {
       value.type = '*';
     if (version == 2 && type == ',') value.type = '$';
     if (version == 3 && type == '&') value = in_arrays();
+    if (version == 2 && type == '{') value = in_arrays();
+    if (version == 3 && type == '{') value.type = '%';
     if (version == 3 && type == 'N') value.type = '_';
     for (ReplyValue& element : value.elements) element = element.as_protocol(version);
     return value;
@@ -65,7 +67,7 @@ struct ReplyValue {
   }
 
  private:
-  // Pairs as RESP3 has them.
+  // Pairs as arrays of two.
   ReplyValue in_arrays() const {
     ReplyValue all{'*', {}, {}};
     for (size_t i = 0; i + 1 < elements.size(); i += 2)
@@ -82,9 +84,10 @@ struct ReplyValue {
     value.type = bytes[at];
     value.text = bytes.substr(at + 1, end - at - 1);
     at = end + 2;
-    if (value.type == '^') return parse_at(bytes, at);
-    if (value.type != '$' && value.type != '*' && value.type != '%' && value.type != '~' &&
-        value.type != '>' && value.type != '&') {
+    if (value.type == '^' || value.type == '}') return parse_at(bytes, at);
+    const bool pairs = value.type == '%' || value.type == '&' || value.type == '{';
+    if (value.type != '$' && value.type != '*' && value.type != '~' && value.type != '>' &&
+        !pairs) {
       return value;
     }
     const long long count = std::atoll(value.text.c_str());
@@ -95,9 +98,7 @@ struct ReplyValue {
       value.text = bytes.substr(at, static_cast<size_t>(count));
       at += static_cast<size_t>(count) + 2;
     } else {
-      for (long long i = 0;
-           i < (value.type == '%' || value.type == '&' ? 2 * count : count) && at < bytes.size();
-           ++i) {
+      for (long long i = 0; i < (pairs ? 2 * count : count) && at < bytes.size(); ++i) {
         value.elements.push_back(parse_at(bytes, at));
       }
     }

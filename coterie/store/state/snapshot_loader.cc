@@ -231,7 +231,7 @@ Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
   if (elements_missing == 0) return tl::unexpected(malformed("elements of no key"));
   for (; elements_missing > 0 && in.ok() && !in.at_end(); --elements_missing) {
     if (!(timed_hash ? record.value.hash().read_element(in, true) : record.value.read_element(in)))
-      return tl::unexpected(malformed("an element that is there twice"));
+      return tl::unexpected(malformed("an element that is malformed or there twice"));
   }
   if (!in.ok() || elements_missing > 0) return {};
   const Record* stored = nullptr;

@@ -1,4 +1,4 @@
-// A Value is what a key holds: a string, a list, a hash, a set or a sorted set. Copies share their content.
+// A Value is what a key holds: a string, a list, a hash, a set, a sorted set or a stream. Copies share their content.
 //
 // A type of value is a class in a header of its own, and a row below. The class has
 //   type_name                        as TYPE answers it
@@ -20,13 +20,15 @@
 #include "coterie/store/state/value_list.h"
 #include "coterie/store/state/value_set.h"
 #include "coterie/store/state/value_sorted_set.h"
+#include "coterie/store/state/value_stream.h"
 #include "coterie/store/state/value_string.h"
 
 namespace coterie::state {
 
 // The types in the order of their numbers. Format: snapshots hold the numbers.
-enum class ValueType : uint8_t { string = 1, list, hash, set, sorted_set };
-using ValueContent = std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue>;
+enum class ValueType : uint8_t { string = 1, list, hash, set, sorted_set, stream };
+using ValueContent =
+    std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue, StreamValue>;
 
 inline constexpr uint8_t value_types = std::variant_size_v<ValueContent>;  // the highest number
 std::string_view type_name(ValueType type);                                // as TYPE answers
@@ -46,11 +48,13 @@ class Value {
   const HashValue& hash() const { return as<HashValue>(); }
   const SetValue& set() const { return as<SetValue>(); }
   const SortedSetValue& sorted_set() const { return as<SortedSetValue>(); }
+  const StreamValue& stream() const { return as<StreamValue>(); }
   Bytes& string() { return as<StringValue>(); }
   ListValue& list() { return as<ListValue>(); }
   HashValue& hash() { return as<HashValue>(); }
   SetValue& set() { return as<SetValue>(); }
   SortedSetValue& sorted_set() { return as<SortedSetValue>(); }
+  StreamValue& stream() { return as<StreamValue>(); }
   template <class Content>
   const Content& as() const {
     if (const auto* content = std::get_if<Content>(&content_)) [[likely]]

@@ -1,0 +1,310 @@
+// XREAD and XREADGROUP: the entries of several streams above an id. With BLOCK they wait in the
+// state (waiters.h), so a change of the leader loses no entry; `$` is replaced by the id that it
+// means when the waiting begins.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/store/state/stream_handlers.h"
+
+namespace coterie::state {
+
+namespace streams {
+
+namespace {
+
+struct ReadRequest {
+  std::optional<int64_t> deadline_ms;  // none: it does not wait
+  uint64_t count = UINT64_MAX;         // of each stream
+  std::optional<std::string_view> group;
+  std::string_view consumer;
+  bool acknowledged = false;  // NOACK: nothing becomes pending
+  std::span<const std::string_view> keys, ids;
+};
+
+bool has_block_option(std::span<const std::string_view> args) {
+  for (size_t i = 0; i + 1 < args.size() && !same_word(args[i], "STREAMS"); ++i) {
+    if (same_word(args[i], "BLOCK")) return true;
+    if (same_word(args[i], "GROUP")) i += 2;
+  }
+  return false;
+}
+
+Result<int64_t> parse_block(const Execution& x, std::string_view text) {
+  if (x.serving_key()) return no_deadline;  // the waiter has its own
+  COTERIE_TRY(ms, parse_number(text, "ERR timeout is not an integer or out of range"));
+  if (ms < 0) return refuse(errors::timeout_negative);
+  if (ms > INT64_MAX - x.now_ms()) return refuse(errors::timeout_out_of_range);
+  return ms == 0 ? no_deadline : x.now_ms() + ms;
+}
+
+Result<ReadRequest> parse_read(const Execution& x, bool of_group) {
+  const auto refuse_option = [](std::string_view name) {
+    return refuse(fmt::format(
+        "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.", name));
+  };
+  ReadRequest request;
+  Arguments in(x.args());
+  while (!in.option("STREAMS", 1)) {
+    if (in.option("BLOCK", 1)) {
+      COTERIE_CHECK(assign(request.deadline_ms, parse_block(x, in.take())));
+    } else if (in.option("COUNT", 1)) {
+      COTERIE_TRY(count, parse_number(in.take()));
+      request.count = count > 0 ? static_cast<uint64_t>(count) : UINT64_MAX;
+    } else if (in.option("GROUP", 2)) {
+      if (!of_group) return refuse_option("GROUP");
+      request.group = in.take();
+      request.consumer = in.take();
+    } else if (in.option("NOACK")) {
+      if (!of_group) return refuse_option("NOACK");
+      request.acknowledged = true;
+    } else {
+      return refuse(errors::syntax);
+    }
+  }
+  if (in.rest().size() % 2 != 0) {
+    return refuse(fmt::format(
+        "ERR Unbalanced '{}' list of streams: for each stream key an ID or '{}' must be specified.",
+        x.command().name, of_group ? '>' : '$'));
+  }
+  if (of_group && !request.group) return refuse("ERR Missing GROUP option for XREADGROUP");
+  request.keys = in.rest().first(in.rest().size() / 2);
+  request.ids = in.rest().last(request.keys.size());
+  return request;
+}
+
+// --- XREAD
+
+class StreamsReply final : public LargeReply {
+ public:
+  struct Part {
+    std::string_view key;
+    StreamEntries entries;
+    StreamRange range;
+  };
+  StreamsReply(std::vector<Part> parts, uint64_t count) : parts_(std::move(parts)), count_(count) {}
+
+  Cost cost() const override {
+    constexpr uint64_t certainly_large = 1'000'000;
+    Cost sum;
+    for (size_t i = 0; i < parts_.size() && sum.elements < certainly_large; ++i) {
+      const Cost part = EntriesReply(parts_[i].entries, parts_[i].range, count_).cost();
+      sum.elements += part.elements;
+      sum.bytes += part.bytes;
+    }
+    return sum;
+  }
+
+  bool write(uint64_t elements, ReplyBuilder& reply) override {
+    if (!current_) {
+      if (begun_ == 0) reply.nested_map(parts_.size());
+      const Part& part = parts_[begun_++];
+      reply.nested_pair();
+      reply.bulk(part.key);
+      current_.emplace(part.entries, part.range, count_);
+    }
+    if (!current_->write(elements, reply)) return false;
+    current_.reset();
+    return begun_ == parts_.size() || reply.too_large();
+  }
+
+ private:
+  std::vector<Part> parts_;
+  uint64_t count_;
+  size_t begun_ = 0;
+  std::optional<EntriesReply> current_;
+};
+
+StreamId last_id_of(const Stream* stream) {
+  return stream == nullptr ? StreamId{} : stream->last_id;
+}
+
+// REQUIRES: the request has been made to wait
+void resolve_last_ids(Execution& x, const ReadRequest& request) {
+  std::vector<std::string> args(x.args().begin(), x.args().end());
+  const std::span<std::string> ids = std::span(args).last(request.ids.size());
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (ids[i] != "$") continue;
+    const StreamId last = last_id_of(*find_stream(x, request.keys[i]));
+    ids[i] = fmt::format("{}-{}", last.ms, last.sequence);
+  }
+  x.wait_with(std::move(args));
+}
+
+Result<void> xread(Execution& x) {
+  COTERIE_TRY(request, parse_read(x, false));
+  std::vector<StreamsReply::Part> parts;
+  for (size_t i = 0; i < request.keys.size(); ++i) {
+    auto found = find_stream(x, request.keys[i]);
+    if (!found && x.serving_key()) continue;  // it may become a stream again
+    COTERIE_TRY(stream, std::move(found));
+    if (request.ids[i] == "$") continue;
+    if (request.ids[i] == ">") {
+      return refuse(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
+    }
+    COTERIE_TRY(id, parse_id(request.ids[i]));
+    const auto range = StreamRange::after(id);
+    if (stream != nullptr && stream->entries.first(range))
+      parts.push_back({request.keys[i], stream->entries, range});
+  }
+  if (!parts.empty()) {
+    x.reply_large<StreamsReply>(std::move(parts), request.count);
+  } else if (request.deadline_ms && x.block(request.keys, *request.deadline_ms)) {
+    resolve_last_ids(x, request);
+  } else {
+    x.reply().null_array();
+  }
+  return {};
+}
+
+// --- XREADGROUP
+
+// What `>` means. Redis takes the id itself for it, too.
+constexpr StreamId undelivered = StreamId::highest();
+
+// The id for each key.
+Result<std::vector<StreamId>> check_group_read(const Execution& x, const ReadRequest& request) {
+  std::vector<StreamId> ids;
+  for (size_t i = 0; i < request.keys.size(); ++i) {
+    auto found = find_stream(x, request.keys[i]);
+    if (x.serving_key() && found.value_or(nullptr) == nullptr)
+      return refuse("UNBLOCKED the stream key no longer exists");
+    COTERIE_TRY(stream, std::move(found));
+    const StreamGroup* group = stream == nullptr ? nullptr : stream->groups.find(*request.group);
+    if (group == nullptr) {
+      return refuse(fmt::format(
+          "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
+          request.keys[i], *request.group));
+    }
+    if (request.ids[i] == "$") {
+      return refuse(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
+          "ID would just return an empty result set.");
+    }
+    COTERIE_TRY(id, request.ids[i] == ">" ? undelivered : parse_id(request.ids[i]));
+    ids.push_back(id);
+  }
+  COTERIE_CHECK(check_name(request.consumer));
+  return ids;
+}
+
+// Writes an array of the next `count` entries of the group, which there are. They become pending
+// for the consumer, if there is one.
+void deliver_new(const GroupEdit& edit, StreamConsumer* consumer, uint64_t count, int64_t now_ms,
+                 ReplyBuilder& reply) {
+  const Stream& stream = edit.stream();
+  StreamGroup& group = edit.group();
+  const StreamId first_id = stream.first_id();
+  reply.array(count);
+  const auto deliver = [&](const StreamEntry& entry) {
+    // Unless entries may have gone that it has not read.
+    const bool counts_on = group.entries_read && group.last_delivered >= first_id &&
+                           !stream.has_gap_from(group.last_delivered);
+    group.entries_read = counts_on ? *group.entries_read + 1 : stream.entries_up_to(entry.id);
+    group.last_delivered = entry.id;
+    if (consumer != nullptr) {
+      group.assign(entry.id, *consumer, now_ms, 1);
+      consumer->active_ms = now_ms;
+    }
+    write_entry(reply, entry);
+    return --count > 0;
+  };
+  stream.entries.visit(StreamRange::after(group.last_delivered), StreamOrder::rising, deliver);
+}
+
+// Writes an array of the consumer's pending entries from an id on; deleted ones have no fields.
+void deliver_again(const GroupEdit& edit, StreamConsumer& consumer, StreamId from, uint64_t most,
+                   int64_t now_ms, ReplyBuilder& reply) {
+  StreamGroup& group = edit.group();
+  const uint64_t first = consumer.pending.rank_of(from);
+  const uint64_t count = std::min(most, consumer.pending.size() - first);
+  reply.array(count);
+  for (uint64_t rank = first; rank < first + count; ++rank) {
+    const StreamId id = *consumer.pending.at(rank);
+    if (const auto entry = edit.stream().entries.find(id)) {
+      group.assign(id, consumer, now_ms, group.pending().find(id)->deliveries + 1);
+      write_entry(reply, *entry);
+    } else {
+      reply.array(2);
+      write_id(reply, id);
+      reply.null_array();
+    }
+  }
+}
+
+Result<void> xreadgroup(Execution& x) {
+  COTERIE_TRY(request, parse_read(x, true));
+  COTERIE_TRY(ids, check_group_read(x, request));
+  ReplyBuilder parts;  // their number is known afterwards: a key may be named twice
+  size_t served = 0;
+  for (size_t i = 0; i < ids.size() && !parts.too_large(); ++i) {
+    GroupEdit edit(x, request.keys[i], *request.group);
+    StreamConsumer& consumer = edit.see_consumer(request.consumer);
+    const auto unread = StreamRange::after(edit.group().last_delivered);
+    const bool wants_new = ids[i] == undelivered;
+    const uint64_t count = wants_new ? edit.stream().entries.count(unread, request.count) : 0;
+    if (wants_new && count == 0) continue;
+    ++served;
+    parts.nested_pair();
+    parts.bulk(request.keys[i]);
+    if (wants_new) {
+      deliver_new(edit, request.acknowledged ? nullptr : &consumer, count, x.now_ms(), parts);
+    } else {
+      deliver_again(edit, consumer, *ids[i].next(), request.count, x.now_ms(), parts);
+    }
+  }
+  if (served > 0) {
+    if (!parts.too_large()) x.reply().nested_map(served);
+    x.reply().raw(parts.view());
+  } else if (!request.deadline_ms || !x.block(request.keys, *request.deadline_ms)) {
+    x.reply().null_array();
+  }
+  return {};
+}
+
+template <int16_t sought_from>
+constexpr KeySpecification keys_after_streams[1] = {{.flags = key_ro | key_access,
+                                                     .keyword = "STREAMS",
+                                                     .begin = sought_from,
+                                                     .last = -1,
+                                                     .limit = 2}};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 708,
+     .name = "xread",
+     .arity = -4,
+     .flags = flag_readonly | flag_blocking | flag_large_reply,
+     .feature_level = 4,
+     .keys = keys_after_streams<1>,
+     .group = "stream",
+     .summary = "The entries of streams above an id; can wait for them.",
+     .arguments = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+     .run = handler<xread>,
+     .asks_to_wait = has_block_option},
+    {.number = 709,
+     .name = "xreadgroup",
+     .arity = -7,
+     .flags = flag_write | flag_blocking | flag_needs_streams,
+     .feature_level = 4,
+     .keys = keys_after_streams<4>,
+     .group = "stream",
+     .summary =
+         "Delivers new entries to a consumer of a group, or its pending ones again; can wait.",
+     .arguments = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key "
+                  "[key ...] id [id ...]",
+     .run = handler<xreadgroup>,
+     .asks_to_wait = has_block_option},
+};
+
+}  // namespace
+
+}  // namespace streams
+
+std::span<const CommandDefinition> stream_read_commands() { return streams::definitions; }
+
+}  // namespace coterie::state
