@@ -9,10 +9,12 @@
 #include "coterie/checker/explain.h"
 #include "coterie/checker/mutex.h"
 #include "coterie/checker/partition.h"
+#include "coterie/checker/priority_queue.h"
 #include "coterie/checker/pubsub.h"
 #include "coterie/checker/queue_accounting.h"
 #include "coterie/checker/register_zones.h"
 #include "coterie/checker/search.h"
+#include "coterie/checker/streams.h"
 #include "coterie/checker/witness.h"
 
 namespace coterie::checker {
@@ -44,7 +46,11 @@ class CheckHistory {
 
  private:
   CheckResult rule(const Group& group, Model model) {
-    if (group.channel) return report(check_pubsub(history_, group.operations), group);
+    const Kind kind = word_of(history_[group.operations[0]].calls[0].name)->kind;
+    if (kind == Kind::channel) return report(check_pubsub(history_, group.operations), group);
+    if (kind == Kind::stream) return report(check_stream(history_, group.operations), group);
+    if (kind == Kind::priority_queue)
+      return report(check_priority_queue(history_, group.operations), group);
     ValuePool pool;
     Part part = builder_.build(group.operations, pool);
     part.initial_unknown = bounds_.initial_unknown;

@@ -37,6 +37,8 @@ enum class Model : uint8_t {
   mutex,             // acquire, release, use: no two hold at once, no stale token is accepted
   expiry,            // setpx, get, set, del: gone when its time is over, not before
   pubsub,            // publish, received: one order for all subscribers
+  stream,            // xadd, xread, xreadgroup, xack, xpending: in order, none lost or twice
+  priority_queue,    // zadd, zpopmin, zrange: the lowest score first, none lost or twice
 };
 std::string_view model_name(Model model);
 std::optional<Model> model_of(std::string_view name);

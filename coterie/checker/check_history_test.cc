@@ -413,7 +413,7 @@ TEST(CheckHistory, WhatAModelDoesNotKnowIsNotJudged) {
 }
 
 TEST(CheckHistory, EveryModelHasItsName) {
-  EXPECT_EQ(model_names().size(), 13u);
+  EXPECT_EQ(model_names().size(), 15u);
   for (const std::string_view name : model_names()) EXPECT_EQ(model_name(*model_of(name)), name);
   EXPECT_FALSE(model_of("ledger"));
 }

@@ -89,6 +89,8 @@ Machine::State Machine::apply_key(State state, const PartCall& call) {
     case Kind::fence:
       return apply_use(state, call);
     case Kind::channel:
+    case Kind::stream:
+    case Kind::priority_queue:
       return state;
   }
   return state;

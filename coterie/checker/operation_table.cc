@@ -25,6 +25,8 @@ constexpr uint32_t counted = queue | bit(Model::queue_accounting);
 constexpr uint32_t lock = kv | bit(Model::lock) | bit(Model::mutex);
 constexpr uint32_t expiry = bit(Model::expiry);
 constexpr uint32_t channel = every | bit(Model::pubsub);
+constexpr uint32_t stream = every | bit(Model::stream);
+constexpr uint32_t by_score = every | bit(Model::priority_queue);
 
 // In the order of the enumeration.
 constexpr WordInfo words[] = {
@@ -89,6 +91,20 @@ constexpr WordInfo words[] = {
      "message; the key is the channel"},
     {Word::received, "received", 0, any_number, -1, Shape::done, Kind::channel, true, channel,
      "message ...: what a subscriber was given since its last such operation, in order"},
+    {Word::xadd, "xadd", 1, 1, -1, Shape::text, Kind::stream, false, stream, "item: its id"},
+    {Word::xread, "xread", 2, 2, 1, Shape::pairs, Kind::stream, true, stream,
+     "id count: id, item, id, item ... of the entries above it"},
+    {Word::xreadgroup, "xreadgroup", 2, 2, 1, Shape::pairs, Kind::stream, false, stream,
+     "group count: the same of entries that the group has not delivered"},
+    {Word::xack, "xack", 2, 2, -1, Shape::flag, Kind::stream, false, stream,
+     "group id: 1 when it was pending"},
+    {Word::xpending, "xpending", 1, 1, -1, Shape::unordered, Kind::stream, true, stream,
+     "group: the ids that are pending"},
+    {Word::zadd, "zadd", 2, 2, 1, Shape::done, Kind::priority_queue, false, by_score, "item score"},
+    {Word::zpopmin, "zpopmin", 0, 0, -1, Shape::text_or_null, Kind::priority_queue, false, by_score,
+     "an item of the lowest score, or nothing when there is none"},
+    {Word::zrange, "zrange", 0, 0, -1, Shape::unordered, Kind::priority_queue, true, by_score,
+     "all items"},
     {Word::expire, "", 0, 0, -1, Shape::done, Kind::text, false, 0, ""},
 };
 
@@ -101,8 +117,9 @@ constexpr bool in_order() {
 static_assert(in_order());
 
 constexpr std::string_view models[] = {
-    "auto", "register", "cas-register",     "counter", "set",    "queue", "hash",
-    "lock", "kv",       "queue-accounting", "mutex",   "expiry", "pubsub"};
+    "auto",  "register", "cas-register", "counter", "set",
+    "queue", "hash",     "lock",         "kv",      "queue-accounting",
+    "mutex", "expiry",   "pubsub",       "stream",  "priority-queue"};
 
 }  // namespace
 

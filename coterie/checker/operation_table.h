@@ -53,6 +53,16 @@ enum class Word : uint8_t {
   // channels
   publish,
   received,
+  // streams
+  xadd,
+  xread,
+  xreadgroup,
+  xack,
+  xpending,
+  // sorted sets as queues
+  zadd,
+  zpopmin,
+  zrange,
   // what time does by itself: never in a history
   expire,
 };
@@ -71,7 +81,9 @@ enum class Shape : uint8_t {
 };
 
 // What a key is used as. A key that is used as two of these is checked as well: "del" makes room.
-enum class Kind : uint8_t { text, set, hash, list, lock, fence, channel };
+enum class Kind : uint8_t { text, set, hash, list, lock, fence, channel, stream, priority_queue };
+// But for these: they have a checker of their own, and share no key or transaction with others.
+constexpr bool stands_alone(Kind kind) { return kind >= Kind::channel; }
 
 inline constexpr uint8_t any_number = 255;
 

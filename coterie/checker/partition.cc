@@ -47,7 +47,7 @@ class Partitioner {
         group = &members.try_emplace({root, history_[i].calls[0].args[0]}, none).first->second;
       if (*group == none) {
         *group = static_cast<uint32_t>(groups.size());
-        groups.push_back({{}, channel_[root]});
+        groups.emplace_back();
       }
       groups[*group].operations.push_back(i);
     }
@@ -64,7 +64,6 @@ class Partitioner {
       if (added) {
         parent_.push_back(place->second);
         whole_.push_back(false);
-        channel_.push_back(false);
       }
       const uint32_t root = root_of(place->second);
       if (first == none) {
@@ -76,7 +75,6 @@ class Partitioner {
     const uint32_t root = root_of(first);
     if (whole_[root]) return;
     const WordInfo& info = *word_of(operation.calls[0].name);
-    channel_[root] = info.kind == Kind::channel;
     whole_[root] = operation.calls.size() > 1 || !is_of_one_member(info.word);
   }
   void join(uint32_t a, uint32_t b) {
@@ -94,7 +92,6 @@ class Partitioner {
   boost::unordered_flat_map<std::string_view, uint32_t> keys_;
   std::vector<uint32_t> parent_;
   std::vector<bool> whole_;
-  std::vector<bool> channel_;
   std::vector<uint32_t> key_of_;  // by operation
 };
 

@@ -12,7 +12,6 @@ namespace coterie::checker {
 
 struct Group {
   std::vector<uint32_t> operations;  // indices into the history, in its order; none has failed
-  bool channel = false;              // publish and received
 };
 
 // REQUIRES: check_vocabulary has passed the history.

@@ -1,6 +1,7 @@
 // Validates a history before it is checked: operations that the model knows, arguments and results
 // of the right form. See check_history.h.
 #include <algorithm>
+#include <set>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/checker/line_numbers.h"
 #include "coterie/checker/operation_table.h"
+#include "coterie/checker/streams.h"
 
 namespace coterie::checker {
 
@@ -100,6 +102,9 @@ std::string wrong_with(const Call& call, const Value* result, Model model) {
   if (result != nullptr && !fits(info->shape, *result))
     return fmt::format("'{}' returns {}, not {}", call.name, shape_text(info->shape),
                        result->is_null() ? "null" : describe(*result));
+  if (info->kind != Kind::stream) return "";
+  if (const auto id = malformed_stream_id(call, result))
+    return fmt::format("'{}' has {} for an id such as 5-3", call.name, describe(Value::of(*id)));
   return "";
 }
 
@@ -117,13 +122,42 @@ std::string wrong_with(const Operation& operation, Model model) {
   for (size_t i = 0; i < operation.calls.size(); ++i) {
     const Call& call = operation.calls[i];
     const WordInfo* info = word_of(call.name);
-    if (info != nullptr && info->kind == Kind::channel)
+    if (info != nullptr && stands_alone(info->kind))
       return fmt::format("'{}' cannot be in a transaction", call.name);
     std::string wrong = wrong_with(call, known ? &operation.result.list[i] : nullptr, model);
     if (!wrong.empty()) return wrong;
   }
   return "";
 }
+
+// What the calls of a history so far have used their keys for.
+class KeyUses {
+ public:
+  // Empty: the call goes with them.
+  std::string add(const Call& call) {
+    const WordInfo& info = *word_of(call.name);
+    const Kind kind = stands_alone(info.kind) ? info.kind : Kind::text;
+    const Kind before = kinds_.try_emplace(call.key, kind).first->second;
+    if (before != kind) {
+      return fmt::format("'{}' is a {} and a {}", call.key, name_of(std::max(before, kind)),
+                         name_of(std::min(before, kind)));
+    }
+    const bool adds = info.word == Word::xadd || info.word == Word::zadd;
+    if (!adds || items_.emplace(call.key, call.args[0]).second) return "";
+    return fmt::format("{} is added a second time: give each '{}' an item of its own",
+                       describe(Value::of(call.args[0])), call.name);
+  }
+
+ private:
+  static std::string_view name_of(Kind kind) {
+    if (kind == Kind::channel) return "channel";
+    if (kind == Kind::stream) return "stream";
+    return kind == Kind::priority_queue ? "sorted set" : "key";
+  }
+
+  boost::unordered_flat_map<std::string_view, Kind> kinds_;
+  std::set<std::pair<std::string_view, std::string_view>> items_;
+};
 
 }  // namespace
 
@@ -154,19 +188,15 @@ Result<void> check_vocabulary(const History& history, Model model) {
 Result<void> check_vocabulary(const History& history, Model model, const LineNumbers& places) {
   if (history.size() >= UINT32_MAX / 4)
     return fail(Fault::invalid, "more than a thousand million operations");
-  boost::unordered_flat_map<std::string_view, bool> channels;
+  KeyUses uses;
+  // Only where kinds that stand alone may occur: the others are spared the look-up.
+  const bool follows_uses = model == Model::automatic || model >= Model::pubsub;
   for (size_t i = 0; i < history.size(); ++i) {
     const Operation& operation = history[i];
     if (operation.outcome == Outcome::failed) continue;
     std::string wrong = wrong_with(operation, model);
-    for (size_t c = 0; wrong.empty() && c < operation.calls.size(); ++c) {
-      // Only where channels may occur: the others are spared the look-up.
-      if (model != Model::automatic && model != Model::pubsub) break;
-      const bool channel = word_of(operation.calls[c].name)->kind == Kind::channel;
-      const auto [place, added] = channels.try_emplace(operation.calls[c].key, channel);
-      if (place->second != channel)
-        wrong = fmt::format("'{}' is a channel and a key", operation.calls[c].key);
-    }
+    for (size_t c = 0; follows_uses && wrong.empty() && c < operation.calls.size(); ++c)
+      wrong = uses.add(operation.calls[c]);
     if (!wrong.empty()) return fail(Fault::invalid, fmt::format("{}: {}", places.of(i), wrong));
   }
   return {};
