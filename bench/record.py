@@ -16,7 +16,7 @@ def commit():
     return said.stdout.strip()
 
 
-def record(bench, command, **figures):
+def record(bench: str, command: str, **figures: object) -> None:
     line = {"bench": bench, "when": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), "commit": commit(),
             "cores": os.cpu_count(), "kernel": platform.release(), "command": command, **figures}
     with open(RESULTS, "a") as results:

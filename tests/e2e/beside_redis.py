@@ -39,14 +39,14 @@ SERVERS_OWN = re.compile(r'(?<="version", )"[0-9.]+"|(?<="id", ):[0-9]+')
 class RedisServer:
     """Debian's redis-server on a free port, without files."""
 
-    def __init__(self, *flags):
+    def __init__(self, *flags: str) -> None:
         self.directory = tempfile.mkdtemp(prefix="coterie-redis-")
         self.port = free_ports(1)[0]
         self.process = subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
              "--dir", self.directory, *flags], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
-    def wait_ready(self):
+    def wait_ready(self) -> None:
         with redis.Redis(port=self.port) as client:
             wait_until(client.ping, "redis-server to answer")
 
@@ -60,14 +60,14 @@ def words_of(text):
     return [codecs.escape_decode(word.encode())[0] for word in shlex.split(text.replace("\\", "\\\\"))]
 
 
-def request(words):
+def request(words: list[bytes]) -> bytes:
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
 
 class Wire:
     """A connection without a library: its replies are shown with their types."""
 
-    def __init__(self, port):
+    def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.socket.makefile("rb")
@@ -76,7 +76,7 @@ class Wire:
         self.input.close()
         self.socket.close()
 
-    def ask(self, text):
+    def ask(self, text: str) -> str:
         self.socket.sendall(request(words_of(text)))
         return self.reply(UNORDERED.get(text.split()[0].upper(), 0))
 

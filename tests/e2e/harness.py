@@ -19,6 +19,7 @@ import threading
 import time
 import unittest
 import urllib.request
+from collections.abc import Iterable
 
 import redis
 
@@ -149,7 +150,7 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, count=3, flags=()):
+    def __init__(self, count: int = 3, flags: Iterable[str] = ()) -> None:
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="coterie-e2e-"))
         self.flags = list(flags)
         self.nodes = []
@@ -161,7 +162,7 @@ class Cluster:
     def __getitem__(self, number):
         return self.nodes[number - 1]
 
-    def start(self):
+    def start(self) -> "Cluster":
         for node in self.nodes:
             node.start()
         return self.wait_ready()

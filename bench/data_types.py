@@ -1,0 +1,131 @@
+"""Speed and memory of each type: one node that does not sync against one redis-server that writes no files.
+
+Each type gets fresh servers and the same data. Memory is what FLUSHALL gives back of `used_memory`, so the log that a node keeps in memory is no
+part of it. Speed is redis-benchmark's, with 50 clients and pipelines of 16; the two take turns, medians of the rounds.
+"""
+
+import argparse
+import contextlib
+import dataclasses
+import hashlib
+import random
+import statistics
+import subprocess
+from collections.abc import Callable, Iterator
+
+from beside_redis import RedisServer, Wire, request
+from harness import Cluster
+from record import record
+
+ANY = "__rand_int__"  # redis-benchmark puts a number of twelve digits there
+SCRIPT = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n"
+CLIENTS, PIPELINE = 50, 16
+
+
+@dataclasses.dataclass
+class Case:
+    name: str
+    count: int  # of the commands that make the data; ANY is below it
+    data: Callable[[int], str]
+    commands: dict[str, int]  # with the requests of a round, in thousands
+    has_memory: bool = True
+
+
+def scored(count: int) -> str:
+    return " ".join(f"{random.randrange(1_000_000)} member:{i}" for i in range(count))
+
+
+def visitors(count: int) -> str:
+    return " ".join(str(random.getrandbits(40)) for _ in range(count))
+
+
+CASES = [
+    Case("sorted-set-small", 10_000, lambda i: f"ZADD z:{i:012} {scored(32)}",
+         {f"ZADD z:{ANY} {ANY} member:16": 150, f"ZSCORE z:{ANY} member:16": 200, f"ZRANGE z:{ANY} 0 9 WITHSCORES": 80}),
+    Case("sorted-set-medium", 1_000, lambda i: f"ZADD z:{i:012} {scored(129 + i // 2)}", {}),
+    Case("sorted-set-large", 500_000, lambda i: f"ZADD z {random.randrange(500_000)} m:{i:012}",
+         {f"ZADD z {ANY} m:{ANY}": 100, f"ZSCORE z m:{ANY}": 200, f"ZRANGE z {ANY} +inf BYSCORE LIMIT 0 10": 80, "ZPOPMIN z": 100}),
+    Case("stream", 200_000, lambda i: f"XADD s {i + 1}-0 sensor {i % 1000} state running",
+         {f"XRANGE s {ANY} + COUNT 10": 40, f"XADD s * sensor {ANY} state running": 150}),
+    Case("script", 10_000, lambda i: f"SET n:{i:012} 0",
+         {f"EVALSHA {hashlib.sha1(SCRIPT.encode()).hexdigest()} 1 n:{ANY} 60": 100}, has_memory=False),
+    Case("hyperloglog", 2_000, lambda i: f"PFADD h:{i:012} {visitors(3000 if i % 10 == 0 else 100)}",
+         {f"PFCOUNT h:{ANY}": 100, f"PFADD h:{ANY} {ANY}": 150}),
+    Case("geo", 100_000, lambda i: f"GEOADD g {random.random():.5f} {random.random():.5f} m:{i:012}",
+         {f"GEOADD g {ANY}e-5 {ANY}e-5 m:{ANY}": 80, f"GEOSEARCH g FROMLONLAT {ANY}e-5 {ANY}e-5 BYRADIUS 500 m ASC": 20}),
+    Case("bitmap", 10_000, lambda i: f"SETBIT b:{i:012} {random.randrange(4000, 16_000)} 1",
+         {f"BITFIELD b:{ANY} INCRBY u8 800 1": 150, f"GETBIT b:{ANY} 807": 200, f"BITCOUNT b:{ANY}": 150}),
+]
+
+
+@contextlib.contextmanager
+def servers() -> Iterator[tuple[int, int]]:
+    """The ports of a node and of a redis-server."""
+    with contextlib.closing(Cluster(1, ["--fsync", "never"])) as cluster, contextlib.closing(RedisServer()) as peer:
+        peer.wait_ready()
+        yield cluster.start()[1].resp_port, peer.port
+
+
+def fill(port: int, data: bytes) -> None:
+    subprocess.run(["redis-cli", "-p", str(port), "--pipe"], input=data, stdout=subprocess.DEVNULL, check=True)
+
+
+def used_memory(wire: Wire) -> int:
+    for _ in range(500):  # a node frees large values in steps, one with each entry
+        wire.ask("DEL nothing")
+    return int(wire.ask("INFO memory").split("used_memory:")[1].split("\\")[0])
+
+
+def memory_of(port: int, data: bytes) -> int:
+    fill(port, data)
+    with contextlib.closing(Wire(port)) as wire:
+        full = used_memory(wire)
+        wire.ask("FLUSHALL")
+        return full - used_memory(wire)
+
+
+def speed_of(port: int, command: str, count: int, requests: int) -> float:
+    said = subprocess.run(["redis-benchmark", "-p", str(port), "-n", str(requests), "-c", str(CLIENTS), "-P", str(PIPELINE), "-r", str(count),
+                           "--csv", *command.split()], stdout=subprocess.PIPE, text=True, check=True)
+    return float(said.stdout.splitlines()[-1].split(",")[1].strip('"'))
+
+
+def compare_memory(case: Case, data: bytes) -> None:
+    with servers() as ports:
+        ours, theirs = (memory_of(port, data) for port in ports)
+    record(f"types-{case.name}-memory", "bench/run types", coterie_bytes=ours, redis_bytes=theirs, ratio=round(ours / theirs, 2))
+
+
+def compare_speed(case: Case, data: bytes, rounds: int, scale: float) -> None:
+    with servers() as ports:
+        for port in ports:
+            fill(port, data + request([b"SCRIPT", b"LOAD", SCRIPT.encode()]))
+        for command, thousands in case.commands.items():
+            requests = max(round(thousands * 1000 * scale), CLIENTS * PIPELINE)
+            if command.startswith("ZPOP"):  # the members must last
+                requests = min(requests, case.count // (rounds + 1))
+            turns = [[speed_of(port, command, case.count, requests) for port in ports] for _ in range(rounds)]
+            ours, theirs = (statistics.median(speeds) for speeds in zip(*turns))
+            record(f"types-{case.name}-{command.split()[0].lower()}", "bench/run types", clients=CLIENTS,
+                   coterie_per_s=round(ours), redis_per_s=round(theirs), ratio=round(ours / theirs, 2))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", nargs="+", choices=[case.name for case in CASES])
+    parser.add_argument("--rounds", type=int, default=5, help="0 measures memory alone")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the requests of a round")
+    arguments = parser.parse_args()
+    for case in CASES:
+        if arguments.only and case.name not in arguments.only:
+            continue
+        random.seed(1)
+        data = b"".join(request(case.data(i).encode().split()) for i in range(case.count))
+        if case.has_memory:
+            compare_memory(case, data)
+        if case.commands and arguments.rounds > 0:
+            compare_speed(case, data, arguments.rounds, arguments.scale)
+
+
+if __name__ == "__main__":
+    main()
