@@ -107,6 +107,9 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
   for (const CommandDefinition* command : command_table().all()) {
     if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;
     if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
+    // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
+    if (command->group == "hash" && command->feature_level >= 4) continue;
+    if (command->exact_arity_below != 0) continue;
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};
     const ReplyValue ours = ReplyValue::parse(client.call(words)).elements.at(0);
     const ReplyValue theirs = ReplyValue::parse(redis->ask(words)).elements.at(0);

@@ -55,6 +55,9 @@ class GetOrSetParser {
   Result<FieldOptions> parse() {
     while (!rest_.empty()) COTERIE_CHECK(take_option(take_word(rest_)));
     if (options_.fields.empty()) return refuse(fields_missing);
+    const bool of_hgetex = options_.deadline_ms == no_deadline;
+    const bool of_hsetex = options_.keep_ttl || options_.must_exist.has_value();
+    if (sets_ ? of_hgetex : of_hsetex) return refuse("unknown argument");
     return options_;
   }
 
@@ -70,20 +73,18 @@ class GetOrSetParser {
     if (same_word(word, "PX")) return take_time(milliseconds, relative);
     if (same_word(word, "EXAT")) return take_time(seconds, absolute);
     if (same_word(word, "PXAT")) return take_time(milliseconds, absolute);
-    if (same_word(word, word_without_time())) {
+    if (same_word(word, "PERSIST") || same_word(word, "KEEPTTL")) {
       COTERIE_CHECK(check_no_time_yet());
-      options_.keep_ttl = sets_;
-      if (!sets_) options_.deadline_ms = no_deadline;
+      options_.keep_ttl = same_word(word, "KEEPTTL");
+      if (!options_.keep_ttl) options_.deadline_ms = no_deadline;
       return {};
     }
-    const bool condition = same_word(word, "FXX") || same_word(word, "FNX");
-    if (condition && sets_) {
+    if (same_word(word, "FXX") || same_word(word, "FNX")) {
       if (options_.must_exist) return refuse("Only one of FXX or FNX arguments can be specified");
       options_.must_exist = same_word(word, "FXX");
       return {};
     }
-    const bool of_the_other = condition || same_word(word, "KEEPTTL") || same_word(word, "PERSIST");
-    return of_the_other ? refuse("unknown argument") : refuse_unknown(word);
+    return refuse_unknown(word);
   }
 
   Result<void> take_list() {

@@ -244,6 +244,40 @@ TEST_F(HashExpiry, WatchTakesAHashWithoutLiveFieldsForAbsent) {
   EXPECT_FALSE(holds(replaced));
 }
 
+TEST_F(HashExpiry, ChangesAreNotified) {
+  ask("#8 notify-keyspace-events KA");
+  const auto events = [&] {
+    std::string all;
+    for (const Published& one : log.effects.published) all += one.message.text() + " ";
+    return all;
+  };
+  const std::pair<const char*, const char*> cases[] = {
+      {"hsetex h px 0 fields 1 a 1", "hset hdel del "},
+      {"hsetex h px 100 fields 3 a 1 b 2 c 3", "hset hexpire "},
+      {"hpersist h fields 2 a b", "hpersist "},
+      {"hpersist h fields 2 a b", ""},
+      {"hgetdel h fields 1 a", "hdel "},
+      {"hgetex h px 200 fields 1 b", "hexpire "}};
+  for (const auto& [line, expected] : cases) {
+    ask(line);
+    EXPECT_EQ(events(), expected) << line;
+  }
+  log.stamp(1'100);
+  EXPECT_EQ(events(), "hexpired ");
+  log.stamp(1'200);
+  EXPECT_EQ(events(), "hexpired del ");
+}
+
+TEST(HashValue, ReadsNoDeadlineThatNoCommandCanSet) {
+  constexpr int64_t most = HashValue::deadline_ms_max;
+  for (const int64_t deadline : {INT64_MIN, int64_t{0}, most, most + 1, no_deadline}) {
+    std::string element(16, '\0');  // with an empty field and value
+    store_le(element.data(), deadline);
+    snapshot::FrameReader in(element);
+    EXPECT_EQ(HashValue().read_element(in, true), deadline == most || deadline == no_deadline);
+  }
+}
+
 TEST_F(HashExpiry, ARestoredReplicaGoesOnAlike) {
   ask("hset h stays 1");
   ask("hsetex h px 200 fields 1 large " + std::string(100'000, 'x'));

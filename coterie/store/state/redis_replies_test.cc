@@ -360,6 +360,8 @@ TEST(RedisComparison, LeavesNoDataCommandOut) {
     const bool data = command->kind == CommandClass::read || command->kind == CommandClass::write ||
                       command->kind == CommandClass::blocking;
     if (!data || command->group == "coterie") continue;
+    // Redis 7.0 has no fields that expire: see hash_expiry_test.cc
+    if (command->group == "hash" && command->feature_level >= 4) continue;
     EXPECT_TRUE(compared.contains(command)) << command->name << " is never asked of both sides";
   }
 }

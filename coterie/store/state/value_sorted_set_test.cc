@@ -116,6 +116,17 @@ TEST(SortedSetValue, OutgrowsTheFullestPackedForm) {
   }
 }
 
+TEST(SortedSetValue, FallingScoresBehindAFullLeafFillLeavesByHalf) {
+  constexpr unsigned leaf_max = ScoredByScore::leaf_max;
+  CowTree<ScoredByScore> tree;
+  for (unsigned i = 0; i < leaf_max; ++i) tree.insert({Bytes(), 1.0 * i});
+  for (unsigned i = 0; i < 5'000; ++i) tree.insert({Bytes(), 1e6 - i});
+  uint64_t leaves = 1;  // the elements of one are neighbours in memory
+  for (uint64_t rank = 1; rank < tree.size(); ++rank)
+    leaves += tree.at(rank) != tree.at(rank - 1) + 1;
+  EXPECT_LE(leaves, tree.size() / (leaf_max / 2) + 2);
+}
+
 TEST(SortedSetValue, RankWithScoreBeginsAtLevelFour) {
   LogDriver log;
   log.feature_level = 3;
