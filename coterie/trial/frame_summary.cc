@@ -101,6 +101,20 @@ struct NodeWords {
                                   : fmt::format("forward refused: wants {}", refused.expected),
             false};
   }
+  MessageName operator()(const node::Question& question) const {
+    return {"question", fmt::format("question {}", question.number), question.number == 0};
+  }
+  MessageName operator()(const node::Answer& answer) const {
+    return {"answer", fmt::format("answer to question {}", answer.number), answer.number == 0};
+  }
+  MessageName operator()(const node::LogProgress& progress) const {
+    return {"progress",
+            fmt::format("written {}, synced {}", progress.written.value, progress.synced.value),
+            false};
+  }
+  MessageName operator()(const node::ProgressWanted& /*wanted*/) const {
+    return {"progress wanted", "progress wanted", false};
+  }
 };
 
 }  // namespace
