@@ -1,0 +1,18 @@
+# Programs written for Redis, unmodified, on three nodes whose leader is killed: docs/frameworks.md. They come from Debian, and those
+# for Node.js from npm, into the build folder.
+if(NOT TARGET coterie)
+  return()
+endif()
+configure_file(node/package.json package.json COPYONLY)
+configure_file(node/package-lock.json package-lock.json COPYONLY)
+add_test(NAME frameworks.npm COMMAND npm ci --ignore-scripts --omit=optional --prefer-offline --no-audit --no-fund)
+set_tests_properties(frameworks.npm PROPERTIES LABELS slow TIMEOUT 600 FIXTURES_SETUP node_modules)
+
+file(GLOB tests CONFIGURE_DEPENDS test_*.py)
+foreach(path ${tests})
+  get_filename_component(name ${path} NAME_WE)
+  add_test(NAME frameworks.${name} COMMAND /usr/bin/python3 ${path})
+  set_tests_properties(frameworks.${name} PROPERTIES LABELS slow TIMEOUT 600
+    ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
+endforeach()
+set_tests_properties(frameworks.test_node PROPERTIES FIXTURES_REQUIRED node_modules)

@@ -1,0 +1,70 @@
+"""What the tests of frameworks share: three nodes, and a leader that is killed in the middle of the work.
+
+The work itself kills it, from a job or a loop, so that commands are under way at that moment. Programs learn from their environment:
+PORT and OTHER_PORT (the two followers), LEADER_PORT and LEADER_PID.
+"""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "e2e"))
+from harness import ClusterTest, free_ports, in_threads, wait_until  # noqa: E402, F401
+
+
+def kill_leader():
+    os.kill(int(os.environ["LEADER_PID"]), signal.SIGKILL)
+
+
+class FrameworkTest(ClusterTest):
+    """After each test the leader must be dead; started again, it must come to the state of the others."""
+
+    flags = ()
+
+    def setUp(self):
+        self.nodes = self.cluster(flags=self.flags)
+        self.leader = self.nodes.leader()
+        self.node, self.other = (node for node in self.nodes.nodes if node is not self.leader)
+        self.redis = self.other.client()
+        self.output = self.nodes.directory / "programs.log"
+        self.output.touch()
+        self.programs = []
+        os.environ.update(PORT=str(self.node.resp_port), OTHER_PORT=str(self.other.resp_port),
+                          LEADER_PORT=str(self.leader.resp_port), LEADER_PID=str(self.leader.process.pid))
+
+    def tearDown(self):
+        for process in self.programs:
+            self.kill(process)
+        if self._failed():
+            sys.stderr.write(f"--- programs\n{self.output.read_text(errors='replace')[-6000:]}\n")
+            return
+        self.assertEqual(self.leader.wait_exit(), -signal.SIGKILL)
+        self.leader.start()
+        self.nodes.wait_ready().wait_same_state()
+
+    def start(self, *command):
+        """A program in the background, in a process group of its own."""
+        with open(self.output, "ab") as output:
+            process = subprocess.Popen(command, cwd=HERE, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        self.programs.append(process)
+        return process
+
+    def kill(self, process):
+        """kill -9, with its children."""
+        if process.returncode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+    def check(self, *command):
+        """Runs a program that makes its own assertions."""
+        self.assertEqual(self.start(*command).wait(timeout=120), 0)
+
+    def assert_each_ran_once(self, jobs):
+        """Jobs 0, 1, ... count their runs in the hash `runs`."""
+        wait_until(lambda: self.redis.hlen("runs") == jobs, f"{jobs} jobs to have run", patience_s=90)
+        self.assertEqual(self.redis.hgetall("runs"), {str(number): "1" for number in range(jobs)})

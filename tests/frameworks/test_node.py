@@ -1,0 +1,25 @@
+"""Libraries from npm. Each scenario of the programs in node/ is a test, with a cluster of its own."""
+
+import unittest
+
+from framework import FrameworkTest
+
+SCENARIOS = {
+    "clients": ["ioredis", "ioredisCluster", "ioredisSentinel", "nodeRedis", "nodeRedisCluster", "nodeRedisSentinel", "redlock"],
+    "queues": ["bullmq", "bullmqStalled", "bullmqSentinel", "resque"],
+    "socket_io": ["classic", "sharded", "streams"],
+}
+
+
+class Node(FrameworkTest):
+    @classmethod
+    def add(cls, program, scenario):
+        setattr(cls, f"test_{program}_{scenario}", lambda self: self.check("node", f"node/{program}.js", scenario))
+
+
+for program, scenarios in SCENARIOS.items():
+    for scenario in scenarios:
+        Node.add(program, scenario)
+
+if __name__ == "__main__":
+    unittest.main()
