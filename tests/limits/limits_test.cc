@@ -15,7 +15,9 @@
 #include "coterie/base/test_golden.h"
 #include "coterie/node/session.h"
 #include "coterie/protocol/raft/io.h"
+#include "coterie/server/client/command_traits.h"
 #include "coterie/server/client/other_nodes.h"
+#include "coterie/server/client/recorder.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client_listener.h"
 #include "coterie/server/http/http_server.h"
@@ -195,6 +197,26 @@ Group streams() {
             "`XCFGSET` is refused", "as in Redis"}}};
 }
 
+Group statistics() {
+  using server::SlowCommand;
+  return {
+      "Statistics",
+      "",
+      {{"`slowlog-max-len`", count(server::slow_log_length_max), "refused",
+        "the entries are in memory"},
+       {"a command in the slow log",
+        fmt::format("{} words of {}", SlowCommand::words_max, bytes(SlowCommand::word_bytes_max)),
+        "cut", "as in Redis"},
+       {"arguments in a line of `MONITOR`", bytes(server::Recorder::monitored_bytes_max), "cut",
+        "escaping them holds up the node"},
+       {"spikes of an event of `LATENCY`", count(server::LatencySpikes::samples_max),
+        "the oldest is dropped", "as in Redis"},
+       {"codes in `INFO errorstats`", count(server::CommandStatistics::error_codes_max),
+        "counted as `ERR`", "scripts can invent codes"},
+       {"names in `COMMAND INFO` and `DOCS`", count(server::commands_named_max), "refused",
+        "each brings kilobytes; there are fewer commands"}}};
+}
+
 Group cluster() {
   using state::Limits;
   return {
@@ -234,7 +256,8 @@ std::string page() {
       "# Limits\n\n"
       "What is beyond a limit is refused with an error that names it, or as the table says. The "
       "page is written from\nthe code by a test: `COTERIE_REWRITE=1 build/release/limits_test`.\n";
-  for (const Group& group : {requests(), connections(), data(), streams(), cluster()}) {
+  for (const Group& group :
+       {requests(), connections(), data(), streams(), statistics(), cluster()}) {
     text += fmt::format("\n## {}\n\n", group.title);
     if (!group.note.empty()) text += fmt::format("{}\n\n", group.note);
     text += "| what | limit | beyond it | why |\n|---|---|---|---|\n";

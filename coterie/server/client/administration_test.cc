@@ -58,6 +58,12 @@ TEST_F(Administration, APauseHoldsBackOnlyTransactionsThatWrite) {
   EXPECT_EQ(settled(client), "*1\r\n:1\r\n");
 }
 
+TEST_F(Administration, APauseHoldsBackOnlyScriptsThatMayWrite) {
+  run(admin, "CLIENT PAUSE 1000 WRITE");
+  EXPECT_EQ(run(client, R"(EVAL "#!lua flags=no-writes\nreturn 1" 0)"), ":1\r\n");
+  EXPECT_EQ(run(client, "EVAL 'return 1' 0"), "");
+}
+
 TEST_F(Administration, OfTwoPausesTheStricterAndLongerHolds) {
   run(admin, "CLIENT PAUSE 500 WRITE\nCLIENT PAUSE 10 ALL");
   client.ask({"PING"});

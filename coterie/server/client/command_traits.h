@@ -13,6 +13,9 @@
 
 namespace coterie::server {
 
+// In COMMAND INFO and DOCS: each name brings up to some kilobytes, made within one turn.
+inline constexpr size_t commands_named_max = 1'024;
+
 // All that a client may send, each followed by its subcommands.
 std::vector<const state::CommandDefinition*> commands_and_subcommands();
 

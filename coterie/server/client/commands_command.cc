@@ -20,11 +20,6 @@ using enum state::CommandFlag;
 using enum state::KeyFlag;
 using state::CommandDefinition;
 
-// Of COMMAND INFO and DOCS: each name brings up to some kilobytes, made within one turn.
-constexpr size_t names_max = 1'024;
-constexpr std::string_view too_many_names =
-    "ERR at most 1024 commands can be named: name none for all";
-
 struct FlagName {
   uint32_t flag;
   std::string_view name;
@@ -198,8 +193,13 @@ Outcome run_command_count(LocalCall& call) {
   return Outcome::done;
 }
 
+Outcome refuse_names(LocalCall& call) {
+  return call.refuse(
+      fmt::format("ERR at most {} commands can be named: name none for all", commands_named_max));
+}
+
 Outcome run_command_info(LocalCall& call) {
-  if (call.words.size() - 2 > names_max) return call.refuse(too_many_names);
+  if (call.words.size() - 2 > commands_named_max) return refuse_names(call);
   if (call.words.size() == 2) return run_command(call);
   call.reply.array(call.words.size() - 2);
   for (std::string_view name : call.words.subspan(2)) {
@@ -210,7 +210,7 @@ Outcome run_command_info(LocalCall& call) {
 }
 
 Outcome run_command_docs(LocalCall& call) {
-  if (call.words.size() - 2 > names_max) return call.refuse(too_many_names);
+  if (call.words.size() - 2 > commands_named_max) return refuse_names(call);
   std::vector<const CommandDefinition*> commands;
   if (call.words.size() == 2) {
     commands = public_commands();

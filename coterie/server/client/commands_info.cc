@@ -14,6 +14,7 @@
 #include "coterie/server/client/recorder.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/reclaim.h"
+#include "coterie/store/state/script_info.h"
 
 namespace coterie::server {
 
@@ -94,6 +95,18 @@ std::string clients_section(const Facts& facts) {
   return out.text;
 }
 
+// Scripts and functions share one interpreter.
+void add_scripts(Fields& out, const state::ScriptCounts& counts) {
+  out.bytes("used_memory_lua", counts.heap_bytes + counts.compiled_bytes);
+  out.bytes("used_memory_vm_total", counts.heap_bytes + counts.compiled_bytes);
+  out.add("used_memory_scripts_eval", counts.script_bytes);
+  out.add("used_memory_functions", counts.library_bytes);
+  out.bytes("used_memory_scripts", counts.script_bytes + counts.library_bytes);
+  out.add("number_of_cached_scripts", counts.scripts);
+  out.add("number_of_functions", counts.functions);
+  out.add("number_of_libraries", counts.libraries);
+}
+
 // The dataset is an estimate from keys and values.
 std::string memory_section(const Facts& facts) {
   const node::MemoryUse& memory = facts.status.memory;
@@ -113,6 +126,8 @@ std::string memory_section(const Facts& facts) {
   out.fraction("used_memory_dataset_perc",
                100 * ratio(facts.status.data_bytes, facts.grown_bytes()), "%");
   if (memory.machine_bytes > 0) out.bytes("total_system_memory", memory.machine_bytes);
+  if (const state::State* state = facts.hub.gateway().local_state())
+    add_scripts(out, state::script_counts(*state));
   out.bytes("maxmemory", static_cast<uint64_t>(facts.hub.cluster_settings().maxmemory));
   out.add("maxmemory_policy", parameter(facts, "maxmemory-policy"));
   if (const ProcessFacts& process = facts.process; process.allocator_active_bytes > 0) {
@@ -180,6 +195,7 @@ std::string stats_section(const Facts& facts) {
   out.add("keyspace_misses", keys.misses);
   out.add("pubsub_channels", hub.subscriptions().channels());
   out.add("pubsub_patterns", hub.subscriptions().patterns());
+  out.add("pubsubshard_channels", hub.subscriptions().of(Subscription::shard_channel).size());
   out.add("latest_fork_usec", 0);  // snapshots need no fork
   out.add("total_forks", 0);
   out.add("total_error_replies", counters.error_replies);

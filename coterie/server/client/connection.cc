@@ -154,7 +154,7 @@ void Connection::process() {
   decide_reads(Route::read);
   parser_.keep_rest();
   account_input();
-  if (end_of_input_ && !input_waits_) ending_ = true;
+  if (end_of_input_ && (!input_waits_ || paused_)) ending_ = true;
   // What is held back has somebody who will take it up.
   COTERIE_ASSERT(!input_waits_ || !replies_.empty() || hub_.overloaded() || scheduled || paused_);
   hub_.check_load();

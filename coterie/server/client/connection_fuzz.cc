@@ -6,6 +6,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
+#include "coterie/server/client/command_traits.h"
 #include "coterie/server/client/local_command.h"
 #include "coterie/server/client/test_client.h"
 
@@ -29,7 +30,8 @@ Settings small_settings(Random& random) {
   return settings;
 }
 
-// Bytes as a program: each chooses a word, so that the fuzzer gets behind the parser.
+// Bytes as a program: each chooses a word, so that the fuzzer gets behind the parser. There are more words
+// than a byte can name: the byte that ends a command chooses among which the next one begins.
 std::string as_program(std::string_view bytes) {
   static const std::vector<std::string> words = [] {
     std::vector<std::string> all{
@@ -38,19 +40,24 @@ std::string as_program(std::string_view bytes) {
         "ID",      "LIST",    "KILL",  "SKIPME", "no",       "REPLY",  "OFF",   "ON",
         "SKIP",    "TYPE",    "HELP",  "DOCS",   "CHANNELS", "NUMSUB", "AUTH",  "STATUS",
         "SETNAME", "SETINFO", "COUNT", "MATCH",  ""};
-    for (const state::CommandDefinition* command : command_table().all())
+    for (const state::CommandDefinition* command : commands_and_subcommands())
       all.emplace_back(command->name);
     return all;
   }();
   std::string out;
   std::vector<std::string> command;
+  size_t page = 0;
   for (const char c : bytes) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte < 200) {
-      command.push_back(words[byte % words.size()]);
+      const std::string& word = words[(std::exchange(page, 0) * 200 + byte) % words.size()];
+      const size_t bar = word.find('|');
+      command.push_back(word.substr(0, bar));
+      if (bar != word.npos) command.push_back(word.substr(bar + 1));
     } else if (!command.empty()) {
       out += request(command);
       command.clear();
+      page = byte - 200u;
     }
   }
   return out;

@@ -14,6 +14,7 @@
 #include "coterie/server/client/recorder.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/nesting.h"
+#include "coterie/store/state/script_info.h"
 #include "coterie/store/state/transaction.h"
 
 namespace coterie::server {
@@ -73,18 +74,27 @@ std::string check_nested(const state::CommandDefinition& command, Words args) {
   return {};
 }
 
-bool writes(const CommandDefinition& command) {
-  return !is_local(command) && command.kind != CommandClass::read;
+// As Redis sees it: the cache of scripts is not data, and PFCOUNT may store what it has counted.
+bool writes(Hub& hub, const CommandDefinition& command, Words args) {
+  if (is_local(command) || command.kind == CommandClass::internal ||
+      command.name.starts_with("script|"))
+    return false;
+  if (command.kind == CommandClass::read) return command.name == "pfcount";
+  if (command.kind == CommandClass::blocking) return (command.flags & state::flag_write) != 0;
+  const state::State* state = hub.gateway().local_state();
+  return state == nullptr || !state::is_read_only_script(*state, command, args);
 }
 
 // REQUIRES: a pause is active
 bool is_paused(Hub& hub, const Connection& connection, const CommandDefinition& command,
-               Words /*words*/) {
+               Words words) {
   if (hub.pause().mode() == Pause::Mode::all) return true;
-  if (command.name != "exec") return writes(command);
+  if (command.name != "exec") return writes(hub, command, words.subspan(command.name_words));
+  std::vector<std::string_view> args;
   for (std::string_view rest = connection.transaction().encoded(); !rest.empty();) {
     const auto queued = state::CommandView::check(rest);
-    if (writes(*state::command_by_number(queued->command()))) return true;
+    queued->args(args);
+    if (writes(hub, *state::command_by_number(queued->command()), args)) return true;
     rest.remove_prefix(queued->size_bytes());
   }
   return false;

@@ -132,6 +132,19 @@ TEST_F(Recorded, CommandsWithinOthersAndTheirErrorsCountOnce) {
     EXPECT_THAT(text, HasSubstr(wanted));
 }
 
+TEST_F(Recorded, CommandsOfScriptsAreCountedAndMonitored) {
+  monitor.call({"MONITOR"});
+  run({"eval", "redis.call('select', 2) redis.call('set', 'k', 'v') redis.call('llen', 'k')", "0"});
+  EXPECT_THAT(monitor.take(),
+              EndsWith(line(R"("set" "k" "v")", "2 lua") + line(R"("llen" "k")", "2 lua")));
+  run({"eval_ro", "redis.pcall('del', 'k')", "0"});
+  const std::string text = info();
+  for (const char* wanted :
+       {"cmdstat_set:calls=1,", "errorstat_WRONGTYPE:count=1", "errorstat_ERR:count=1",
+        "cmdstat_del:calls=0,usec=0,usec_per_call=0.00,rejected_calls=1"})
+    EXPECT_THAT(text, HasSubstr(wanted));
+}
+
 TEST_F(Recorded, WaitingForTheLogIsNotExecution) {
   run({"SET", "k", "v"});
   client.ask({"INCR", "n"});

@@ -14,6 +14,7 @@
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/numbers.h"
+#include "coterie/store/state/observer.h"
 #include "coterie/store/state/undo.h"
 
 namespace coterie::state {
@@ -65,6 +66,8 @@ class StateHost final : public script::Host {
     uint64_t steps = 50;
     if (const std::string error = refusal(command, words); !error.empty()) {
       reply.error(error);
+      if (command != nullptr && state_.observer != nullptr)
+        state_.observer->refused(*command, error);
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left)
@@ -112,6 +115,7 @@ class StateHost final : public script::Host {
 
   // Returns the steps for the memory that it has added.
   uint64_t execute(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
+    const Observation observation(state_.observer, command, db_, args, reply);
     if (command.run == nullptr) {
       answer(command.name, args, reply);
       return 0;
