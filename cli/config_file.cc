@@ -5,6 +5,7 @@
 #include <cmath>
 #include <iterator>
 #include <optional>
+#include <sstream>
 #include <vector>
 
 #include <fmt/format.h>
@@ -14,6 +15,8 @@
 #include "cli/serve_options.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"
+#include "coterie/server/client/parameters.h"
+#include "coterie/store/state/numbers.h"
 
 namespace coterie::cli {
 
@@ -59,11 +62,60 @@ std::string_view hint_for(std::string_view content, size_t line_number) {
 Result<void> check_name(std::string_view name, const std::string& place) {
   std::vector<std::string> names;
   for (const ServeSetting& setting : serve_settings) names.emplace_back(setting.name);
+  for (const server::Parameter& parameter : server::parameters()) {
+    if (parameter.fixed()) continue;
+    names.emplace_back(parameter.name);
+    if (!parameter.alias.empty()) names.emplace_back(parameter.alias);
+  }
   if (std::find(names.begin(), names.end(), name) != names.end()) return {};
   return fail(Fault::invalid,
               fmt::format("{}: there is no setting '{}'{} (they are named as the flags of coterie "
                           "serve)",
                           place, name, did_you_mean(name, names)));
+}
+
+// Columns count characters of UTF-8.
+size_t offset_of(std::string_view content, const toml::source_position& at) {
+  size_t offset = 0;
+  for (size_t line = 1; line < at.line; ++line) offset = content.find('\n', offset) + 1;
+  for (size_t column = 1; column < at.column && offset < content.size(); ++column) {
+    ++offset;
+    while (offset < content.size() && (content[offset] & 0xc0) == 0x80) ++offset;
+  }
+  return offset;
+}
+
+std::string as_toml(const std::string& text) {
+  if (state::parse_integer(text)) return text;
+  std::ostringstream out;
+  out << toml::toml_formatter(toml::value<std::string>(text), toml::format_flags::none);
+  return out.str();
+}
+
+// "100mb" stays when the value is 104857600.
+bool means(const toml::node& node, const server::ParameterValue& value) {
+  const server::Parameter& parameter = *server::find_parameter(value.name);
+  server::Settings of_node;
+  state::SettingValues of_cluster;
+  if (!parameter.assign(as_text(node).value_or(""), of_node, of_cluster)) return false;
+  return value.text == (of_cluster.empty() ? parameter.get(of_node) : of_cluster.begin()->second);
+}
+
+// REQUIRES: parse_config() takes `content`, which is empty or ends with a line end
+void put_value(std::string& content, const server::ParameterValue& value) {
+  const toml::table table = toml::parse(content);
+  const toml::node* old = table.get(table.contains(value.name) ? value.name : value.alias);
+  if (old != nullptr && !means(*old, value)) {
+    const size_t begin = offset_of(content, old->source().begin);
+    content.replace(begin, offset_of(content, old->source().end) - begin, as_toml(value.text));
+  } else if (old == nullptr && !value.is_default) {
+    toml::source_index last_line = 0;  // what stands below a [table] would belong to it
+    for (const auto& [name, node] : table) {
+      if (node.is_value()) last_line = std::max(last_line, node.source().end.line);
+    }
+    content.insert(offset_of(content, {last_line + 1, 1}),
+                   fmt::format("{} = {}\n", value.name, as_toml(value.text)));
+  }
 }
 
 }  // namespace
@@ -98,6 +150,24 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
 Result<Settings> read_config_file(const std::string& path) {
   COTERIE_TRY(content, read_text_file("coterie serve", path, file_bytes_max));
   return parse_config(content, path);
+}
+
+Result<std::string> with_values(std::string content, const std::string& path,
+                                const std::vector<server::ParameterValue>& values) {
+  if (!content.empty() && !content.ends_with('\n')) content += '\n';
+  COTERIE_CHECK(parse_config(content, path));
+  for (const server::ParameterValue& value : values) {
+    put_value(content, value);
+    COTERIE_CHECK(parse_config(content, path));
+  }
+  return content;
+}
+
+Result<void> rewrite_config_file(const std::string& path,
+                                 const std::vector<server::ParameterValue>& values) {
+  COTERIE_TRY(content, read_text_file("coterie serve", path, file_bytes_max));
+  COTERIE_TRY(rewritten, with_values(content, path, values));
+  return rewritten == content ? Result<void>{} : replace_file(path, rewritten);
 }
 
 Error with_place(Error error, const Settings& settings) {

@@ -12,8 +12,10 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/result.h"
+#include "coterie/server/client/settings.h"
 
 namespace coterie::cli {
 
@@ -27,6 +29,13 @@ using Settings = std::map<std::string, Setting>;
 // Fault::invalid: with the place of what is wrong, a name that is no setting too.
 Result<Settings> read_config_file(const std::string& path);
 Result<Settings> parse_config(std::string_view content, const std::string& path);
+
+// CONFIG REWRITE. Values that the file names are replaced where they stand, others are added unless
+// they are the default; all else stays, comments too.
+Result<std::string> with_values(std::string content, const std::string& path,
+                                const std::vector<server::ParameterValue>& values);
+Result<void> rewrite_config_file(const std::string& path,
+                                 const std::vector<server::ParameterValue>& values);
 
 // An error about "--fsync" with the place where `settings` has it; another as it is.
 Error with_place(Error error, const Settings& settings);

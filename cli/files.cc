@@ -8,7 +8,10 @@
 #include <filesystem>
 #include <fstream>
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "coterie/base/written_text.h"
 
@@ -43,6 +46,36 @@ Result<std::string> read_text_file(std::string_view who, const std::string& path
   if (!written) return fail(Fault::invalid, fmt::format("{}: {}", path, written.error().message));
   if (!written->remark.empty()) fmt::print(stderr, "{}: {}: {}\n", who, path, written->remark);
   return std::move(written->text);
+}
+
+Result<void> replace_file(const std::string& path, std::string_view text) {
+  const auto failure = [&](int code) {
+    return fail(Fault::io, fmt::format("{} cannot be replaced: {}", path, std::strerror(code)));
+  };
+  std::error_code error;
+  const std::filesystem::path real = std::filesystem::canonical(path, error);
+  struct stat old {};
+  if (error || ::stat(real.c_str(), &old) != 0) return failure(error ? error.value() : errno);
+  std::string next = real.string() + ".XXXXXX";
+  const int file = ::mkostemp(next.data(), O_CLOEXEC);
+  if (file < 0) return failure(errno);
+  errno = ENOSPC;  // what a short write means
+  const bool replaced = ::fchown(file, old.st_uid, old.st_gid) == 0 &&
+                        ::fchmod(file, old.st_mode & ACCESSPERMS) == 0 &&
+                        ::write(file, text.data(), text.size()) == std::ssize(text) &&
+                        ::fsync(file) == 0 && ::rename(next.c_str(), real.c_str()) == 0;
+  int code = errno;
+  ::close(file);
+  if (!replaced) {
+    ::unlink(next.c_str());
+    return failure(code);
+  }
+  const int folder = ::open(real.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (folder < 0) return failure(errno);
+  code = ::fsync(folder) == 0 ? 0 : errno;
+  ::close(folder);
+  if (code != 0) return failure(code);
+  return {};
 }
 
 bool write_file(std::string_view who, const std::string& path, std::string_view text) {

@@ -20,6 +20,10 @@ Result<std::string> read_bytes(const std::string& path, size_t bytes_max);
 // "coterie sim".
 bool write_file(std::string_view who, const std::string& path, std::string_view text);
 
+// Gives an existing file another content: after a crash it has the old or the new one. Its
+// permissions stay, and so does a link that leads to it. Fault::io names the file.
+Result<void> replace_file(const std::string& path, std::string_view text);
+
 // The password of --requirepass-file: the first line, byte for byte, since clients often read the
 // same file. What one does not see in it (a byte order mark, a blank at its end) is part of it, and
 // told.

@@ -81,13 +81,18 @@ int serve(Arguments arguments) {
     from_file.erase(setting.name);
   }
   std::string remark;
-  const Result<server::ServeOptions> options = check_serve_settings(settings, &remark);
+  Result<server::ServeOptions> options = check_serve_settings(settings, &remark);
   if (!options) return refuse(with_place(options.error(), from_file), wrong);
   if (!remark.empty()) fmt::print(stderr, "coterie serve: warning: {}\n", remark);
   if (check_only) {
     fmt::print("the configuration is good: node {} of {}, data in {}\n", options->node,
                options->cluster.empty() ? size_t{1} : options->cluster.size(), options->data);
     return exit_done;
+  }
+  if (!config_path.empty()) {
+    options->node_parameters.rewrite_file = [config_path](const auto& values) {
+      return rewrite_config_file(config_path, values);
+    };
   }
   return server::run_server(*options);
 }

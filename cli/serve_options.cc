@@ -10,13 +10,13 @@
 #include <fmt/format.h>
 
 #include "cli/files.h"
-#include "coterie/base/assert.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
+#include "coterie/server/client/parameters.h"
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[16] = {
+const ServeSetting serve_settings[19] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
@@ -32,6 +32,12 @@ const ServeSetting serve_settings[16] = {
     {"maxclients", &ServeSettings::maxclients, "N",
      "how many clients are served at once; fewer where the process may not open so many files "
      "(ulimit -n)"},
+    {"maxmemory", &ServeSettings::maxmemory, "SIZE",
+     "the most that keys and values may take, as 2gb; holds for the whole cluster"},
+    {"maxmemory-policy", &ServeSettings::maxmemory_policy, "POLICY",
+     "what happens above it: noeviction, allkeys-lru, volatile-ttl and the others of Redis"},
+    {"notify-keyspace-events", &ServeSettings::notify_keyspace_events, "CLASSES",
+     "which changes of keys are published, as KEA; holds for the whole cluster"},
     {"requirepass", &ServeSettings::requirepass, "PASSWORD",
      "what clients must AUTH with (visible in ps: prefer a file)"},
     {"requirepass-file", &ServeSettings::requirepass_file, "FILE",
@@ -202,6 +208,28 @@ Result<void> parse_personality(const ServeSettings& settings, server::ServeOptio
   return {};
 }
 
+Result<void> check_parameters(const ServeSettings& settings, server::ServeOptions& options) {
+  std::map<std::string, std::string> given = settings.parameters;
+  for (const ServeSetting& setting : serve_settings) {
+    if (state::find_cluster_setting(setting.name) != nullptr && !(settings.*setting.member).empty())
+      given[setting.name] = settings.*setting.member;
+  }
+  for (const auto& [name, text] : given) {
+    const server::Parameter& parameter = *server::find_parameter(name);
+    if (name != parameter.name && given.contains(std::string(parameter.name))) {
+      return fail(Fault::invalid,
+                  fmt::format("--{} is another name of {}: give only one", name, parameter.name));
+    }
+    const std::string_view value = text == "true"    ? "yes"
+                                   : text == "false" ? "no"
+                                                     : without_blanks(text);
+    const auto valid = parameter.assign(value, options.node_parameters, options.cluster_parameters);
+    if (!valid)
+      return fail(Fault::invalid, fmt::format("--{}: '{}': {}", name, text, valid.error().message));
+  }
+  return {};
+}
+
 // A wildcard is no address for others: the host by which the other nodes know this one is.
 world::HostPort advertised(const world::HostPort& bound, const server::ServeOptions& options) {
   world::HostPort result = bound;
@@ -226,8 +254,8 @@ void apply_config(const Settings& config, ServeSettings& settings) {
     const auto* setting =
         std::find_if(std::begin(serve_settings), std::end(serve_settings),
                      [&wanted = name](const ServeSetting& one) { return wanted == one.name; });
-    COTERIE_ASSERT(setting != std::end(serve_settings));
-    settings.*setting->member = value.text;
+    const bool has_flag = setting != std::end(serve_settings);
+    (has_flag ? settings.*setting->member : settings.parameters[name]) = value.text;
   }
 }
 
@@ -288,6 +316,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_TRY(insecure, one_of<bool>("--insecure-network", settings.insecure_network,
                                      {{"true", true}, {"false", false}}));
   static_cast<void>(insecure);
+  COTERIE_CHECK(check_parameters(settings, options));
   COTERIE_CHECK(check_exposure(settings, options));
   return options;
 }

@@ -23,6 +23,10 @@ struct ServeSettings {
   std::string fsync = "always";
   std::string request_timeout = "10s";
   std::string maxclients = "10000";
+  std::string maxmemory;
+  std::string maxmemory_policy;
+  std::string notify_keyspace_events;
+  std::map<std::string, std::string> parameters;  // others of CONFIG SET, from the file
   std::string requirepass;
   std::string requirepass_file;
   std::string personality = "any";
@@ -40,7 +44,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[16];
+extern const ServeSetting serve_settings[19];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

@@ -57,7 +57,7 @@ class ClientSink {
   virtual void on_published(const Payload& channel, const Payload& message) = 0;
   // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
   virtual state::Activity* key_activity() { return nullptr; }
-  // Its `accesses` are to be taken: their origins are tickets, whose replies have not come yet.
+  // Before the replies of a turn: its lists are to be taken. The origins of accesses are tickets.
   virtual void on_key_accesses() {}
 };
 

@@ -47,6 +47,7 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* answer = std::get_if<Answer>(&message))
     return questions_.on_answer(from, std::move(*answer));
   if (!awake()) return;
+  if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
   if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));
   if (auto* wanted = std::get_if<ProgressWanted>(&message))
@@ -218,6 +219,7 @@ void Node::end_turn() {
 }
 
 void Node::deliver_answers() {
+  sink_.on_key_accesses();
   questions_.end_turn();
   auto answers = early_.take_answers();
   if (replica_) {

@@ -188,6 +188,7 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
   options.raft.node = options_.node;
   options.raft.replica = identity_.replica;
   options.raft.seed = world_.entropy();
+  options.activity = sink_.key_activity();
   replica_ = Replica::start(
       world_, *log_, std::move(recovery), std::move(snapshot), record, options,
       {.published = [this](const Payload& channel,

@@ -33,7 +33,9 @@ class TestNode final : public world::Process, public ClientSink {
   Node* node() { return node_.get(); }
   const Replica* replica() const { return node_ ? node_->replica() : nullptr; }
   std::map<Ticket, std::string> replies;
+  state::Activity activity;
 
+  state::Activity* key_activity() override { return &activity; }
   void on_reply(Ticket ticket, Reply reply) override { replies[ticket] = reply.text(); }
   void on_published(const Payload&, const Payload&) override {}
   void on_frame(NodeId from, Payload frame) override {

@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/store/state/activity.h"
 #include "coterie/store/state/observer.h"
 
 namespace coterie::node {
@@ -115,6 +116,7 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
   std::vector<std::string_view> args(command->argc());
   for (uint32_t i = 0; i < command->argc(); ++i) args[i] = command->arg(i);
   if (state::Observer* observer = state.observer()) observer->set_origin({{}, read.ticket, true});
+  state::name_read(state, read.ticket);
   if (state::is_long_read(state, *read.definition, command->db(), args)) {
     COTERIE_COVERAGE_MARK("reads: a long read in slices");
     long_reads_.emplace_back(

@@ -88,7 +88,9 @@ Replica::Replica(world::World& world, store::Log& log, raft::Recovered&& recover
            .data = [this](raft::SnapshotData data) { step(std::move(data)); },
            .note = [this](world::LogLevel level,
                           std::string text) { callbacks_.note(level, text); }}),
-      log_time_(options.raft.node) {}
+      log_time_(options.raft.node) {
+  key_reports_.follow(state_);
+}
 
 void Replica::step(raft::Input&& input) { raft_.step(std::move(input), world_.now(), effects_); }
 
@@ -197,6 +199,7 @@ void Replica::lead_or_follow() {
   const bool leads = raft_.role() == raft::Role::leader;
   if (leads != leads_ || raft_.term() != last_term_) {
     proposals_.reset();
+    evictor_.reset();
     if (leads) {
       newest_stamp_ms_ = newest_stamp(raft_, state_);
       feature_level_ = 1;  // until raise_feature_level() knows
@@ -309,9 +312,19 @@ void Replica::raise_feature_level() {
   propose(EntryKind::level_raised, body);
 }
 
+void Replica::propose_eviction() {
+  if (!evictor_.due(state_)) return;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  evictor_.decide(state_, raft_.last_index().next(), body);
+  propose(EntryKind::commands, body);
+}
+
 void Replica::propose_batches() {
   if (!proposing()) return;
   raise_feature_level();
+  propose_eviction();
+  if (evictor_.holds_writes(state_)) return;
   while (!proposals_.empty()) {
     PayloadBuilder body(entry_header_bytes +
                         std::min<uint64_t>(proposals_.bytes(), options_.entry_bytes) + 64);
@@ -389,9 +402,14 @@ void Replica::end_turn() {
   raft_.flush(now, effects_);
   carry_out();
   apply_committed();
-  reads_.serve(state_, level_of_all(), now);
+  key_reports_.before_reads(state_);
+  if (!evictor_.holds_reads(state_)) reads_.serve(state_, level_of_all(), now);
   copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
   saves_.answer_up_to(raft_.snapshot().index, now);
+  key_reports_.after_reads(applied_membership_, options_.raft.node);
+  if (proposing() && !evictor_.holds_writes(state_) &&
+      (evictor_.due(state_) || !proposals_.empty()))
+    world_.want_turn();
   snapshot_if_due();
   const bool more = snapshots_.work(snapshot_bytes_a_turn);
   if (more || chunk_waits() || !to_apply_.empty() || !effects_.empty() || reads_.wants_turn() ||
@@ -445,7 +463,9 @@ void Replica::apply_committed() {
 void Replica::apply(const Entry& entry) {
   applied_.clear();
   if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
+  key_reports_.before_apply();
   state_.apply(entry, applied_);
+  key_reports_.after_apply(session_);
   if (entry.kind == EntryKind::membership) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))
       applied_membership_ = *membership;
@@ -511,6 +531,7 @@ void Replica::on_snapshot_received(const raft::SnapshotPoint& point,
   state->observe_by(state_.observer());
   saves_.installed(state->revision(), world_.now());
   state_ = *std::move(state);
+  key_reports_.follow(state_);
   applied_membership_ = point.membership;
   log_.reset(point.index.next());
   session_.reconcile(state_, world_.now());

@@ -18,6 +18,7 @@
 
 #include "coterie/node/copies.h"
 #include "coterie/node/gateway.h"
+#include "coterie/node/key_reports.h"
 #include "coterie/node/proposal_queue.h"
 #include "coterie/node/reads.h"
 #include "coterie/node/saves.h"
@@ -27,6 +28,7 @@
 #include "coterie/protocol/clock/log_time.h"
 #include "coterie/protocol/raft/raft.h"
 #include "coterie/store/log/log.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/state.h"
 #include "coterie/world/world.h"
 
@@ -42,6 +44,7 @@ struct ReplicaOptions {
   uint64_t entry_bytes = 4u << 20;  // a batch is closed above this
   uint64_t apply_bytes_a_turn = 512u << 10;
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
+  state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
 };
 
@@ -74,6 +77,7 @@ class Replica {
   void on_message(NodeId from, raft::Message&& message);
   void on_forward(NodeId from, Forward&& forward);
   void on_refused(const ForwardRefused& refused);
+  void on_keys_read(const KeysRead& report) { key_reports_.on_report(report, state_); }
   void on_hello(const Hello& hello);
   void on_link(NodeId peer, world::LinkChange change);
   void on_durable(uint64_t number);
@@ -110,6 +114,7 @@ class Replica {
   void lead_or_follow();
   void give_writes_to_leader();
   void gather_writes();
+  void propose_eviction();
   void propose_batches();
   bool overdue() const;
   void propose_housekeeping();
@@ -147,6 +152,8 @@ class Replica {
   Instant chunks_from_{0};            // none are taken before
   Instant snapshot_from_{0};          // none is begun before
   clock::LogTime log_time_;
+  state::Evictor evictor_{options_.raft.seed};
+  KeyReports key_reports_{world_, options_.activity, options_.raft.seed};
   std::vector<std::pair<NodeId, Forward>> forwards_;  // arrived in this turn
   NodeId last_leader_;
   Term last_term_;

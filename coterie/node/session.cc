@@ -76,6 +76,10 @@ size_t Session::waiting() const {
 }
 
 Ticket Session::ticket_of(uint64_t number) const {
+  if (number < first_number_) {
+    const auto waiting = waiting_.find(number);
+    return waiting != waiting_.end() ? waiting->second : 0;
+  }
   const uint64_t position = number - first_number_;
   return position < requests_.size() && requests_[position].wanted ? requests_[position].ticket : 0;
 }

@@ -13,6 +13,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/protocol/raft/message.h"
+#include "coterie/store/state/activity.h"
 
 namespace coterie::node {
 
@@ -90,8 +91,13 @@ struct ProgressWanted {
   LogProgress progress;
 };
 
-using NodeMessage =
-    std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted>;
+// See key_reports.h.
+struct KeysRead {
+  std::vector<state::KeyUse> uses;
+};
+
+using NodeMessage = std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress,
+                                 ProgressWanted, KeysRead>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

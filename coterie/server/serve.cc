@@ -30,6 +30,7 @@ constexpr int exit_data = 65;          // EX_DATAERR: the data directory is not 
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;        // EX_CONFIG: the process may not open enough files
+constexpr Duration announce_interval = seconds(1);
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
 int exit_code_of(Fault fault) {
@@ -126,6 +127,7 @@ class Server {
                            [this] {
                              hub_->turn(world_->now());
                              count_refused();
+                             announce_parameters();
                              memory_.sample(world_->now().monotonic);
                              if (hub_->has_work()) world_->want_turn();
                            },
@@ -138,7 +140,7 @@ class Server {
 
  private:
   Settings settings() {
-    Settings settings;
+    Settings settings = options_.node_parameters;
     settings.password = options_.password;
     settings.debug_access = options_.debug_access;
     settings.process = process_.get();
@@ -174,6 +176,24 @@ class Server {
   void count_refused() {
     const uint64_t refused = listener_->counts().refused;
     hub_->counters().connections_rejected += refused - std::exchange(refused_counted_, refused);
+  }
+
+  // Until the state has recorded what this node was started with (ClusterSettings::set_at_start).
+  void announce_parameters() {
+    const Instant now = world_->now().monotonic;
+    const state::State* state = node_->local_state();
+    const auto& command = *state::command_by_number(state::number::configure_at_start);
+    if (now < announce_at_ || ending_ || state == nullptr ||
+        !state::is_known_at(command, state->feature_level()) || !node_->not_ready_reason().empty())
+      return;
+    announce_at_ = now + announce_interval;
+    auto recorded = state->settings().started_with;
+    if (recorded[options_.node] == options_.cluster_parameters) return;
+    const std::string node = std::to_string(options_.node.value);
+    std::vector<std::string_view> args{node};
+    for (const auto& [name, text] : options_.cluster_parameters)
+      args.insert(args.end(), {name, text});
+    node_->write(command, 0, args);
   }
 
   // Others are told the ports that were really taken.
@@ -219,6 +239,7 @@ class Server {
   const ServeOptions options_;
   const world::DescriptorShares shares_;
   uint64_t refused_counted_ = 0;
+  Instant announce_at_{0};
   ProcessMemory memory_;
   std::unique_ptr<world::NetWorld> world_;
   std::unique_ptr<ThisProcess> process_;

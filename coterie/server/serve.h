@@ -10,6 +10,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/store/log/log.h"
+#include "coterie/store/state/cluster_settings.h"
 #include "coterie/world/net/address.h"
 #include "coterie/world/world.h"
 
@@ -38,6 +39,9 @@ struct ServeOptions {
   size_t clients_max = 10'000;  // fewer where the process may not open so many files
   std::string password;         // empty: none is asked for, and clients beyond loopback are refused
   DebugAccess debug_access = DebugAccess::no;
+  // What flags and file say of the parameters of CONFIG SET (client/parameters.h).
+  Settings node_parameters;
+  state::SettingValues cluster_parameters;
   world::LogLevel log_level = world::LogLevel::info;
   LogFormat log_format = LogFormat::text;
 };

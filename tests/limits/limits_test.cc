@@ -13,16 +13,19 @@
 #include "coterie/base/entry.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/test_golden.h"
+#include "coterie/node/key_reports.h"
 #include "coterie/node/session.h"
 #include "coterie/protocol/raft/io.h"
 #include "coterie/server/client/command_traits.h"
 #include "coterie/server/client/other_nodes.h"
 #include "coterie/server/client/recorder.h"
 #include "coterie/server/client/settings.h"
+#include "coterie/server/client/tracking.h"
 #include "coterie/server/client_listener.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/store/log/snapshot.h"
 #include "coterie/store/state/batch.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/stream.h"
 #include "coterie/world/net/net_options.h"
@@ -95,6 +98,13 @@ Group requests() {
         fmt::format("{}, {} of names", count(clients.watched_max),
                     bytes(clients.watched_bytes_max)),
         "`WATCH` is refused", "`EXEC` carries them into the log"},
+       {"keys evicted by one entry",
+        fmt::format("{}, {} of names", count(state::Evictor::keys_max),
+                    bytes(state::Evictor::key_bytes_max)),
+        "the rest by the next", "a turn stays short"},
+       {"names of read keys told to other nodes in a turn",
+        bytes(node::KeyReports::report_bytes_max), "the rest do not count there for eviction",
+        "the links are for the log"},
        {"databases", count(state::databases), "error", "as Redis unless configured"}}};
 }
 
@@ -136,6 +146,18 @@ Group connections() {
         fmt::format("{}, {} bytes for each beside its name", bytes(clients.subscription_bytes_max),
                     server::subscription_overhead),
         "`SUBSCRIBE` is refused", "about a million"},
+       {"keys tracked for clients' caches",
+        fmt::format("{}, {}", count(server::Settings{}.tracking_table_max_keys),
+                    bytes(server::Settings{}.tracking_table_bytes_max)),
+        "the oldest are invalidated", "as in Redis; `tracking-table-max-keys`"},
+       {"prefixes that a client tracks",
+        fmt::format("{}, {} each", count(server::Tracking::prefixes_max),
+                    bytes(server::Tracking::prefix_bytes_max)),
+        "refused", "every changed key is compared with them"},
+       {"invalidations that wait behind a reply", bytes(server::Tracking::delayed_bytes_max),
+        "all keys are invalidated instead", "the reply may take long"},
+       {"a value of `CONFIG SET`", bytes(server::parameter_bytes_max), "refused",
+        "none needs more"},
        {"a name given with `CLIENT SETNAME` or `SETINFO`", bytes(clients.name_bytes_max), "refused",
         "it is shown in every `CLIENT LIST`"},
        {"received from a connection in a turn", bytes(sockets.read_bytes_max),

@@ -8,6 +8,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/server/client/tracking.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/numbers.h"
 
@@ -22,7 +23,7 @@ bool printable_word(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
 
-std::string flags_of(const Connection& connection) {
+std::string flags_of(const Hub& hub, const Connection& connection) {
   std::string flags;
   if (connection.info().monitor) flags += 'O';
   if (connection.info().no_evict) flags += 'e';
@@ -30,6 +31,7 @@ std::string flags_of(const Connection& connection) {
   if (connection.subscriptions() > 0) flags += 'P';
   if (connection.transaction().active()) flags += 'x';
   if (connection.blocked() || connection.paused()) flags += 'b';
+  flags += tracking_flags(hub.tracking().find(connection.info().id));
   if (connection.info().stale_reads) flags += 'r';
   if (connection.ending()) flags += 'c';
   return flags.empty() ? "N" : flags;
@@ -57,16 +59,17 @@ std::string describe(const Hub& hub, const Connection& connection) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} {} events={}{} cmd={} user=default "
-      "redir=-1 resp={} lib-name={} lib-ver={}",
+      "redir={} resp={} lib-name={} lib-ver={}",
       info.id, info.remote, local_address(hub, connection), connection.socket().descriptor,
       info.name, (now - info.created).ns / 1'000'000'000,
-      (now - info.last_active).ns / 1'000'000'000, flags_of(connection), info.db,
+      (now - info.last_active).ns / 1'000'000'000, flags_of(hub, connection), info.db,
       connection.channels().size(), connection.patterns().size(),
       connection.shard_channels().size(),
       transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
       buffers_of(connection), connection.wants_input() ? "r" : "",
       connection.output_bytes() > connection.gathered_output_bytes() ? "w" : "", info.last_command,
-      static_cast<int>(info.protocol), info.client_library, info.client_library_version);
+      redirection(hub.tracking().find(info.id)), static_cast<int>(info.protocol),
+      info.client_library, info.client_library_version);
 }
 
 bool is_type(const Connection& connection, std::string_view type) {
@@ -311,6 +314,17 @@ Outcome run_client_unpause(LocalCall& call) {
 }
 
 constexpr CommandDefinition client_subcommands[] = {
+    {.name = "client|caching",
+     .arity = 3,
+     .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Track the keys of the next command, or do not.",
+     .arguments = "(YES|NO)",
+     .run_locally = run_client_caching},
+    {.name = "client|getredir",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The client that gets the invalidations of this one.",
+     .run_locally = run_client_getredir},
     {.name = "client|getname",
      .arity = 2,
      .flags = flag_noscript | flag_loading | flag_stale,
@@ -380,6 +394,18 @@ constexpr CommandDefinition client_subcommands[] = {
      .summary = "Give this connection a name.",
      .arguments = "<name>",
      .run_locally = run_client_setname},
+    {.name = "client|tracking",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Be told when keys change that this client has read.",
+     .arguments =
+         "(ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN] [OPTOUT] [NOLOOP]",
+     .run_locally = run_client_tracking},
+    {.name = "client|trackinginfo",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The options of tracking.",
+     .run_locally = run_client_trackinginfo},
     {.name = "client|unblock",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,

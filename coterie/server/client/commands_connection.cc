@@ -9,6 +9,7 @@
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/tracking.h"
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/numbers.h"
 
@@ -86,6 +87,7 @@ Outcome run_reset(LocalCall& call) {
   connection.transaction().end();
   connection.unwatch();
   connection.unsubscribe_all();
+  call.hub.tracking().stop(connection);
   call.hub.failovers().forget(connection.info().id);
   ClientInfo& info = connection.info();
   info.db = 0;

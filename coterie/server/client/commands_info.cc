@@ -12,6 +12,7 @@
 #include "coterie/server/client/node_facts.h"
 #include "coterie/server/client/parameters.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/tracking.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/script_info.h"
@@ -89,7 +90,7 @@ std::string clients_section(const Facts& facts) {
   out.add("blocked_clients", facts.status.waiting + facts.paused_clients);
   out.add("pubsub_clients", facts.subscribers);
   out.add("watching_clients", facts.watching_clients);
-  out.add("tracking_clients", 0);
+  out.add("tracking_clients", facts.hub.tracking().clients());
   static constexpr std::string_view paused[] = {"none", "write", "all"};
   out.add("paused_actions", paused[static_cast<size_t>(facts.hub.pause().mode())]);
   return out.text;
@@ -191,6 +192,9 @@ std::string stats_section(const Facts& facts) {
   out.add("expired_keys", keys.expired);
   out.add("evicted_keys", keys.evicted);
   out.add("evicted_clients", counters.clients_evicted);
+  out.add("tracking_total_keys", facts.hub.tracking().keys());
+  out.add("tracking_total_items", facts.hub.tracking().items());
+  out.add("tracking_total_prefixes", facts.hub.tracking().prefixes());
   out.add("keyspace_hits", keys.hits);
   out.add("keyspace_misses", keys.misses);
   out.add("pubsub_channels", hub.subscriptions().channels());

@@ -9,6 +9,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/tracking.h"
 
 namespace coterie::server {
 
@@ -74,6 +75,7 @@ void Connection::on_disconnect() {
     hub_.gateway().cancel(ticket);
   });
   replies_.clear();
+  hub_.tracking().stop(*this);
   unsubscribe_all();
   unwatch();
   hub_.recorder().set_monitor(info_, false);
@@ -203,6 +205,7 @@ void Connection::flush() {
   while (PendingReply* reply = replies_.front_ready()) {
     if (!reply->silent && !closed_) output_.add(reply->reply, reply->protocol);
     replies_.pop_front();
+    if (info_.tracking) hub_.tracking().replied(info_.id);
   }
   if (replies_.empty()) {
     if (barrier_) info_.last_active = hub_.now().monotonic;  // it was waiting, not idle
@@ -290,6 +293,7 @@ bool Connection::silent() const {
 }
 
 void Connection::command_done() {
+  if (info_.caching_given) hub_.tracking().command_done(*this);
   ++hub_.counters().commands;
   if (info_.replies == ClientInfo::Replies::skip_this) info_.replies = ClientInfo::Replies::on;
   if (info_.replies == ClientInfo::Replies::skip_next)

@@ -75,8 +75,10 @@ struct ClientInfo {
   bool stale_reads = false;  // READONLY
   bool no_evict = false;
   bool no_touch = false;
-  bool monitor = false;     // Recorder::set_monitor
-  bool upper_case = false;  // it wrote the name of its last command so
+  bool tracking = false;       // tracking.h
+  bool caching_given = false;  // CLIENT CACHING, for the next command
+  bool monitor = false;        // Recorder::set_monitor
+  bool upper_case = false;     // it wrote the name of its last command so
   enum class Replies : uint8_t { on, off, skip_next, skip_this } replies = Replies::on;
   std::string_view last_command = "NULL";  // "client|list"
 };

@@ -13,6 +13,8 @@
 #include "coterie/server/client/local_command.h"
 #include "coterie/server/client/recorder.h"
 #include "coterie/store/state/batch.h"
+#include "coterie/store/state/errors.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/nesting.h"
 #include "coterie/store/state/script_info.h"
 #include "coterie/store/state/transaction.h"
@@ -100,6 +102,12 @@ bool is_paused(Hub& hub, const Connection& connection, const CommandDefinition& 
   return false;
 }
 
+// Not if room has been made, and the leader is about to say so.
+bool is_out_of_memory(Hub& hub) {
+  return hub.cluster_settings().out_of_memory &&
+         state::exceeds_maxmemory(*hub.gateway().local_state());
+}
+
 }  // namespace
 
 Outcome Connection::refuse(std::string_view error) {
@@ -170,6 +178,8 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
   const Words args = words.subspan(command.name_words);
   if (const std::string error = rollback_error(hub_, transaction_, command, args); !error.empty())
     return refuse(error);
+  if (is_out_of_memory(hub_) && state::needs_memory(command, args))
+    return reject(command, state::errors::out_of_memory);
   if (sets_only_cluster_settings(command, args)) {
     transaction_.queue_state(*state::command_by_number(state::number::configure), args);
   } else if (is_local(command)) {

@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/tracking.h"
 
 namespace coterie::server {
 
@@ -35,6 +36,7 @@ Hub::Hub(Settings settings)
   ReplyBuilder queued;
   queued.simple("QUEUED");
   queued_ = queued.take();
+  tracking_ = std::make_unique<Tracking>(*this, activity_);
   recorder_ = std::make_unique<Recorder>(*this);
 }
 
@@ -93,8 +95,8 @@ Connection* Hub::find(ClientId id) const {
 }
 
 Connection* Hub::requester(node::Ticket ticket) const {
-  const auto found = expected_.find(ticket);
-  return found == expected_.end() ? nullptr : found->second.connection;
+  const Expected* request = expected(ticket);
+  return request == nullptr ? nullptr : request->connection;
 }
 
 void Hub::begin_pause(Pause::Mode mode, Duration duration) {
@@ -165,6 +167,7 @@ void Hub::turn(Now now) {
   share_input();
   failovers_.turn();
   resume_held();
+  tracking_->turn();
   other_nodes_.end_turn();
 }
 
@@ -230,6 +233,23 @@ void Hub::schedule(Connection& connection) {
 
 void Hub::expect(node::Ticket ticket, Connection& connection, uint64_t sequence) {
   expected_.insert_or_assign(ticket, Expected{&connection, sequence});
+  if (connection.info().no_touch) activity_.not_touching.insert(ticket);
+}
+
+const Hub::Expected* Hub::expected(node::Ticket ticket) const {
+  const auto found = expected_.find(ticket);
+  return found == expected_.end() ? nullptr : &found->second;
+}
+
+void Hub::forget(node::Ticket ticket) {
+  expected_.erase(ticket);
+  activity_.not_touching.erase(ticket);
+}
+
+void Hub::on_key_accesses() {
+  if (!activity_.accesses.empty()) tracking_->take_accesses();
+  for (const state::Published& one : std::exchange(activity_.published, {}))
+    on_published(one.channel, one.message);
 }
 
 void Hub::on_reply(node::Ticket ticket, Reply reply) {
@@ -237,6 +257,7 @@ void Hub::on_reply(node::Ticket ticket, Reply reply) {
   if (found != expected_.end()) {  // else its client is gone
     const Expected expected = found->second;
     expected_.erase(found);
+    if (!activity_.not_touching.empty()) activity_.not_touching.erase(ticket);
     expected.connection->on_answer(expected.sequence, std::move(reply));
   }
   if (overloaded_) check_load();

@@ -28,6 +28,7 @@
 
 namespace coterie::server {
 
+class Tracking;  // tracking.h
 class Recorder;  // recorder.h
 
 // For INFO: since the start or since CONFIG RESETSTAT.
@@ -76,6 +77,7 @@ class Hub final : public node::ClientSink {
   void on_reply(node::Ticket ticket, Reply reply) override;
   void on_published(const Payload& channel, const Payload& message) override;
   state::Activity* key_activity() override { return &activity_; }
+  void on_key_accesses() override;
 
   // --- For connections and their commands.
   node::Gateway& gateway() const { return *gateway_; }
@@ -83,6 +85,7 @@ class Hub final : public node::ClientSink {
   void change_settings(Settings settings);
   const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
   const state::Activity& activity() const { return activity_; }
+  Tracking& tracking() const { return *tracking_; }
   const ConnectionLimits& limits() const { return settings_.limits; }
   Now now() const { return now_; }
   Instant started() const { return started_; }
@@ -114,8 +117,13 @@ class Hub final : public node::ClientSink {
   const Reply& reply_ok() const { return ok_; }
   const Reply& reply_queued() const { return queued_; }
 
+  struct Expected {
+    Connection* connection;
+    uint64_t sequence;
+  };
+  const Expected* expected(node::Ticket ticket) const;  // nullptr: nobody waits for it
   void expect(node::Ticket ticket, Connection& connection, uint64_t sequence);
-  void forget(node::Ticket ticket) { expected_.erase(ticket); }
+  void forget(node::Ticket ticket);
   // The connection is resumed in the next turn.
   void schedule(Connection& connection);
   // The node has too much under way: nothing new is read or started.
@@ -136,10 +144,6 @@ class Hub final : public node::ClientSink {
   Connection* requester(node::Ticket ticket) const;  // nullptr: nobody waits for its reply
 
  private:
-  struct Expected {
-    Connection* connection;
-    uint64_t sequence;
-  };
   void sample_rate();
   void close_idle();
   void resume_held();
@@ -161,6 +165,7 @@ class Hub final : public node::ClientSink {
   Failovers failovers_{*this};
   InputBudget input_;
   state::Activity activity_;
+  std::unique_ptr<Tracking> tracking_;
   uint64_t memory_bytes_ = 0;
   Counters counters_;
   bool overloaded_ = false;

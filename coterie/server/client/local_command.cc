@@ -26,6 +26,9 @@ std::span<const CommandDefinition> server_commands();       // commands_server.c
 std::span<const CommandDefinition> transaction_commands();  // commands_transaction.cc
 std::span<const CommandDefinition> wait_commands();         // commands_wait.cc
 
+// Its definitions stand with OBJECT, in the state's table, which cannot name it.
+Outcome run_object_usage(LocalCall& call);  // commands_key_usage.cc
+
 namespace {
 
 // `text` as lines below what it explains.
@@ -94,6 +97,8 @@ Outcome LocalCall::text(std::string_view lines) {
 
 Outcome run_local(const CommandDefinition& command, LocalCall& call) {
   if (command.run_locally != nullptr) return command.run_locally(call);
+  if (command.name == "object|idletime" || command.name == "object|freq")
+    return run_object_usage(call);
   reply_help(*command_table().find(call.words[0]), call.reply);
   return Outcome::done;
 }

@@ -218,7 +218,10 @@ class StateGateway : public node::Gateway {
     pending_bytes_ -= bytes_of(read);
     const std::vector<std::string_view> args(read.args.begin(), read.args.end());
     observe().set_origin({{}, read.ticket, true});
+    state.report_to(sink->key_activity());
+    state::name_read(state, read.ticket);
     answers_.emplace_back(read.ticket, state.read(*read.definition, read.db, args));
+    sink->on_key_accesses();
     observe().clear_origin();
   }
   void deliver(size_t i) {
@@ -281,7 +284,14 @@ class StateGateway : public node::Gateway {
                                     .bytes = {}},
                                    body);
     state::ApplyEffects effects;
+    state::Activity* activity = sink != nullptr ? sink->key_activity() : nullptr;
+    state.report_to(activity);
     state.apply(entry, effects);
+    if (activity == nullptr) return effects;
+    for (state::KeyAccess& access : activity->accesses) {
+      if (access.origin.session) access.origin = {{}, tickets_.at(access.origin.number)};
+    }
+    sink->on_key_accesses();
     return effects;
   }
 

@@ -2,15 +2,22 @@
 #include "coterie/store/state/activity.h"
 
 #include "coterie/base/random.h"
+#include "coterie/store/state/state_data.h"
 
 namespace coterie::state {
 
 namespace {
 // A key that is read all the time is reported once in such a period, and when its frequency rises.
 constexpr int64_t report_period_ms = 250;
+
+const Record* find_record(const State& state, uint8_t db, std::string_view key) {
+  return db < databases ? state.data().keyspace.find(db, KeyPlace(key), state.now_ms()) : nullptr;
+}
 }  // namespace
 
 void Activity::list(KeyAccess::Kind kind, std::string_view key) {
+  if (kind == KeyAccess::Kind::all_changed && !accesses.empty() && accesses.back().kind == kind)
+    return;  // FLUSHALL says it for each database
   if (lists_accesses) accesses.push_back({kind, origin, std::string(key)});
 }
 
@@ -38,6 +45,24 @@ void Activity::count_use(uint8_t db, std::string_view key, KeyUsage& usage,
   // What stands in the log every node sees for itself.
   if (needed && worth_reporting && !origin.session)
     uses.push_back({db, frequency, std::string(key)});
+}
+
+// Each node raises the frequency by its own reads, and all go on from the highest.
+void Activity::used_elsewhere(const State& state, const KeyUse& use) const {
+  const Record* record = find_record(state, use.db, use.key);
+  if (record == nullptr) return;
+  const uint8_t own = record->usage.frequency(now_ms, state.settings().lfu_decay_time);
+  record->usage.set(now_ms, std::max(own, use.frequency));
+}
+
+void name_read(const State& state, uint64_t number) {
+  if (Activity* activity = state.data().activity)
+    activity->origin = {.session = {}, .number = number};
+}
+
+const KeyUsage* find_usage(const State& state, uint8_t db, std::string_view key) {
+  const Record* record = find_record(state, db, key);
+  return record != nullptr ? &record->usage : nullptr;
 }
 
 }  // namespace coterie::state

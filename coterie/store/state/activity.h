@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,8 +64,9 @@ class Activity {
   // Set by the node.
   bool lists_accesses = false;
   Origin origin;
-  int64_t now_ms = 0;   // log time as the node estimates it between entries
-  uint64_t chance = 0;  // a seed
+  int64_t now_ms = 0;               // log time as the node estimates it between entries
+  std::set<uint64_t> not_touching;  // reads past the log that are no use (CLIENT NO-TOUCH)
+  uint64_t chance = 0;              // a seed
 
   // Taken away by the node in each turn.
   std::vector<KeyAccess> accesses;   // in the order in which they happened
@@ -88,10 +90,19 @@ class Activity {
     if (settings.policy() == EvictionPolicy::noeviction) return usage.set(now_ms);
     count_use(db, key, usage, settings);
   }
+  void used_elsewhere(const State& state, const KeyUse& use) const;
+  bool touches() const {
+    return not_touching.empty() || origin.session || !not_touching.contains(origin.number);
+  }
 
  private:
   void count_use(uint8_t db, std::string_view key, KeyUsage& usage,
                  const ClusterSettings& settings);
 };
+
+// The origin of the reads past the log that follow, for the Activity of `state` if it has one.
+void name_read(const State& state, uint64_t number);
+// nullptr: there is no such key.
+const KeyUsage* find_usage(const State& state, uint8_t db, std::string_view key);
 
 }  // namespace coterie::state

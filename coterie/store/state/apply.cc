@@ -13,6 +13,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/activity.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
@@ -57,7 +58,7 @@ class Application {
   void block(const BlockView& block) {
     const BlockHeader header = block.header();
     if (!header.session) {
-      block.each([this](uint64_t, const CommandView& command) { about_sessions(command); });
+      block.each([this](uint64_t, const CommandView& command) { without_session(command); });
       executor_.serve_waiters();
       return;
     }
@@ -121,12 +122,15 @@ class Application {
     executor_.serve_waiters();
   }
 
-  void about_sessions(const CommandView& command) {
+  void without_session(const CommandView& command) {
     switch (command.command()) {
       case number::open_session:
         return open(command);
       case number::close_session:
         return close(command);
+      case number::evict:
+      case number::out_of_memory:
+        return apply_eviction(state_, command, effects_);
       default:
         COTERIE_COVERAGE_MARK("apply: a command that needs a session has none");
     }
@@ -185,7 +189,10 @@ void State::apply(const Entry& entry, ApplyEffects& out) {
   impl_->applied = entry.index;
   impl_->applied_term = entry.term;
   impl_->now_ms = std::max(impl_->now_ms, entry.stamp_ms);
-  if (impl_->activity != nullptr) impl_->activity->now_ms = impl_->now_ms;
+  if (impl_->activity != nullptr) {
+    impl_->activity->now_ms = impl_->now_ms;
+    impl_->activity->origin = {};
+  }
   raise_level(*impl_, entry.feature_level);
   Application application(*impl_, out);
   application.time_moved();

@@ -38,6 +38,7 @@ void move_key(Execution& x, std::string_view from, std::string_view to) {
   const int64_t deadline = record->deadline_ms;
   const bool string = value.is(ValueType::string);
   x.erase(from);
+  if (x.peek(to) != nullptr) x.notify(EventClass::new_key, "new", to);  // as if it had been deleted
   x.put(to, std::move(value), deadline);
   x.notify(EventClass::generic, "rename_from", from);
   x.notify(EventClass::generic, "rename_to", to);
@@ -94,6 +95,7 @@ bool put_copy(Execution& x, const Record& record, const CopyOptions& options,
   const bool free = options.replace || x.find(key) == nullptr;
   if (free) {
     const bool string = value.is(ValueType::string);
+    if (x.peek(key) != nullptr) x.notify(EventClass::new_key, "new", key);
     x.put(key, std::move(value), deadline);
     const bool moves = x.command().name == "move";
     x.use_database(db);

@@ -172,6 +172,7 @@ void Execution::changed_all_keys() {
 
 void Execution::note_use(const Record& record) const {
   if (context_.activity == nullptr || std::exchange(last_used_, &record) == &record) return;
+  if (!context_.activity->touches() && command_.name != "touch") return;
   context_.activity->used(db_, record.key.view(), record.usage, *context_.settings);
 }
 

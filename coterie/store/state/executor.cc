@@ -8,6 +8,9 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
+#include "coterie/store/state/activity.h"
+#include "coterie/store/state/errors.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/transaction.h"
 
@@ -119,6 +122,11 @@ std::optional<Reply> Executor::execute(SessionId session, uint64_t number,
     reply.error(fmt::format("ERR unknown command number {}", request.command()));
   } else if (command->number == number::cancel_request) {
     cancel(session, args_, reply);
+  } else if (state_.settings.out_of_memory && command->number != number::once &&
+             needs_memory(*command, args_)) {
+    reply.error(errors::out_of_memory);
+    if (state_.observer != nullptr && state_.observer->interested())
+      state_.observer->refused(*command, errors::out_of_memory);
   } else if (command->kind == CommandClass::blocking &&
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
@@ -237,6 +245,7 @@ void Executor::ask_again(Waiter waiter, std::string_view key) {
   std::vector<std::string_view> args;
   command->args(args);
   ReplyBuilder reply;
+  if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
   Execution::Context serving = context(*definition);
   serving.serving_key = key;
   Execution execution(serving, *definition, waiter.db, args, reply);

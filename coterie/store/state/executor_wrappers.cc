@@ -8,6 +8,8 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/command_table.h"
+#include "coterie/store/state/errors.h"
+#include "coterie/store/state/eviction.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/nesting.h"
@@ -80,6 +82,10 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     if (!queued) {
       COTERIE_COVERAGE_MARK("apply: a transaction with malformed commands");
       return reply.error("ERR malformed transaction");
+    }
+    if (state_.settings.out_of_memory && needs_memory(*queued)) {
+      return reply.error(
+          fmt::format("EXECABORT Transaction discarded because of: {}", errors::out_of_memory));
     }
     rest.remove_prefix(queued->size_bytes());
   }
@@ -163,6 +169,9 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     case OnceTable::Fate::fresh:
       break;
   }
+  // Not kept as the reply of this number: it can be sent again when there is room.
+  if (state_.settings.out_of_memory && needs_memory(once, args))
+    return reply.error(errors::out_of_memory);
   ReplyBuilder own;
   run(*command, db, words.subspan(command->name_words), own);
   Reply kept = own.take();
@@ -304,8 +313,8 @@ constexpr CommandDefinition definitions[] = {
      .kind = CommandClass::internal,
      .feature_level = 4,
      .group = "internal",
-     .summary = "Removes keys that the leader has chosen, unless they have changed since.",
-     .arguments = "revision [key ...]"},
+     .summary = "Removes keys that the leader has chosen.",
+     .arguments = "key [key ...]"},
     {.number = 11,
      .name = "out-of-memory",
      .arity = 2,

@@ -27,6 +27,7 @@ class RandomLog {
     if (random_.chance(0.1)) return entry_of(index, now_ms_, "", EntryKind::stamp, level);
     std::string body;
     if (random_.chance(0.03) || index < 4) body += session_request(state);
+    if (random_.chance(0.05)) body += eviction();
     for (uint64_t blocks = random_.below(4); blocks > 0; --blocks) body += block(state);
     if (random_.chance(0.02))
       body += std::string(random_.below(60), static_cast<char>(random_.next()));
@@ -45,6 +46,20 @@ class RandomLog {
     }
     return block_of({}, {encoded({"#1", std::to_string(node), "000102030405060708090a0b0c0d0e0f",
                                   std::to_string(random_.below(100))})});
+  }
+
+  std::string eviction() {
+    return block_of(
+        {}, {encoded({"#10", key(), key()}), encoded({"#11", random_.chance(0.1) ? "1" : "0"})});
+  }
+  std::string configure() {
+    Words words = random_.chance(0.5) ? Words{"#8"} : Words{"#9", std::to_string(random_.below(3))};
+    words.insert(words.end(), {"maxmemory", std::to_string(random_.below(3))});
+    if (random_.chance(0.5))
+      words.insert(words.end(),
+                   {"maxmemory-policy", random_.chance(0.5) ? "allkeys-lfu" : "volatile-ttl"});
+    if (random_.chance(0.5)) words.insert(words.end(), {"notify-keyspace-events", "KEAn"});
+    return encoded(words);
   }
 
   std::string block(const State& state) {
@@ -69,6 +84,7 @@ class RandomLog {
     if (random_.chance(0.02))
       return encoded(
           {"#3", std::to_string(last_applied - std::min(last_applied, random_.below(50)))});
+    if (random_.chance(0.005)) return configure();
     if (random_.chance(0.04)) return transaction(db);
     if (random_.chance(0.06)) return encoded(wrapped(), db);
     if (random_.chance(0.05))

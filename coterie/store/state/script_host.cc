@@ -187,6 +187,13 @@ class StateHost final : public script::Host {
   Reply reply_;
 };
 
+// A client caches the reply of a script that reads under the keys that it has declared.
+void track_declared_keys(Activity& activity, size_t first_access, Words keys) {
+  const auto accesses = std::span(activity.accesses).subspan(first_access);
+  if (std::ranges::count(accesses, KeyAccess::Kind::read, &KeyAccess::kind) == 0) return;
+  for (std::string_view key : keys) activity.list(KeyAccess::Kind::read, key);
+}
+
 std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t setting) {
   const std::string budget =
       ending == script::Ending::out_of_memory
@@ -216,8 +223,12 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
   invocation.steps_max = x.executor() == nullptr ? setting : x.executor()->script_budget(setting);
   invocation.seed = x.chance().value_or(0);
+  const Activity* activity = x.state().activity;
+  const size_t accesses_before = activity != nullptr ? activity->accesses.size() : 0;
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
   const script::Outcome outcome = script::run(invocation, host);
+  if (activity != nullptr)
+    track_declared_keys(*x.state().activity, accesses_before, invocation.keys);
   if (outcome.ending == script::Ending::answered) return x.reply().raw(outcome.reply.view());
   host.roll_back();
   if (x.executor() != nullptr) x.executor()->note_script_overrun();
