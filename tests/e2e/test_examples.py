@@ -63,9 +63,30 @@ class Examples(ClusterTest):
         self.assertEqual(target.ttl("text"), -1)
 
         source.xadd("stream", {"a": 1})
+        source.rpush("large", *(os.urandom(1 << 20) for _ in range(33)))
+        source.expire("large", 1000)
+        source.setrange("huge", 32 << 20, "x")
         refused = copy()
-        self.assertEqual((refused.stdout, refused.returncode), ("6 keys copied, 1 left out\n", 1))
-        self.assertIn("b'stream' in database 3, a stream", refused.stderr)
+        self.assertEqual((refused.stdout, refused.returncode), ("8 keys copied, 1 left out\n", 1))
+        self.assertIn("b'huge' in database 3: a string that is too large", refused.stderr)
+        self.assertEqual(target.xrange("stream"), source.xrange("stream"))
+        self.assertTrue(target.lrange("large", 0, -1) == source.lrange("large", 0, -1))
+        self.assertTrue(900 < target.ttl("large") <= 1000)
+        self.assertEqual(target.dbsize(), 8)
+
+    def test_redis_migrates_keys_to_any_node(self):
+        server = RedisServer()
+        self.addCleanup(server.close)
+        server.wait_ready()
+        source = redis.Redis(port=server.port)
+        source.set("session", "ann", ex=1000)
+        source.pfadd("visitors", *range(5000))
+        nodes = self.cluster().nodes
+        for number, node in enumerate(nodes):
+            source.migrate("127.0.0.1", node.resp_port, ["session", "visitors"], number, 30_000, copy=True, replace=True)
+            target = redis.Redis(port=nodes[0].resp_port, db=number)
+            self.assertTrue(900 < target.ttl("session") <= 1000)
+            self.assertEqual(target.pfcount("visitors"), source.pfcount("visitors"))
 
 
 if __name__ == "__main__":

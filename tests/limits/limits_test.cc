@@ -28,6 +28,7 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/stream.h"
+#include "coterie/store/state/work_limits.h"
 #include "coterie/world/net/net_options.h"
 
 namespace coterie {
@@ -174,6 +175,24 @@ Group connections() {
         "`--request-timeout` sets it"}}};
 }
 
+Group work() {
+  using state::WorkLimits;
+  return {"Work of one command",
+          "",
+          {{"`LCS`: one string; the product of both lengths",
+            fmt::format("{}; {}", bytes(WorkLimits::lcs_cells_max / WorkLimits::lcs_length_least),
+                        count(WorkLimits::lcs_cells_max)),
+            "refused", "time and memory grow with the product"},
+           {"`SORT`: names and values that `BY` and `GET` look up",
+            fmt::format("{}; a lookup counts {} more", bytes(WorkLimits::sort_lookups_bytes_max),
+                        bytes(WorkLimits::sort_lookup_bytes)),
+            "refused", "each element can name the same large value"},
+           {"`RESTORE`: elements, fields and values; their size",
+            fmt::format("{}; {}", count(WorkLimits::restored_strings_max),
+                        bytes(WorkLimits::restored_bytes_max)),
+            "refused", "a small payload can stand for a huge value"}}};
+}
+
 Group data() {
   using state::Limits;
   return {
@@ -279,7 +298,7 @@ std::string page() {
       "What is beyond a limit is refused with an error that names it, or as the table says. The "
       "page is written from\nthe code by a test: `COTERIE_REWRITE=1 build/release/limits_test`.\n";
   for (const Group& group :
-       {requests(), connections(), data(), streams(), statistics(), cluster()}) {
+       {requests(), connections(), data(), work(), streams(), statistics(), cluster()}) {
     text += fmt::format("\n## {}\n\n", group.title);
     if (!group.note.empty()) text += fmt::format("{}\n\n", group.note);
     text += "| what | limit | beyond it | why |\n|---|---|---|---|\n";

@@ -53,8 +53,8 @@ TEST(AllCommands, ThoseTheStateKnowsByNameAreStillThere) {
 }
 
 // Flags that Redis has and that say nothing here.
-const std::set<std::string> other_flags = {"allow_busy", "no_async_loading", "no_mandatory_keys",
-                                           "skip_monitor", "skip_slowlog"};
+const std::set<std::string> other_flags = {"allow_busy",   "no_async_loading", "no_mandatory_keys",
+                                           "skip_monitor", "skip_slowlog",     "asking"};
 
 std::set<std::string> flags_in(const ReplyValue& reply) {
   std::set<std::string> flags;
@@ -110,6 +110,8 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
     if (command->group == "hash" && command->feature_level >= 4) continue;
     if (command->exact_arity_below != 0) continue;
+    if (command->name == "digest" || command->name == "delex" || command->name == "msetex")
+      continue;  // of Redis 8.4
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};
     const ReplyValue ours = ReplyValue::parse(client.call(words)).elements.at(0);
     const ReplyValue theirs = ReplyValue::parse(redis->ask(words)).elements.at(0);

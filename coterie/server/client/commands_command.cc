@@ -93,13 +93,17 @@ void reply_keys(ReplyBuilder& reply, const state::KeySpecification& keys) {
   reply.bulk("flags");
   reply_words(reply, names_of(key_flag_names, keys.flags));
   reply.bulk("begin_search");
-  if (keys.keyword.empty()) {
+  if (keys.find != nullptr) {
+    reply_part(reply, "unknown", {}, {});
+  } else if (keys.keyword.empty()) {
     reply_part(reply, "index", {}, {{"index", keys.begin}});
   } else {
     reply_part(reply, "keyword", keys.keyword, {{"startfrom", keys.begin}});
   }
   reply.bulk("find_keys");
-  if (keys.counted) {
+  if (keys.find != nullptr) {
+    reply_part(reply, "unknown", {}, {});
+  } else if (keys.counted) {
     reply_part(reply, "keynum", {},
                {{"keynumidx", keys.count_at}, {"firstkey", keys.first_at}, {"keystep", keys.step}});
   } else {

@@ -19,6 +19,12 @@ std::span<const CommandDefinition> counter_commands();             // commands_c
 std::span<const CommandDefinition> string_range_commands();        // commands_string_range.cc
 std::span<const CommandDefinition> bitmap_commands();              // commands_bitmap.cc
 std::span<const CommandDefinition> hash_expiry_commands();         // commands_hash_expiry.cc
+std::span<const CommandDefinition> lcs_commands();                 // commands_lcs.cc
+std::span<const CommandDefinition> sort_commands();                // commands_sort.cc
+std::span<const CommandDefinition> dump_commands();                // commands_dump.cc
+std::span<const CommandDefinition> object_commands();              // commands_object.cc
+std::span<const CommandDefinition> hyperloglog_commands();         // commands_hyperloglog.cc
+std::span<const CommandDefinition> geo_commands();                 // commands_geo.cc
 std::span<const CommandDefinition> set_combine_commands();         // commands_set_combine.cc
 std::span<const CommandDefinition> sorted_set_range_commands();    // commands_sorted_set_range.cc
 std::span<const CommandDefinition> sorted_set_combine_commands();  // commands_sorted_set_combine.cc
@@ -72,6 +78,8 @@ const CommandTable& command_table() {
     parts.push_back(memory_commands());
     parts.insert(parts.end(),
                  {stream_read_commands(), stream_group_commands(), stream_info_commands()});
+    parts.insert(parts.end(), {lcs_commands(), sort_commands(), dump_commands(), object_commands(),
+                               hyperloglog_commands(), geo_commands()});
     return CommandTable(parts);
   }();
   return table;

@@ -7,6 +7,7 @@
 #include "coterie/store/state/glob.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
+#include "coterie/store/state/numbers.h"
 #include "coterie/store/state/scan_elements.h"
 
 namespace coterie::state {
@@ -213,6 +214,17 @@ void dbsize(Execution& x) {
   x.reply().integer(static_cast<int64_t>(x.keyspace().size(x.db(), x.now_ms())));
 }
 
+void swapdb(Execution& x) {
+  const auto db = parse_integer(x.arg(0)), other = parse_integer(x.arg(1));
+  if (!db || !std::in_range<int32_t>(*db)) return x.reply().error("ERR invalid first DB index");
+  if (!other || !std::in_range<int32_t>(*other))
+    return x.reply().error("ERR invalid second DB index");
+  if (std::min(*db, *other) < 0 || std::max(*db, *other) >= databases)
+    return x.reply().error("ERR DB index is out of range");
+  if (*db != *other) x.swap_databases(static_cast<uint8_t>(*db), static_cast<uint8_t>(*other));
+  x.reply().simple("OK");
+}
+
 // ASYNC and SYNC are the same here: freeing never makes a command wait.
 bool flush_options_are_good(Execution& x) {
   if (x.argc() == 0) return true;
@@ -393,6 +405,15 @@ constexpr CommandDefinition definitions[] = {
      .group = "server",
      .summary = "The time of the cluster: seconds since 1970, and microseconds.",
      .run = time},
+    {.number = 226,
+     .name = "swapdb",
+     .arity = 3,
+     .flags = flag_write | flag_fast,
+     .feature_level = 4,
+     .group = "server",
+     .summary = "Exchanges the keys of two databases.",
+     .arguments = "database database",
+     .run = swapdb},
     {.number = 1101,
      .name = "flushdb",
      .arity = -1,

@@ -1,4 +1,6 @@
 // Commands on strings: SET and its kin, reading, appending. Counters are in commands_counter.cc.
+#include <fmt/format.h>
+
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
@@ -22,6 +24,28 @@ bool reply_string_at(Execution& x, std::string_view key) {
 
 void get(Execution& x) { reply_string_at(x, x.arg(0)); }
 
+// XXH3, as in Redis.
+constexpr size_t digest_digits = 16;
+std::string digest_of(const Record& string) {
+  return fmt::format("{:0{}x}", hash_of(string.value.string().view()), digest_digits);
+}
+
+void digest(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  if (!record) return;
+  *record == nullptr ? x.reply().null() : x.reply().bulk(digest_of(**record));
+}
+
+// Whether the key can be compared as the options ask. False: the error has been answered.
+bool can_compare(Execution& x, const SetOptions& options) {
+  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  if (!record) return false;
+  if (*record == nullptr || !options.compares_digest() || options.expected.size() == digest_digits)
+    return true;
+  x.reply().error("ERR must be exactly 16 hexadecimal characters");
+  return false;
+}
+
 bool condition_holds(const SetOptions& options, const Record* old) {
   switch (options.condition) {
     case SetOptions::Condition::always:
@@ -32,29 +56,36 @@ bool condition_holds(const SetOptions& options, const Record* old) {
       return old != nullptr;
     case SetOptions::Condition::equal:
       return old != nullptr && old->value.string().view() == options.expected;
+    case SetOptions::Condition::unequal:
+      return old == nullptr || old->value.string().view() != options.expected;
+    case SetOptions::Condition::digest_equal:
+      return old != nullptr && same_word(digest_of(*old), options.expected);
+    case SetOptions::Condition::digest_unequal:
+      return old == nullptr || !same_word(digest_of(*old), options.expected);
   }
   return false;
+}
+
+// That of EX and its kin, or no_deadline. None: the error has been answered.
+inline std::optional<int64_t> deadline_of(Execution& x, const SetOptions& options) {
+  if (!options.deadline) return no_deadline;
+  const auto parsed = parse_deadline(*options.deadline, options.unit, options.base, true,
+                                     x.now_ms(), x.command().name);
+  if (parsed) return *parsed;
+  reply_error(x, parsed.error());
+  return std::nullopt;
 }
 
 // The answer of SET ... GET is the old value whether it sets or not; it is written before the key
 // is changed.
 void set(Execution& x) {
   const auto options = parse_set_options(x.args().subspan(2));
-  if (!options) return x.reply().error(errors::syntax);
+  if (!options || (options->condition > SetOptions::Condition::equal && x.feature_level() < 4))
+    return x.reply().error(errors::syntax);
   const std::string_view key = x.arg(0);
-  int64_t deadline = no_deadline;
-  if (options->deadline) {
-    const auto parsed = parse_deadline(*options->deadline, options->unit, options->base, true,
-                                       x.now_ms(), x.command().name);
-    if (!parsed) return reply_error(x, parsed.error());
-    deadline = *parsed;
-  }
-  const bool equal = options->condition == SetOptions::Condition::equal;
-  if (options->get) {
-    if (!reply_string_at(x, key)) return;
-  } else if (equal && !find_typed(x, key, ValueType::string)) {
-    return;
-  }
+  auto deadline = deadline_of(x, *options);
+  if (!deadline || (options->compares() && !can_compare(x, *options))) return;
+  if (options->get && !reply_string_at(x, key)) return;
   if (options->condition != SetOptions::Condition::always || options->keep_ttl) {
     const Record* old = x.find(key);
     if (!condition_holds(*options, old)) {
@@ -63,7 +94,7 @@ void set(Execution& x) {
     }
     if (options->keep_ttl && old != nullptr) deadline = old->deadline_ms;
   }
-  x.put(key, Value(x.arg(1)), deadline);
+  x.put(key, Value(x.arg(1)), *deadline);
   x.notify(EventClass::string, "set", key);
   if (options->deadline) x.notify(EventClass::generic, "expire", key);
   if (options->token) return x.reply().integer(static_cast<int64_t>(x.take_revision().value));
@@ -132,6 +163,31 @@ void msetnx(Execution& x) {
   x.reply().integer(1);
 }
 
+// All keys are set or none.
+void msetex(Execution& x) {
+  constexpr std::string_view bad_count = "ERR invalid numkeys value";
+  const auto count = integer_arg(x, 0, bad_count);
+  if (!count) return;
+  if (*count < 1 || *count > INT32_MAX) return x.reply().error(bad_count);
+  const size_t end = 1 + 2 * static_cast<size_t>(*count);
+  if (end > x.argc()) return x.reply().error("ERR wrong number of key-value pairs");
+  const auto options = parse_set_options(x.args().subspan(end));
+  if (!options || options->compares() || options->get || options->token)
+    return x.reply().error(errors::syntax);
+  const auto deadline = deadline_of(x, *options);
+  if (!deadline) return;
+  for (size_t i = 1; i < end; i += 2) {
+    if (!condition_holds(*options, x.peek(x.arg(i)))) return x.reply().integer(0);
+  }
+  for (size_t i = 1; i < end; i += 2) {
+    const Record* kept = options->keep_ttl ? x.peek(x.arg(i)) : nullptr;
+    x.put(x.arg(i), Value(x.arg(i + 1)), kept != nullptr ? kept->deadline_ms : *deadline);
+    x.notify(EventClass::string, "set", x.arg(i));
+    if (options->deadline) x.notify(EventClass::generic, "expire", x.arg(i));
+  }
+  x.reply().integer(1);
+}
+
 // The value, and with an option another deadline.
 void getex(Execution& x) {
   const std::string_view key = x.arg(0);
@@ -144,15 +200,10 @@ void getex(Execution& x) {
   if (!record) return;
   if (*record == nullptr) return x.reply().null();
   const bool had_deadline = (*record)->deadline_ms != no_deadline;
-  int64_t deadline = no_deadline;
-  if (!persist && options->deadline) {
-    const auto parsed = parse_deadline(*options->deadline, options->unit, options->base, true,
-                                       x.now_ms(), x.command().name);
-    if (!parsed) return reply_error(x, parsed.error());
-    deadline = *parsed;
-  }
+  const auto deadline = persist ? no_deadline : deadline_of(x, *options);
+  if (!deadline) return;
   x.reply().bulk((*record)->value.string().view());
-  if (deadline != no_deadline || (persist && had_deadline)) x.set_deadline(key, deadline);
+  if (*deadline != no_deadline || (persist && had_deadline)) x.set_deadline(key, *deadline);
 }
 
 void append(Execution& x) {
@@ -186,6 +237,26 @@ void delifeq(Execution& x) {
   x.reply().integer(equal ? 1 : 0);
 }
 
+void delex(Execution& x) {
+  if (x.argc() != 1 && x.argc() != 3) return reply_wrong_arity(x);
+  const Record* record = x.find(x.arg(0));
+  if (record == nullptr) return x.reply().integer(0);
+  if (x.argc() == 3) {
+    if (!record->value.is(ValueType::string))
+      return x.reply().error("ERR Key should be of string type if conditions are specified");
+    const auto options = parse_set_options(x.args().subspan(1));
+    if (!options || !options->compares())
+      return x.reply().error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+    if (!can_compare(x, *options)) return;
+    if (!condition_holds(*options, record)) return x.reply().integer(0);
+  }
+  x.delete_key(x.arg(0));
+  x.reply().integer(1);
+}
+
+constexpr KeySpecification keys_of_msetex[] = {
+    {.flags = key_ow | key_update, .step = 2, .counted = true}};
+
 constexpr KeySpecification keys_and_values[] = {
     {.flags = key_ow | key_update, .last = -1, .step = 2}};
 
@@ -209,9 +280,9 @@ constexpr CommandDefinition definitions[] = {
      .keys = one_key<key_rw | key_access | key_update | key_variable_flags>,
      .group = "string",
      .summary = "Sets the value of a key; with TOKEN the reply is a fencing token.",
-     .arguments =
-         "key value [NX | XX | IFEQ old] [GET | TOKEN] [EX seconds | PX milliseconds | EXAT "
-         "unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
+     .arguments = "key value [NX | XX | IFEQ old | IFNE old | IFDEQ digest | IFDNE digest] [GET | "
+                  "TOKEN] [EX seconds | PX milliseconds | EXAT "
+                  "unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
      .run = set},
     {.number = 102,
      .name = "setnx",
@@ -324,6 +395,37 @@ constexpr CommandDefinition definitions[] = {
      .summary = "Sets keys if none of them exists.",
      .arguments = "key value [key value ...]",
      .run = msetnx},
+    {.number = 129,
+     .name = "digest",
+     .arity = 2,
+     .flags = flag_readonly | flag_fast,
+     .feature_level = 4,
+     .keys = one_key<key_ro | key_access>,
+     .group = "string",
+     .summary = "A hash of the value of a key, for IFDEQ and IFDNE.",
+     .arguments = "key",
+     .run = digest},
+    {.number = 130,
+     .name = "delex",
+     .arity = -2,
+     .flags = flag_write | flag_fast,
+     .feature_level = 4,
+     .keys = one_key<key_rw | key_delete | key_variable_flags>,
+     .group = "string",
+     .summary = "Deletes a key if its value meets a condition.",
+     .arguments = "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
+     .run = delex},
+    {.number = 131,
+     .name = "msetex",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = 4,
+     .keys = keys_of_msetex,
+     .group = "string",
+     .summary = "Sets several keys with one deadline, all or none.",
+     .arguments = "count key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT "
+                  "unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
+     .run = msetex},
 };
 
 }  // namespace

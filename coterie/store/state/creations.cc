@@ -49,8 +49,13 @@ void Creations::note(uint8_t db, const KeyPlace& place, Revision revision) {
   bucket->named = static_cast<uint32_t>(end - begin) + 1;
 }
 
+void Creations::note_swap(uint8_t db, Revision revision) {
+  swaps_[db] = revision;
+  last_swap_ = std::max(last_swap_, revision);
+}
+
 bool Creations::since(uint8_t db, const KeyPlace& place, Revision revision) const {
-  if (revision < begun_) return true;
+  if (revision < begun_ || revision < swaps_[db]) return true;
   const uint64_t hash = hash_in(db, place);
   const CreationBucket* bucket = buckets_.find(bucket_of(hash));
   if (bucket == nullptr) return false;
@@ -63,6 +68,8 @@ bool Creations::since(uint8_t db, const KeyPlace& place, Revision revision) cons
 void Creations::add_to(Digest& digest) const {
   digest.add(begun_.value);
   digest.add(buckets_.digest());
+  if (!last_swap_) return;
+  for (const Revision swap : swaps_) digest.add(swap.value);
 }
 
 bool Creations::restore(const CreationBucket& bucket) {

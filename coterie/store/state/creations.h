@@ -8,6 +8,8 @@
 // the reverse. It takes nine other creations in the key's bucket between WATCH and EXEC: with 8,000
 // creations of any keys in between that befalls one EXEC in a million, with 20,000 one in a
 // thousand.
+//
+// SWAPDB creates all keys of a database at once: only its revision is noted, and counts for any key.
 #pragma once
 
 #include <array>
@@ -53,6 +55,11 @@ class Creations {
   // Whether the key was created after `revision`, or may have been.
   bool since(uint8_t db, const KeyPlace& place, Revision revision) const;
 
+  // SWAPDB has brought keys into the database.
+  void note_swap(uint8_t db, Revision revision);
+  Revision last_swap(uint8_t db) const { return swaps_[db]; }  // 0: there was none
+  Revision last_swap() const { return last_swap_; }            // of any database
+
   void add_to(Digest& digest) const;
 
   // For a snapshot.
@@ -66,6 +73,8 @@ class Creations {
 
  private:
   Revision begun_;
+  Revision last_swap_;
+  std::array<Revision, databases> swaps_;
   CowTree<CreationTraits> buckets_;
 };
 

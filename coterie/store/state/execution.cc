@@ -166,6 +166,17 @@ void Execution::flush(uint8_t db) {
   changed_all_keys();
 }
 
+void Execution::swap_databases(uint8_t db, uint8_t other) {
+  COTERIE_ASSERT(!editing_);
+  prepare_to_change_all();
+  writable().swap(db, other);
+  for (const uint8_t filled : {db, other}) {
+    if (keyspace().size(filled, now_ms()) > 0 && context_.creations != nullptr)
+      context_.creations->note_swap(filled, take_revision());
+  }
+  changed_all_keys();
+}
+
 void Execution::changed_all_keys() {
   if (context_.activity != nullptr) context_.activity->list(KeyAccess::Kind::all_changed);
 }

@@ -148,7 +148,8 @@ class Execution {
   // A deadline that is not after now makes the key absent at once. no_deadline takes it away.
   // False: no such key. Notifies "expire", "persist" or "del".
   bool set_deadline(std::string_view key, int64_t deadline_ms);
-  void flush(uint8_t db);    // removes all keys of a database
+  void flush(uint8_t db);                          // removes all keys of a database
+  void swap_databases(uint8_t db, uint8_t other);  // REQUIRES: they differ
   Revision take_revision();  // this command's revision; SET ... TOKEN answers it
 
   // A keyspace notification. "new", "expired" and "keymiss" need no call, nor does the "del" of a

@@ -197,7 +197,21 @@ void Executor::answer(const Waiter& waiter, Reply reply) {
   state_.waiters.remove(waiter.id);
 }
 
+// Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
+void Executor::push_swapped_keys() {
+  state_.waiters.visit(0, [&](const Waiter& waiter) {
+    if (state_.creations.last_swap(waiter.db) <= swap_served_) return true;
+    for (const Bytes& key : waiter.keys) {
+      const bool first_in_line = state_.waiters.next(waiter.db, key.view(), 0)->id == waiter.id;
+      if (first_in_line) pushed_.emplace_back(waiter.db, key);
+    }
+    return true;
+  });
+  swap_served_ = state_.creations.last_swap();
+}
+
 void Executor::serve_waiters() {
+  if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
   // Serving may push in turn, as a command that moves between lists does.
   for (size_t i = 0; i < pushed_.size(); ++i) {
     const auto [db, key] = pushed_[i];

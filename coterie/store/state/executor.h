@@ -67,12 +67,14 @@ class Executor {
   void cancel(SessionId session, std::span<const std::string_view> args, ReplyBuilder& reply);
   void wait(SessionId session, uint64_t number, const CommandView& command,
             const Execution::BlockRequest& request);
+  void push_swapped_keys();
   void serve_key(uint8_t db, std::string_view key);
   void serve_removed(const Keyspace::RemovedStream& removed);
   void ask_again(Waiter waiter, std::string_view key);
   std::optional<uint64_t> next_chance();
 
   StateData& state_;
+  Revision swap_served_ = state_.creations.last_swap();
   ApplyEffects& effects_;
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;

@@ -52,7 +52,9 @@ std::optional<std::vector<size_t>> find_keys(std::span<const KeySpecification> s
   for (const KeySpecification& keys : specifications) {
     const auto begin = begin_of(keys, words);
     if (!begin || (keys.flags & key_not_key) != 0) continue;
-    if (!keys.counted) {
+    if (keys.find != nullptr) {
+      if (const auto place = keys.find(words)) places.push_back(*place);
+    } else if (!keys.counted) {
       take_range(keys, *begin, words, places);
     } else if (!take_counted(keys, *begin, words, places)) {
       return std::nullopt;
@@ -64,7 +66,7 @@ std::optional<std::vector<size_t>> find_keys(std::span<const KeySpecification> s
 KeyRange plain_key_range(std::span<const KeySpecification> specifications) {
   KeyRange range;
   for (const KeySpecification& keys : specifications) {
-    const bool plain = keys.keyword.empty() && !keys.counted;
+    const bool plain = keys.keyword.empty() && !keys.counted && keys.find == nullptr;
     const bool goes_on = range.first == 0 || (keys.step == 1 && keys.begin == range.last + 1);
     if (!plain || !goes_on || (keys.flags & key_incomplete) != 0) range.whole = false;
     if (!plain || !goes_on) continue;

@@ -48,6 +48,9 @@ struct KeySpecification {
   bool counted = false;
   int16_t count_at = 0;
   int16_t first_at = 1;
+  // Instead of all that, where only the command's own grammar tells: the place of its key, if the
+  // words have one. To clients such a specification is "unknown".
+  std::optional<size_t> (*find)(std::span<const std::string_view> words) = nullptr;
 };
 
 // Those of most commands: the first argument, and all of them.

@@ -193,6 +193,13 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
   return true;
 }
 
+void Keyspace::swap(uint8_t db, uint8_t other) {
+  for (const uint8_t emptied : {db, other}) {
+    if (records(emptied) > 0) removed_streams_.push_back({emptied, std::nullopt});
+  }
+  std::swap(databases_[db], databases_[other]);
+}
+
 void Keyspace::flush(uint8_t db) {
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
   release(databases_[db].directory);

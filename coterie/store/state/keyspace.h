@@ -106,7 +106,8 @@ class Keyspace {
   bool erase(uint8_t db, const KeyPlace& place, int64_t now_ms);
   bool set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_ms, Revision revision,
                     int64_t now_ms);
-  void flush(uint8_t db);  // removes all keys
+  void swap(uint8_t db, uint8_t other);  // exchanges all keys, in constant time
+  void flush(uint8_t db);                // removes all keys
 
   // The streams that were erased or overwritten, in whichever way, since they were last taken:
   // consumers that wait for them must be told. No part of the state: none outlasts an entry.

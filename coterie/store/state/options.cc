@@ -55,13 +55,14 @@ bool take_set_option(SetOptions& options, std::span<const std::string_view> word
   if (same_word(word, "KEEPTTL")) return !options.deadline && (options.keep_ttl = true);
   if (i + 1 == words.size()) return false;
   const std::string_view value = words[++i];
-  if (same_word(word, "IFEQ")) {
-    options.expected = value;
-    return set_condition(options, Condition::equal);
-  }
   for (const DeadlineWord& deadline : deadline_words) {
     if (same_word(word, deadline.word)) return set_deadline(options, deadline, value);
   }
+  options.expected = value;
+  if (same_word(word, "IFEQ")) return set_condition(options, Condition::equal);
+  if (same_word(word, "IFNE")) return set_condition(options, Condition::unequal);
+  if (same_word(word, "IFDEQ")) return set_condition(options, Condition::digest_equal);
+  if (same_word(word, "IFDNE")) return set_condition(options, Condition::digest_unequal);
   return false;
 }
 

@@ -17,15 +17,26 @@ enum class DeadlineUnit : uint8_t { seconds, milliseconds };
 enum class DeadlineBase : uint8_t { relative, absolute };  // from now, or from 1970
 
 struct SetOptions {
-  enum class Condition : uint8_t { always, absent, present, equal };
+  enum class Condition : uint8_t {
+    always,
+    absent,
+    present,
+    equal,
+    unequal,
+    digest_equal,
+    digest_unequal
+  };
   Condition condition = Condition::always;
-  std::string_view expected;  // of IFEQ
+  std::string_view expected;  // of the conditions that compare
   bool get = false;           // reply with the old value
   bool token = false;         // reply with the revision
   bool keep_ttl = false;
   std::optional<std::string_view> deadline;  // as given
   DeadlineUnit unit = DeadlineUnit::seconds;
   DeadlineBase base = DeadlineBase::relative;
+
+  bool compares() const { return condition >= Condition::equal; }
+  bool compares_digest() const { return condition >= Condition::digest_equal; }
 };
 
 // `options`: what follows key and value. None: a syntax error. An option may be repeated, one that

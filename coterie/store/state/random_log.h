@@ -9,6 +9,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/store/state/log_driver.h"
+#include "coterie/store/state/redis_data_maker.h"
 #include "coterie/store/state/redis_stream_maker.h"
 
 namespace coterie::state {
@@ -119,6 +120,7 @@ class RandomLog {
   }
 
   Words data() {
+    if (random_.chance(0.08)) return other_data();
     if (random_.chance(0.05)) return expiring_fields();
     if (random_.chance(0.12)) return RedisStreamMaker(random_).beyond_comparison();
     switch (random_.below(19)) {
@@ -160,6 +162,14 @@ class RandomLog {
         if (random_.chance(0.01)) return {"flushall"};
         return {"rename", key(), key()};
     }
+  }
+  Words other_data() {
+    if (random_.chance(0.05)) return {"msetex", "2", key(), text(), key(), text(), "PX", "99"};
+    if (random_.chance(0.05)) return {"delex", key(), "IFNE", text()};
+    if (random_.chance(0.1)) return {"dump", key()};
+    std::vector<Words> commands;
+    RedisDataMaker(random_).add(commands);
+    return commands[random_.below(commands.size())];
   }
   // Of feature level 3: before it is reached they are unknown.
   Words newer_data() {

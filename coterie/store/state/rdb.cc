@@ -6,6 +6,8 @@
 #include <isa-l/crc64.h>
 
 #include "coterie/store/state/numbers.h"
+#include "coterie/store/state/state.h"
+#include "coterie/store/state/work_limits.h"
 
 namespace coterie::state::rdb {
 
@@ -98,6 +100,24 @@ bool Reader::require(bool condition) {
   return ok_;
 }
 
+bool Reader::require_limit(bool kept) {
+  if (ok_ && !kept) too_large_ = true;
+  return require(kept);
+}
+
+void Reader::count_string(uint64_t bytes) {
+  counted_bytes_ += bytes;
+  require_limit(++counted_strings_ <= WorkLimits::restored_strings_max &&
+                bytes <= Limits::value_bytes_max &&
+                counted_bytes_ <= WorkLimits::restored_bytes_max);
+}
+
+std::string Reader::counted_string() {
+  std::string bytes = string();
+  count_string(bytes.size());
+  return bytes;
+}
+
 std::string_view Reader::raw(uint64_t bytes) {
   if (!require(bytes <= rest_.size())) return "";
   return std::exchange(rest_, rest_.substr(bytes)).substr(0, bytes);
@@ -139,9 +159,9 @@ std::string Reader::string() {
 std::string Reader::compressed_string() {
   const uint64_t packed_bytes = length(), size = length();
   const std::string_view packed = raw(packed_bytes);
-  too_large_ = ok_ && size > expanded_bytes_max - expanded_bytes_;
+  if (!require_limit(size <= WorkLimits::restored_bytes_max - expanded_bytes_)) return {};
   std::string out;
-  if (!require(!too_large_ && expand_lzf(packed, size, out))) return {};
+  if (!require(expand_lzf(packed, size, out))) return {};
   expanded_bytes_ += size;
   return out;
 }

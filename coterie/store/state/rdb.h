@@ -13,10 +13,8 @@ namespace coterie::state::rdb {
 inline constexpr uint16_t version_of_redis_6 = 9;
 inline constexpr uint16_t version_of_redis_7_0 = 10;
 inline constexpr uint16_t version_of_redis_7_4 = 12;
-inline constexpr uint16_t version_max = 13;  // that is read: Redis 8.6
-
-// Of all compressed strings of a payload together, when they are expanded.
-inline constexpr uint64_t expanded_bytes_max = uint64_t{256} << 20;
+inline constexpr uint16_t version_of_redis_8_6 = 13;
+inline constexpr uint16_t version_max = version_of_redis_8_6;  // that is read
 
 class Writer {
  public:
@@ -46,7 +44,7 @@ class Reader {
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
 
   bool ok() const { return ok_; }
-  bool too_large() const { return too_large_; }  // the failure is expanded_bytes_max
+  bool too_large() const { return too_large_; }  // the failure is a limit of work_limits.h
   size_t remaining() const { return rest_.size(); }
   // Latches a failure unless the condition holds. Returns ok().
   bool require(bool condition);
@@ -58,14 +56,20 @@ class Reader {
   int64_t signed_little_endian(size_t bytes);
   uint64_t big_endian(size_t bytes);
   uint64_t length() { return length_from(byte()); }
-  std::string string();  // plain, an integer, or compressed
+  uint64_t length_from(uint8_t first);  // whose first byte has been read
+  std::string string();                 // plain, an integer, or compressed
+
+  // Strings that become part of a value count towards the limits.
+  void count_string(uint64_t bytes);
+  std::string counted_string();
 
  private:
-  uint64_t length_from(uint8_t first);
   std::string compressed_string();
+  bool require_limit(bool kept);
 
   std::string_view rest_;
   uint64_t expanded_bytes_ = 0;
+  uint64_t counted_strings_ = 0, counted_bytes_ = 0;
   bool ok_ = true;
   bool too_large_ = false;
 };

@@ -2,6 +2,7 @@
 // the same, in RESP2 and in RESP3. Where Redis leaves the order free, replies are compared sorted;
 // times to live within a tolerance, because Redis' clock runs.
 // docs/differences-from-redis.md lists what is known to differ.
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,9 +17,11 @@
 #include "coterie/store/state/long_read.h"
 #include "coterie/store/state/redis_command_maker.h"
 #include "coterie/store/state/redis_corner_cases.h"
+#include "coterie/store/state/redis_data_maker.h"
 #include "coterie/store/state/redis_server.h"
 #include "coterie/store/state/redis_stream_maker.h"
 #include "coterie/store/state/reply_value.h"
+#include "coterie/store/state/value.h"
 
 namespace coterie::state {
 namespace {
@@ -42,6 +45,7 @@ Comparison comparison_of(std::string_view command) {
   if (same_word(command, "TTL") || same_word(command, "EXPIRETIME"))
     return Comparison::near_seconds;
   if (same_word(command, "PTTL") || same_word(command, "PEXPIRETIME")) return Comparison::near_ms;
+  if (same_word(command, "DUMP")) return Comparison::null_or_not;  // see exchange_dumps()
   if (same_word(command, "RANDOMKEY") || same_word(command, "TIME")) return Comparison::null_or_not;
   return Comparison::exact;
 }
@@ -83,6 +87,25 @@ bool picks_at_random(std::string_view command) {
   return command == "randomkey" || command.ends_with("randmember") || command == "hrandfield";
 }
 
+// The command that reads all of a value.
+Words read_whole(ValueType type, const std::string& key) {
+  switch (type) {
+    case ValueType::string:
+      return {"GET", key};
+    case ValueType::list:
+      return {"LRANGE", key, "0", "-1"};
+    case ValueType::hash:
+      return {"HGETALL", key};
+    case ValueType::set:
+      return {"SMEMBERS", key};
+    case ValueType::sorted_set:
+      return {"ZRANGE", key, "0", "-1", "WITHSCORES"};
+    case ValueType::stream:
+      return {"XRANGE", key, "-", "+"};  // groups: redis_streams_test.cc
+  }
+  return {};
+}
+
 // Our side: every command goes through the log; what reads is read from the state, too, and must be
 // the same.
 class OurSide {
@@ -95,11 +118,11 @@ class OurSide {
 
   ReplyValue run(const Words& words) {
     const std::string reply = driver_.run(session_, words);
-    const CommandDefinition* command = find_command(words[0]);
-    const std::vector<std::string_view> asked(words.begin() + 1, words.end());
-    EXPECT_FALSE(is_long_read(driver_.state, *command, 0, asked));  // as a node asks first
+    const std::vector<std::string_view> all(words.begin(), words.end());
+    const CommandDefinition* command = command_table().find(all);
+    const auto args = std::span(all).subspan(command->name_words);
+    EXPECT_FALSE(is_long_read(driver_.state, *command, 0, args));  // as a node asks first
     if (command->kind == CommandClass::read && !picks_at_random(command->name)) {
-      const std::vector<std::string_view> args(words.begin() + 1, words.end());
       EXPECT_EQ(driver_.state.read(*command, 0, args).view(), reply);
     }
     return ReplyValue::parse(reply);
@@ -146,6 +169,34 @@ class RedisReplies : public testing::TestWithParam<int> {
     }
   }
 
+  // Keys, deadlines and values of the databases that are drawn. The other types' commands must be
+  // refused alike.
+  void compare_state() {
+    for (const char* db : {"0", "1", "15"}) {
+      compare({{"SWAPDB", "0", db}, {"KEYS", "*"}});
+      for (const ReplyValue& key : ours_->run({"KEYS", "*"}).elements) {
+        types_compared_.insert(ours_->run({"TYPE", key.text}).text);
+        std::vector<Words> reads = {{"TYPE", key.text}, {"PEXPIRETIME", key.text}};
+        for (uint8_t type = 1; type <= value_types; ++type)
+          reads.push_back(read_whole(ValueType{type}, key.text));
+        compare(reads);
+        exchange_dumps(key.text, reads);
+        if (HasFatalFailure()) return;
+      }
+    }
+  }
+
+  // Ours takes Redis' dump, then Redis takes ours: each time both still answer alike.
+  void exchange_dumps(const std::string& key, const std::vector<Words>& reads) {
+    compare({{"PERSIST", key}});
+    const std::string ours = ours_->run({"DUMP", key}).text;
+    const std::string theirs = ReplyValue::parse(redis_->ask({"DUMP", key})).text;
+    ASSERT_EQ(ours_->run({"RESTORE", key, "0", theirs, "REPLACE"}).text, "OK") << key;
+    compare(reads);
+    ASSERT_EQ(redis_->ask({"RESTORE", key, "0", ours, "REPLACE"}), "+OK\r\n") << key;
+    compare(reads);
+  }
+
   template <class Ask>
   std::multiset<std::string> scan_all(const Words& options, Ask&& ask) {
     std::multiset<std::string> keys;
@@ -164,6 +215,7 @@ class RedisReplies : public testing::TestWithParam<int> {
   std::unique_ptr<RedisServer> server_;
   std::unique_ptr<RedisConnection> redis_;
   std::optional<OurSide> ours_;
+  std::set<std::string> types_compared_;
 };
 
 TEST_P(RedisReplies, RandomCommandsOverFewKeys) {
@@ -171,11 +223,32 @@ TEST_P(RedisReplies, RandomCommandsOverFewKeys) {
   for (int run = 0; run < runs; ++run) {
     RedisCommandMaker maker(
         mix_seed(static_cast<uint64_t>(GetParam()), static_cast<uint64_t>(run)));
-    std::vector<Words> commands = {{"FLUSHALL"}};
+    std::vector<Words> commands = {
+        {"FLUSHALL"}, {"XADD", "a", "1-1", "f", "v"}, {"COPY", "a", "stream"}};
     while (commands.size() < commands_per_run) maker.add(commands);
-    commands.push_back({"DBSIZE"});
-    compare(commands);
-    if (HasFatalFailure()) return;
+    ASSERT_NO_FATAL_FAILURE(compare(commands));
+    ASSERT_NO_FATAL_FAILURE(compare_state());
+  }
+  EXPECT_EQ(types_compared_.size(), value_types);
+}
+
+TEST_P(RedisReplies, RandomCommandsOfPatterns) {
+  constexpr int runs = 6, commands_per_run = 1500;
+  Random random(static_cast<uint64_t>(GetParam()));
+  for (int run = 0; run < runs; ++run) {
+    std::vector<Words> commands = {{"FLUSHALL"}};
+    while (commands.size() < commands_per_run) RedisDataMaker(random).add(commands);
+    ASSERT_NO_FATAL_FAILURE(compare(commands));
+    ASSERT_NO_FATAL_FAILURE(compare_state());
+  }
+}
+
+TEST_P(RedisReplies, AHyperLogLogHasTheSameBytesAsItGrows) {
+  int element = 0;
+  for (size_t step = 1; element < 100'000; step += 1 + step / 4) {
+    Words add = {"PFADD", "h"};
+    while (add.size() < 2 + step) add.push_back("visitor " + std::to_string(++element));
+    ASSERT_NO_FATAL_FAILURE(compare({add, {"PFCOUNT", "h"}, {"GET", "h"}}));
   }
 }
 
@@ -345,24 +418,51 @@ TEST_P(RedisReplies, AScanFindsTheSameKeys) {
   }
 }
 
-TEST(RedisComparison, LeavesNoDataCommandOut) {
-  std::vector<Words> commands = redis_corner_cases();
-  for (uint64_t seed = 0; seed < 20; ++seed) {
-    RedisCommandMaker maker(seed);
-    for (int i = 0; i < 200; ++i) maker.add(commands);
-  }
+// Why commands are not drawn at random. A name stands for its subcommands, too.
+const std::map<std::string, Words> not_drawn = {
+    {"Redis lacks them", {"onerror", "once", "fence", "delifeq"}},
+    {"newer than Redis 7.0: commands_data_test.cc", {"digest", "delex", "msetex"}},
+    {"newer than Redis 7.0: stream_test.cc", {"xcfgset"}},
+    {"newer than Redis 7.0: hash_expiry_test.cc",
+     {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hexpiretime",
+      "hpexpiretime", "hpersist", "hgetex", "hsetex", "hgetdel"}},
+    {"their arguments are programs: the tests of scripts",
+     {"eval", "evalsha", "eval_ro", "evalsha_ro", "fcall", "fcall_ro", "script", "function"}},
+    {"sizes in memory are each server's own", {"memory"}},
+    {"cursors are each server's own: AScanFindsTheSameKeys", {"scan"}},
+};
+
+std::set<const CommandDefinition*> drawn_commands() {
+  std::vector<Words> commands;
+  RedisCommandMaker maker(1);
   Random random(1);
-  for (int i = 0; i < 1'000; ++i) commands.push_back(RedisStreamMaker(random).next());
-  commands.push_back({"XCFGSET"});  // Redis 7 lacks it: see stream_test.cc
-  std::set<const CommandDefinition*> compared;
-  for (const Words& words : commands) compared.insert(find_command(words[0]));
-  for (const CommandDefinition* command : all_commands()) {
-    const bool data = command->kind == CommandClass::read || command->kind == CommandClass::write ||
-                      command->kind == CommandClass::blocking;
-    if (!data || command->group == "coterie") continue;
-    // Redis 7.0 has no fields that expire: see hash_expiry_test.cc
-    if (command->group == "hash" && command->feature_level >= 4) continue;
-    EXPECT_TRUE(compared.contains(command)) << command->name << " is never asked of both sides";
+  for (int i = 0; i < 4'000; ++i) {
+    maker.add(commands);
+    RedisDataMaker(random).add(commands);
+    commands.push_back(RedisStreamMaker(random).next());
+  }
+  std::set<const CommandDefinition*> drawn;
+  for (const Words& words : commands)
+    drawn.insert(command_table().find(std::vector<std::string_view>(words.begin(), words.end())));
+  return drawn;
+}
+
+TEST(RedisComparison, EveryCommandOfTheStateIsDrawnOrHasAReason) {
+  const auto drawn = drawn_commands();
+  std::set<const CommandDefinition*> excused;
+  for (const auto& [reason, names] : not_drawn) {
+    for (const std::string& name : names) excused.insert(find_command(name));
+  }
+  EXPECT_FALSE(excused.contains(nullptr)) << "a command in not_drawn does not exist";
+  for (const CommandDefinition* whole : all_commands()) {
+    for (const auto& command :
+         whole->subcommands.empty() ? std::span(whole, 1) : whole->subcommands) {
+      const bool data = command.kind == CommandClass::read || command.kind == CommandClass::write ||
+                        command.kind == CommandClass::blocking;
+      if (!data) continue;
+      EXPECT_NE(drawn.contains(&command), excused.contains(whole))
+          << command.name << " must be either drawn or in not_drawn";
+    }
   }
 }
 

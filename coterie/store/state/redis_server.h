@@ -166,6 +166,7 @@ class RedisServer {
     const std::string path = folder_ + "/socket", log = folder_ + "/log";
     process_ = ::fork();
     if (process_ != 0) return process_ > 0;
+    ::setenv("LC_ALL", "C", 1);  // SORT ... ALPHA goes by the locale
     ::execl("/usr/bin/redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(),
             "--save", "", "--appendonly", "no", "--dir", folder_.c_str(), "--logfile", log.c_str(),
             nullptr);

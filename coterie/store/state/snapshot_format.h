@@ -30,6 +30,7 @@ enum class FrameKind : uint8_t {
   creations = 11,   // keys that came to be of late; from version 2 on
   script = 12,      // the source of a script
   library = 13,     // the source of a library of functions
+  swaps = 16,       // when SWAPDB last brought keys into each database, if it ever did
   settings = 17,    // of the cluster, unless all are as by default
   timed_hash = 20,  // a record of a hash whose elements each begin with a deadline
   end = 255,        // u64 bytes before this frame, u32 CRC32C of them; the last frame

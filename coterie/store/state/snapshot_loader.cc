@@ -45,6 +45,7 @@ struct SnapshotLoader::Impl {
   Result<void> take(FrameKind kind, FrameReader& in);
   Result<void> take_header(FrameReader& in);
   Result<void> take_settings(FrameReader& in);
+  Result<void> take_swaps(FrameReader& in);
   Result<void> take_record(FrameReader& in);
   Result<void> take_elements(FrameReader& in);
   Result<void> take_session(FrameReader& in);
@@ -130,6 +131,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_header(in);
     case FrameKind::settings:
       return take_settings(in);
+    case FrameKind::swaps:
+      return take_swaps(in);
     case FrameKind::record:
     case FrameKind::timed_hash:
       timed_hash = kind == FrameKind::timed_hash;
@@ -202,6 +205,16 @@ Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
     return tl::unexpected(malformed("settings out of place"));
   COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes()));
   state.settings = std::move(settings);
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
+  if (state.feature_level < 4 || state.creations.last_swap())
+    return tl::unexpected(malformed("swaps out of place"));
+  for (uint8_t each = 0; each < databases; ++each)
+    state.creations.note_swap(each, Revision(in.get<uint64_t>()));
+  if (state.creations.last_swap() > state.revision)
+    return tl::unexpected(malformed("a swap above the revision of the state"));
   return {};
 }
 

@@ -172,6 +172,12 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
     frame.put_bytes(settings);
     frame.end();
   }
+  if (state.creations.last_swap()) {
+    frame.begin(FrameKind::swaps);
+    for (uint8_t each = 0; each < databases; ++each)
+      frame.put(state.creations.last_swap(each).value);
+    frame.end();
+  }
   go_on(Stage::records);
 }
 

@@ -1,6 +1,8 @@
 // See transaction.h.
 #include "coterie/store/state/transaction.h"
 
+#include <algorithm>
+
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
@@ -11,10 +13,16 @@ namespace coterie::state {
 namespace {
 constexpr size_t count_bytes = 4;
 constexpr size_t guard_bytes_least = 1 + 8 + 4;
+
+// Coming into its database by SWAPDB is a change of the key. 0: it is absent.
+Revision last_change(const StateData& state, uint8_t db, const Record* record) {
+  return record == nullptr ? Revision{} : std::max(record->revision, state.creations.last_swap(db));
+}
 }  // namespace
 
 uint64_t seen(const StateData& state, uint8_t db, std::string_view key) {
-  const Revision revision = state.keyspace.revision(db, KeyPlace(key), state.now_ms);
+  const Revision revision =
+      last_change(state, db, state.keyspace.find(db, KeyPlace(key), state.now_ms));
   if (revision || state.feature_level < 2) return revision.value;
   return state.revision.value | seen_absent;
 }
@@ -24,7 +32,7 @@ bool unchanged(const StateData& state, const Guard& guard) {
   const Record* record = state.keyspace.find(guard.db, place, state.now_ms);
   // Fields are gone at their deadline, but the revision moves only when they are removed.
   if (record != nullptr && record->has_expired_fields(state.now_ms)) return false;
-  const uint64_t now = record == nullptr ? 0 : record->revision.value;
+  const uint64_t now = last_change(state, guard.db, record).value;
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
   if (was_absent && COTERIE_MUTANT("watch-misses-creation")) return true;
   if (state.feature_level < 2 || !was_absent) return now == guard.seen;
