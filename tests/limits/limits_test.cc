@@ -25,7 +25,9 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/store/log/snapshot.h"
 #include "coterie/store/state/batch.h"
+#include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/eviction.h"
+#include "coterie/store/state/scripts.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/stream.h"
 #include "coterie/store/state/work_limits.h"
@@ -107,6 +109,32 @@ Group requests() {
         bytes(node::KeyReports::report_bytes_max), "the rest do not count there for eviction",
         "the links are for the log"},
        {"databases", count(state::databases), "error", "as Redis unless configured"}}};
+}
+
+Group scripts() {
+  using script::Limits;
+  const std::string cache = fmt::format("{}, {}", count(state::ScriptCache::scripts_max),
+                                        bytes(state::ScriptCache::bytes_max));
+  return {
+      "Scripts",
+      "Every node runs a [script](scripts.md#budgets), and answers nothing meanwhile.",
+      {{"steps of a call", count(state::default_cluster_settings().script_steps_max),
+        "error, it is undone", "it must end; `script-steps-max` sets it"},
+       {"its memory; its reply",
+        fmt::format("{}; {}", bytes(Limits::heap_bytes_max), bytes(Limits::reply_bytes_max)),
+        "error, it is undone", "memory is for data"},
+       {"a source", bytes(Limits::source_bytes_max), "error",
+        "it is compiled while the others wait"},
+       {"compiling it, and the body of a library",
+        fmt::format("{} steps, {}", count(Limits::load_steps_max), bytes(Limits::load_bytes_max)),
+        "error", "each call copies that memory"},
+       {"nesting of replies, JSON, MessagePack, patterns", count(Limits::nesting_max), "error",
+        "it takes stack"},
+       {"scripts of `SCRIPT LOAD`", cache, "error", "clients rely on their staying"},
+       {"scripts of `EVAL`", cache, "the oldest is forgotten",
+        "programs that write data into sources"},
+       {"all libraries", bytes(state::Libraries::bytes_max), "error",
+        "their dump must fit into a request"}}};
 }
 
 Group connections() {
@@ -298,7 +326,7 @@ std::string page() {
       "What is beyond a limit is refused with an error that names it, or as the table says. The "
       "page is written from\nthe code by a test: `COTERIE_REWRITE=1 build/release/limits_test`.\n";
   for (const Group& group :
-       {requests(), connections(), data(), work(), streams(), statistics(), cluster()}) {
+       {requests(), connections(), data(), work(), scripts(), streams(), statistics(), cluster()}) {
     text += fmt::format("\n## {}\n\n", group.title);
     if (!group.note.empty()) text += fmt::format("{}\n\n", group.note);
     text += "| what | limit | beyond it | why |\n|---|---|---|---|\n";

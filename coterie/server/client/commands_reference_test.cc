@@ -27,6 +27,7 @@ constexpr Group groups[] = {
     {"set", "Sets"},
     {"sorted-set", "Sorted sets"},
     {"pubsub", "Publish and subscribe"},
+    {"scripting", "Scripts and functions"},
     {"transactions", "Transactions"},
     {"coterie", "Coterie's own"},
     {"connection", "Connection"},

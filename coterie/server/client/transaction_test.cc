@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/client/test_client.h"
+#include "coterie/store/state/log_driver.h"
 
 namespace coterie::server {
 namespace {
@@ -30,6 +31,27 @@ std::string commands_of(const FakeGateway::Asked& exec) {
 
 std::vector<state::Guard> guards_of(const FakeGateway::Asked& exec) {
   return *state::decode_guards(exec.args.at(0));
+}
+
+TEST(Transaction, OneThatCouldNotBeRolledBackIsRefused) {
+  using testing::HasSubstr;
+  FakeNode node;
+  TestClient client(node.hub);
+  const auto last_of = [&](const std::vector<std::vector<std::string>>& commands) {
+    std::string reply = client.call({"MULTI"});
+    for (const auto& words : commands) reply = client.call(words);
+    EXPECT_THAT(client.call({"EXEC"}), HasSubstr("EXECABORT"));
+    return reply;
+  };
+  node.gateway.state = {};
+  EXPECT_THAT(last_of({{"ONERROR", "ROLLBACK"}}), HasSubstr("when all nodes run this version"));
+  state::LogDriver upgraded;
+  upgraded.stamp(1);
+  node.gateway.state = upgraded.state;
+  EXPECT_THAT(last_of({{"ONERROR", "ROLBACK"}}), HasSubstr("syntax error"));
+  EXPECT_THAT(last_of({{"INCR", "n"}, {"ONERROR", "ROLLBACK"}}), HasSubstr("must be the first"));
+  EXPECT_THAT(last_of({{"ONERROR", "ROLLBACK"}, {"SELECT", "1"}}),
+              HasSubstr("cannot be rolled back"));
 }
 
 TEST(Transaction, GoesToTheLogAsOneCommand) {

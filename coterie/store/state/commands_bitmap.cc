@@ -35,6 +35,7 @@ std::optional<std::string_view> bytes_at(Execution& x, std::string_view key) {
 }
 
 // Calls change(char* bytes) on the string at the first argument, made at least so long.
+// It may change the nine bytes before `size`, which hold any field that ends there.
 // REQUIRES: the key is absent or holds a string
 template <class Change>
 void change_bytes(Execution& x, uint64_t size, Change&& change) {
@@ -44,7 +45,7 @@ void change_bytes(Execution& x, uint64_t size, Change&& change) {
     x.put(x.arg(0), Value(fresh));
     return x.notify(EventClass::string, "setbit", x.arg(0));
   }
-  Edit edit = x.edit(x.arg(0));
+  Edit edit = x.edit_bytes(x.arg(0), size - std::min<uint64_t>(size, 9), 9);
   Bytes& bytes = edit.change().string();
   if (bytes.size() < size) bytes.append(std::string(size - bytes.size(), '\0'));
   change(bytes.mutable_data());

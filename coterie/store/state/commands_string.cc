@@ -209,7 +209,7 @@ void getex(Execution& x) {
 void append(Execution& x) {
   const std::string_view more = x.arg(1);
   uint64_t size = more.size();
-  if (Edit edit = x.edit(x.arg(0))) {
+  if (Edit edit = x.edit_bytes(x.arg(0), 0, 0)) {
     if (refuse_other_type(x, edit, ValueType::string)) return;
     size += edit.record().value.string().size();
     if (size > Limits::value_bytes_max) return x.reply().error(errors::too_large);

@@ -26,7 +26,7 @@ void setrange(Execution& x) {
   if (!offset) return;
   if (*offset < 0) return x.reply().error("ERR offset is out of range");
   const std::string_view part = x.arg(2);
-  Edit edit = x.edit(x.arg(0));
+  Edit edit = x.edit_bytes(x.arg(0), static_cast<uint64_t>(*offset), part.size());
   if (refuse_other_type(x, edit, ValueType::string)) return;
   const uint64_t size = edit ? edit.record().value.string().size() : 0;
   if (part.empty()) return x.reply().integer(static_cast<int64_t>(size));

@@ -106,6 +106,12 @@ Edit Execution::edit(std::string_view key) {
   return Edit(this, at, writable().find_for_write(db_, at, now_ms()), false);
 }
 
+Edit Execution::edit_bytes(std::string_view key, uint64_t first, uint64_t count) {
+  const KeyPlace at = place(key);
+  if (context_.undo != nullptr) context_.undo->save_bytes(db_, at, first, count);
+  return Edit(this, at, writable().find_for_write(db_, at, now_ms()), false);
+}
+
 Edit Execution::edit_or_create(std::string_view key, ValueType type) {
   COTERIE_ASSERT(!editing_);
   const KeyPlace at = place_to_change(key);

@@ -139,6 +139,9 @@ class Execution {
 
   // Changing. REQUIRES: the command's class is write or blocking (asserted).
   Edit edit(std::string_view key);  // an existing key; false when there is none
+  // The same for a string that may grow, and of whose bytes only these change. It is not copied
+  // for an Undo.
+  Edit edit_bytes(std::string_view key, uint64_t first, uint64_t count);
   // A missing one is made, empty; check type() of an old one
   Edit edit_or_create(std::string_view key, ValueType type);
   // Inserts or overwrites all of it

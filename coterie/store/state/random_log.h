@@ -86,6 +86,7 @@ class RandomLog {
       return encoded(
           {"#3", std::to_string(last_applied - std::min(last_applied, random_.below(50)))});
     if (random_.chance(0.005)) return configure();
+    if (random_.chance(0.04)) return encoded(script(), db);
     if (random_.chance(0.04)) return transaction(db);
     if (random_.chance(0.06)) return encoded(wrapped(), db);
     if (random_.chance(0.05))
@@ -99,9 +100,26 @@ class RandomLog {
     std::vector<Guard> guards;
     for (uint64_t count = random_.below(2); count > 0; --count)
       guards.push_back({db, key(), random_.chance(0.2) ? 0 : seen_absent | revision_.value});
-    std::string all;
+    std::string all = random_.chance(0.3) ? encoded({"onerror", "rollback"}) : "";
     for (uint64_t count = random_.below(6); count > 0; --count) all += encoded(data(), db);
     return encoded({"#5", encode_guards(guards), all});
+  }
+
+  // Some are undone, and they store what would show the history of the interpreter.
+  Words script() {
+    const std::string body =
+        "redis.pcall(unpack(ARGV)) redis.call('set', 'seen', tostring({}) .. math.random()) "
+        "if math.random(4) == 1 then ('x'):rep(2^30) end return " +
+        std::to_string(random_.below(9));
+    if (random_.chance(0.03)) return {random_.chance(0.5) ? "script" : "function", "flush"};
+    if (random_.chance(0.05)) return {"script", "load", body};
+    if (random_.chance(0.1)) {
+      return {"function", "load", "replace",
+              "#!lua name=l\nredis.register_function('f', function(_, ARGV) " + body + " end)"};
+    }
+    Words words = random_.chance(0.5) ? Words{"eval", body, "0"} : Words{"fcall", "f", "0"};
+    for (const std::string& word : data()) words.push_back(word);
+    return words;
   }
 
   Words wrapped() {

@@ -34,6 +34,19 @@ void Undo::save(uint8_t db, const KeyPlace& place) {
   if (record == nullptr) saved_.back().record.key = Bytes(place.key);
 }
 
+void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count) {
+  constexpr size_t long_bytes_least = 1'024;
+  if (all_ != nullptr || find(db, place) != nullptr) return;
+  const Record* record = state_.keyspace.find(db, place, state_.now_ms);
+  if (record == nullptr || !record->value.is(ValueType::string) ||
+      record->value.string().size() < long_bytes_least)
+    return save(db, place);
+  const std::string_view string = record->value.string().view();
+  first = std::min(first, string.size());
+  saved_bytes_.push_back({db, record->key, record->revision, string.size(), first,
+                          Bytes(string.substr(first, count))});
+}
+
 void Undo::save_all() {
   if (all_ != nullptr) return;
   all_ = std::make_unique<All>(All{state_.keyspace, state_.creations});
@@ -61,6 +74,25 @@ void Undo::note_creations() {
   }
 }
 
+void Undo::restore_bytes() {
+  const auto record_of = [&](const SavedBytes& saved) -> Record& {
+    return *state_.keyspace.find_for_write(saved.db, KeyPlace(saved.key.view()), state_.now_ms);
+  };
+  for (auto saved = saved_bytes_.rbegin(); saved != saved_bytes_.rend(); ++saved) {
+    Record& record = record_of(*saved);
+    record.revision = saved->revision;
+    std::ranges::copy(saved->bytes.view(), record.value.string().mutable_data() + saved->first);
+  }
+  // The oldest first, so that each string is cut once.
+  for (const SavedBytes& saved : saved_bytes_) {
+    Record& record = record_of(saved);
+    if (record.value.string().size() <= saved.size) continue;
+    const uint64_t bytes_before = record.value.content_bytes();
+    record.value = Value(record.value.string().view().substr(0, saved.size));
+    state_.keyspace.update_size(saved.db, record, bytes_before);
+  }
+}
+
 void Undo::roll_back() {
   if (all_ != nullptr) {
     state_.keyspace = std::move(all_->keyspace);
@@ -77,6 +109,7 @@ void Undo::roll_back() {
     restored->usage = record.usage;
   }
   saved_.clear();
+  restore_bytes();
   state_.revision = revision_;
   effects_.published.resize(published_count_);
   pushed_.resize(pushed_count_);

@@ -28,6 +28,9 @@ class Undo {
 
   // One of these comes before every change. After save_all() none has to.
   void save(uint8_t db, const KeyPlace& place);
+  // Of a string that grows, or changes in these bytes alone. A long one would have to be copied if
+  // its record were kept.
+  void save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count);
   void save_all();
   // Instead of Creations::note, after the key was saved.
   void note_creation(uint8_t db, const KeyPlace& place, Revision revision);
@@ -42,6 +45,14 @@ class Undo {
     Record record;     // its key in any case
     Revision created;  // the last creation, which is not noted yet; 0: none
   };
+  struct SavedBytes {
+    uint8_t db = 0;
+    Bytes key;
+    Revision revision;
+    size_t size = 0;  // of the string
+    size_t first = 0;
+    Bytes bytes;
+  };
   struct All {
     Keyspace keyspace;
     Creations creations;
@@ -49,6 +60,7 @@ class Undo {
 
   Saved* find(uint8_t db, const KeyPlace& place);
   void note_creations();
+  void restore_bytes();
 
   StateData& state_;
   ApplyEffects& effects_;
@@ -57,8 +69,10 @@ class Undo {
   size_t published_count_;
   size_t pushed_count_;
   size_t accesses_count_;
+  // What they have of one key was taken in this order.
+  std::vector<SavedBytes> saved_bytes_;
   std::vector<Saved> saved_;
-  std::unique_ptr<All> all_;  // taken after the changes of saved_
+  std::unique_ptr<All> all_;
 };
 
 }  // namespace coterie::state

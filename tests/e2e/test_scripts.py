@@ -1,0 +1,66 @@
+"""Scripts and transactions on three nodes: through a failover, without end, and very long."""
+
+import unittest
+
+import redis
+
+from harness import ClusterTest, wait_until
+
+LIBRARY = "#!lua name=shop\nredis.register_function('draw', function(keys) return redis.call('rpush', keys[1], math.random(), tostring({})) end)"
+
+
+def resident_mib(node):
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS")) // 1024
+
+
+class Scripts(ClusterTest):
+    def test_what_was_loaded_at_the_leader_outlives_it(self):
+        cluster = self.cluster()
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        sha1 = leader.client().script_load("redis.log(redis.LOG_WARNING, 'two\\nlines') return redis.call('llen', KEYS[1])")
+        leader.client().execute_command("FUNCTION", "LOAD", LIBRARY)
+        self.assertEqual(leader.client().execute_command("FCALL", "draw", 1, "drawn"), 2)
+        leader.kill()
+        self.assertEqual(follower.client().execute_command("FCALL", "draw", 1, "drawn"), 4)
+        self.assertEqual(follower.client().evalsha(sha1, 1, "drawn"), 4)
+        leader.start()
+        cluster.wait_ready()
+        cluster.wait_same_state()
+        wait_until(lambda: "script: two\\nlines" in follower.log_text(), "the line of the script")
+        self.assertNotIn("script: two", leader.log_text())
+        self.assertEqual(leader.client().execute_command("EVALSHA_RO", sha1, 1, "drawn"), 4)
+
+    def test_scripts_without_end_are_undone_and_their_memory_returns(self):
+        cluster = self.cluster()
+        client = cluster[1].client()
+        client.set("stock", 4)
+        before = resident_mib(cluster[1])
+        for rest in ("while true do pcall(function() while true do end end) end",
+                     "string.rep('a', 99):find(string.rep('a*', 30) .. 'b')",
+                     "local t = {} while true do t[#t + 1] = string.rep('x', 2^20 + #t) end"):
+            with self.assertRaisesRegex(redis.ResponseError, "all its changes were undone"):
+                client.eval("redis.call('flushall') " + rest, 0)
+            self.assertEqual(int(cluster[2].client().get("stock")), 4)
+        self.assertLess(resident_mib(cluster[1]), before + 32)
+        cluster.wait_same_state()
+
+    def test_a_transaction_of_100000_commands_is_rolled_back_or_applied(self):
+        cluster = self.cluster()
+        client = cluster.followers()[0].client()
+
+        def transaction(*last):
+            pipe = client.pipeline().execute_command("ONERROR", "ROLLBACK")
+            for i in range(99_999):
+                pipe.incr(i)
+            return pipe.execute_command(*last).execute()
+
+        with self.assertRaisesRegex(redis.exceptions.ExecAbortError, "rolled back because command 100000 failed: WRONGTYPE"):
+            transaction("LPUSH", 0, "x")
+        self.assertEqual(client.dbsize(), 0)
+        self.assertEqual(transaction("DBSIZE")[1:], [1] * 99_999 + [99_999])
+        cluster.wait_same_state()
+
+
+if __name__ == "__main__":
+    unittest.main()
