@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/readable.h"
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
@@ -147,6 +148,11 @@ void Recorder::refused(const state::CommandDefinition& command, std::string_view
   if (!origin().own) return;
   ++statistics.of(command).rejected;
   note_inner_error(error);
+}
+
+void Recorder::logged(std::string_view text) {
+  constexpr size_t bytes_max = 1'000;
+  if (origin().own) hub_.warn("script: " + readable(text, bytes_max));
 }
 
 void Recorder::executed_locally(const Connection& client, const ObservedCall& call, bool failed) {

@@ -35,6 +35,7 @@ class Recorder final : public state::Observer {
   void suspend(state::ObservedCall& call) override;
   void resume(state::ObservedCall& call) override;
   void refused(const state::CommandDefinition& command, std::string_view error) override;
+  void logged(std::string_view text) override;
 
   // A connection has executed a command by itself.
   void executed_locally(const Connection& client, const state::ObservedCall& call, bool failed);

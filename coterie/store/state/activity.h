@@ -43,13 +43,6 @@ struct KeyUse {
   std::string key;
 };
 
-// Of redis.log.
-struct ScriptLine {
-  static constexpr size_t per_turn_max = 100, bytes_max = 1'000;
-  int level = 0;  // 0: debug, to 3: warning
-  std::string text;
-};
-
 class Activity {
  public:
   struct Counters {
@@ -72,7 +65,6 @@ class Activity {
   std::vector<KeyAccess> accesses;   // in the order in which they happened
   std::vector<KeyUse> uses;          // only while eviction goes by them
   std::vector<Published> published;  // "keymiss" of reads
-  std::vector<ScriptLine> script_lines;
 
   void read(std::string_view key, bool found) {
     ++(found ? counters.hits : counters.misses);

@@ -46,6 +46,8 @@ class Observer {
   virtual void resume(ObservedCall& call) = 0;
   // A command is answered with `error` instead of being executed.
   virtual void refused(const CommandDefinition& command, std::string_view error) = 0;
+  // A script has called redis.log. `text` is any bytes.
+  virtual void logged(std::string_view text) = 0;
 
   // What follows belongs to this request.
   void set_origin(const RequestOrigin& origin) {

@@ -6,9 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/random.h"
-#include "coterie/base/readable.h"
 #include "coterie/store/script/shebang.h"
-#include "coterie/store/state/activity.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/executor.h"
@@ -83,9 +81,9 @@ class StateHost final : public script::Host {
   }
 
   void log(int level, std::string_view text) override {
-    Activity* activity = state_.activity;
-    if (activity == nullptr || activity->script_lines.size() >= ScriptLine::per_turn_max) return;
-    activity->script_lines.push_back({level, readable(text, ScriptLine::bytes_max)});
+    constexpr int notice = 2, lines_max = 100;
+    if (level >= notice && state_.observer != nullptr && ++lines_ <= lines_max)
+      state_.observer->logged(text);
   }
 
   void roll_back() {
@@ -103,9 +101,12 @@ class StateHost final : public script::Host {
   std::string refusal(const CommandDefinition* command, Words words) const {
     if (command == nullptr && !is_about_node(words[0]))
       return "ERR Unknown Redis command called from script";
-    if (command != nullptr && !arity_fits(*command, words.size()))
+    if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
       return "ERR Wrong number of args calling Redis command from script";
     if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
+    if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)))
+      return fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
+                         command->name);
     if (changes_state(*command) && executor_ == nullptr)
       return "ERR Write commands are not allowed from read-only scripts.";
     if ((command->flags & flag_denyoom) != 0 && state_.settings.out_of_memory && !may_grow_)
@@ -182,6 +183,7 @@ class StateHost final : public script::Host {
   uint8_t db_;
   uint64_t chance_;
   uint64_t calls_ = 0;
+  int lines_ = 0;  // of redis.log
   bool may_grow_;
   std::optional<Undo> undo_;  // from the first change on
   Reply reply_;
