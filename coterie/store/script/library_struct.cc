@@ -119,6 +119,7 @@ int unpack(lua_State* lua) {
     at += bytes;
     return data.substr(at - bytes, bytes);
   };
+  if (lua_objlen(lua, 1) > 0) take(0);  // the offset is checked even if no field follows
   const int arguments = lua_gettop(lua);
   while (const auto field = format.next(at)) {
     take(field->padding);

@@ -19,6 +19,7 @@ class RedisScriptMaker {
         if type(v) == 'number' then return v ~= v and 'nan' or ('%.17g'):format(v) end
         if type(v) ~= 'table' then return type(v) .. ' ' .. tostring(v) end
         local all = {}
+        if v.err then v.ignore_error_stats_update = nil end
         for key, value in pairs(v) do all[#all + 1] = show(key) .. '=' .. show(value) end
         return '{' .. table.concat(all, ', ') .. '}'
       end

@@ -44,8 +44,10 @@ bool is_callable(const CommandDefinition& command) {
   return (command.flags & flag_noscript) == 0;
 }
 
+// TIME is of class write only to get the time of a new entry.
 bool changes_state(const CommandDefinition& command) {
-  return command.kind == CommandClass::write || (command.flags & flag_write) != 0;
+  return (command.flags & flag_write) != 0 ||
+         (command.kind == CommandClass::write && command.name != "time");
 }
 
 class StateHost final : public script::Host {
