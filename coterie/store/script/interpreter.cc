@@ -201,8 +201,11 @@ class Interpreter {
     run.words = &words_;
     run.random = invocation.seed;
     ReplyBuilder reply(64, Limits::reply_bytes_max);
-    heap_.restore((*program)->image);
-    perform(run, [&] { invoke(lua_, invocation, reply); });
+    perform(run, [&] {
+      spend((*program)->image.size() / 64);
+      heap_.restore((*program)->image);
+      invoke(lua_, invocation, reply);
+    });
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
             invocation.steps_max - run.steps_left};

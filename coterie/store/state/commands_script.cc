@@ -26,12 +26,12 @@ constexpr uint8_t rdb_library = 245;  // stands before each source in a payload
 // Calls load(uint64_t& steps_left) -> Result with the budget for compiling. An error is answered.
 template <class Load>
 auto within_budget(Execution& x, uint64_t steps, const Load& load) {
-  uint64_t steps_left = x.executor()->script_budget(steps);
+  ScriptBudget& budget = x.executor()->script_budget();
+  const uint64_t granted = budget.next(steps);
+  uint64_t steps_left = granted;
   auto loaded = load(steps_left);
-  if (!loaded) {
-    if (loaded.error().fault == Fault::timed_out) x.executor()->note_script_overrun();
-    x.reply().error(loaded.error().message);
-  }
+  budget.note(granted - steps_left, !loaded && loaded.error().fault == Fault::timed_out);
+  if (!loaded) x.reply().error(loaded.error().message);
   return loaded;
 }
 

@@ -84,7 +84,7 @@ class Execution {
     std::optional<uint64_t> chance;  // see chance()
     LargeReplyUse* large = nullptr;  // nullptr: large replies too are written at once
     const StateData* state = nullptr;
-    Executor* executor = nullptr;  // nullptr: read only
+    Executor* executor = nullptr;  // nullptr: it is not in an entry
     Undo* undo = nullptr;          // nullptr: changes are final
   };
 

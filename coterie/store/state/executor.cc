@@ -65,7 +65,7 @@ void run_function(Execution& execution) {
 
 void run_read(const StateData& state, std::optional<uint64_t> chance,
               const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
-              ReplyBuilder& reply, LargeReplyUse* large) {
+              ReplyBuilder& reply, LargeReplyUse* large, Executor* executor) {
   if (refuse_arity(command, args, state.feature_level, reply)) return;
   if (command.number == number::revisions) {
     reply.array(args.size());
@@ -82,6 +82,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   Execution::Context context = reading_context(state);
   context.chance = chance;
   context.large = large;
+  context.executor = executor;
   if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   Execution execution(context, command, db, args, reply);
   run_function(execution);
@@ -167,7 +168,7 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
 void Executor::run_data(const CommandDefinition& command, uint8_t db,
                         std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (command.kind == CommandClass::read || command.number == number::revisions) {
-    return run_read(state_, next_chance(), command, db, args, reply);
+    return run_read(state_, next_chance(), command, db, args, reply, nullptr, this);
   }
   if (command.kind != CommandClass::write && command.kind != CommandClass::blocking) {
     return reply.error(fmt::format("ERR '{}' cannot be executed from the log", command.name));

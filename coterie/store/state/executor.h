@@ -3,7 +3,6 @@
 // requests (cancel_request).
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -13,6 +12,7 @@
 
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/execution.h"
+#include "coterie/store/state/script_host.h"
 #include "coterie/store/state/state_data.h"
 #include "coterie/store/state/undo.h"
 
@@ -37,10 +37,7 @@ class Executor {
   void begin_undo(std::optional<Undo>& undo) { undo.emplace(state_, effects_, pushed_); }
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
-  // Each script that exceeds its budget halves that of the later ones in the entry, down to a
-  // thousandth: a pipeline of endless scripts takes little longer than two.
-  uint64_t script_budget(uint64_t steps) const { return steps >> script_overruns_; }
-  void note_script_overrun() { script_overruns_ = std::min(script_overruns_ + 1, 10); }
+  ScriptBudget& script_budget() { return script_budget_; }
 
  private:
   // nullptr: unknown, or of a higher feature level than the state's.
@@ -79,7 +76,7 @@ class Executor {
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   uint64_t chances_ = 0;  // given out
-  int script_overruns_ = 0;
+  ScriptBudget script_budget_;
 };
 
 // Gives a command the settings of the state, and the place where its accesses are noted.
@@ -104,9 +101,10 @@ inline Execution::Context reading_context(const StateData& state) {
 void run_function(Execution& execution);
 
 // Serves a command of class read, and number::revisions. `large`: for a reply that is not to be
-// written at once (large_reply.h); `args` live as long as what it holds then.
+// written at once (large_reply.h); `args` live as long as what it holds then. `executor`: that of
+// the entry, if the read stands in one.
 void run_read(const StateData& state, std::optional<uint64_t> chance,
               const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
-              ReplyBuilder& reply, LargeReplyUse* large = nullptr);
+              ReplyBuilder& reply, LargeReplyUse* large = nullptr, Executor* executor = nullptr);
 
 }  // namespace coterie::state

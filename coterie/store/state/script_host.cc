@@ -199,18 +199,17 @@ void track_declared_keys(Activity& activity, size_t first_access, Words keys) {
 }
 
 std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t setting) {
-  const std::string budget =
-      ending == script::Ending::out_of_memory
-          ? fmt::format("{} bytes of memory. Let it do less at a time",
-                        script::Limits::heap_bytes_max)
-      : steps < setting
-          ? fmt::format(
-                "{} steps, which was lowered because scripts just before it have exceeded "
-                "theirs. Send it again",
-                steps)
-          : fmt::format("{} steps. Let it do less at a time, or raise script-steps-max", steps);
-  return "ERR the script was stopped and all its changes were undone: it exceeded its budget of " +
-         budget;
+  const auto error = [](uint64_t budget, std::string_view rest) {
+    return fmt::format(
+        "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
+        "{}",
+        budget, rest);
+  };
+  if (ending == script::Ending::out_of_memory)
+    return error(script::Limits::heap_bytes_max, "bytes of memory. Let it do less at a time");
+  if (steps < setting)
+    return error(steps, "steps, which was lowered after other long scripts. Send it again");
+  return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
 }
 
 }  // namespace
@@ -225,7 +224,9 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     if (x.settings().out_of_memory && !allow_oom) return x.reply().error(errors::out_of_memory);
   }
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
-  invocation.steps_max = x.executor() == nullptr ? setting : x.executor()->script_budget(setting);
+  ScriptBudget of_read;
+  ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
+  invocation.steps_max = budget.next(setting);
   invocation.seed = x.chance().value_or(0);
   const Activity* activity = x.state().activity;
   const size_t accesses_before = activity != nullptr ? activity->accesses.size() : 0;
@@ -233,9 +234,10 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const script::Outcome outcome = script::run(invocation, host);
   if (activity != nullptr)
     track_declared_keys(*x.state().activity, accesses_before, invocation.keys);
-  if (outcome.ending == script::Ending::answered) return x.reply().raw(outcome.reply.view());
+  const bool exceeded = outcome.ending != script::Ending::answered;
+  budget.note(outcome.steps, exceeded);
+  if (!exceeded) return x.reply().raw(outcome.reply.view());
   host.roll_back();
-  if (x.executor() != nullptr) x.executor()->note_script_overrun();
   x.reply().error(overrun_error(outcome.ending, invocation.steps_max, setting));
 }
 

@@ -2,6 +2,7 @@
 // the undoing of all when it exceeds a budget.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -9,6 +10,25 @@
 #include "coterie/store/state/execution.h"
 
 namespace coterie::state {
+
+// The steps of the scripts of one entry, which may hold very many. Each that exceeds its budget
+// halves that of the later ones, so a pipeline of endless scripts takes little longer than two.
+// When they have used a hundred budgets together, the rest get the least, a thousandth.
+class ScriptBudget {
+ public:
+  uint64_t next(uint64_t usual) const {
+    return usual >> (used_ > 100 * usual ? halvings_max : std::min(overruns_, halvings_max));
+  }
+  void note(uint64_t used, bool exceeded) {
+    used_ += used;
+    overruns_ += exceeded ? 1 : 0;
+  }
+
+ private:
+  static constexpr uint64_t halvings_max = 10;
+  uint64_t used_ = 0;
+  uint64_t overruns_ = 0;
+};
 
 // Writes the reply of EVAL, FCALL and their variants. Of `invocation` it sets seed and steps.
 // `flags`: script::Flag; none for a script without a shebang.

@@ -178,6 +178,15 @@ TEST_F(Scripts, OverrunsLowerTheBudgetForTheRestOfTheirEntry) {
   EXPECT_THAT(eval(endless), HasSubstr("of 1000000 steps"));
 }
 
+TEST_F(Scripts, AllScriptsOfAnEntryHaveALimitTogether) {
+  const std::string source = "for i = 1, 9000 do end return 7";
+  ask({"SCRIPT", "LOAD", source});
+  ask({"#8", "script-steps-max", "10000"});
+  const Words call = {"EVALSHA_RO", sha1_of(source), "0"};
+  EXPECT_THAT(transaction(std::vector(100, call)), testing::EndsWith(":7\r\n"));
+  EXPECT_THAT(transaction(std::vector(120, call)), testing::EndsWith("Send it again\r\n"));
+}
+
 TEST_F(Scripts, AReplicaFromASnapshotAnswersTheSame) {
   const std::string curious =
       "redis.call('sadd', 's', 1, 2, 3) return {gcinfo(), tostring({}), math.random(1e9), "
