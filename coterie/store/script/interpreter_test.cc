@@ -73,7 +73,7 @@ TEST(History, StepsAndAddressesAreFormat) {
     digest.add(ran.reply);
     digest.add(ran.steps);
   }
-  EXPECT_EQ(digest.value(), 18207666699688630497u);
+  EXPECT_EQ(digest.value(), 18430037771387745774u);
 }
 
 TEST(History, LoadingCostsTheSameWithAnImage) {

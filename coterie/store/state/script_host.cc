@@ -7,6 +7,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/store/script/shebang.h"
+#include "coterie/store/state/activity.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/executor.h"
