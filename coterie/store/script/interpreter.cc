@@ -211,6 +211,12 @@ class Interpreter {
             invocation.steps_max - run.steps_left};
   }
 
+  void forget_all() {
+    scripts_.clear();
+    libraries_.clear();
+    memory.images_bytes = 0;
+  }
+
   static inline constinit thread_local MemoryUse memory;
 
  private:
@@ -297,5 +303,9 @@ Result<std::vector<Function>> load_library(std::string_view name, std::string_vi
 }
 
 MemoryUse memory_use() { return Interpreter::memory; }
+
+void forget_images() {
+  if (memory_use().images_bytes > 0) interpreter().forget_all();
+}
 
 }  // namespace coterie::script

@@ -92,5 +92,6 @@ struct MemoryUse {
   uint64_t images_bytes = 0;  // of compiled sources
 };
 MemoryUse memory_use();
+void forget_images();  // they are made again when they are needed
 
 }  // namespace coterie::script

@@ -95,6 +95,8 @@ TEST(History, ImagesAreBounded) {
     ASSERT_TRUE(load_script(std::to_string(i), "return 1", steps));
   }
   EXPECT_NEAR(static_cast<double>(memory_use().images_bytes), 31.5 * (1 << 20), 1 << 19);
+  forget_images();
+  EXPECT_EQ(memory_use().images_bytes, 0u);
 }
 
 TEST(Machines, NumbersDoNotDependOnTheProcessor) {

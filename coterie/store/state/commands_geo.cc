@@ -121,7 +121,7 @@ void geodist(Execution& x) {
 // them: that can stop after any member, and costs little for those that COUNT leaves out.
 class Search final : public LargeReply {
  public:
-  Search(const SortedSetValue& places, const geo::Query& query)
+  Search(const Execution& x, const SortedSetValue& places, const geo::Query& query)
       : places_(places), query_(query), area_(query.center, query.shape) {
     for (const geo::ScoreRange& scores : area_.ranges()) {
       const uint64_t first = places.rank_of_score(scores.from, false);
@@ -129,6 +129,7 @@ class Search final : public LargeReply {
       if (count > 0) unseen_.insert(unseen_.begin(), {first, count});
       candidates_ += count;
     }
+    x.note_work(100 * candidates_);
   }
 
   Cost cost() const override {
@@ -227,8 +228,8 @@ void search(Execution& x) {
   const bool reads = x.command().kind == CommandClass::read;
   const auto query = geo::parse_query(syntax, !reads, x.args(), places);
   if (!query) return reply_error(x, query.error());
-  if (reads) return x.reply_large<Search>(places, *query);
-  Search found(places, *query);
+  if (reads) return x.reply_large<Search>(x, places, *query);
+  Search found(x, places, *query);
   if (query->destination) {
     store_result(x, *query->destination, found.as_sorted_set(),
                  syntax == geo::Syntax::search_store ? "geosearchstore" : "georadiusstore");

@@ -107,6 +107,7 @@ void script_flush(Execution& x) {
   if (!is_flush_mode(x.args()))
     return x.reply().error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   x.executor()->scripts() = {};
+  script::forget_images();
   x.reply().simple("OK");
 }
 
@@ -162,6 +163,7 @@ void function_flush(Execution& x) {
   if (!is_flush_mode(x.args()))
     return x.reply().error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   x.executor()->libraries() = {};
+  script::forget_images();
   x.reply().simple("OK");
 }
 

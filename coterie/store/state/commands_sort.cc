@@ -71,6 +71,7 @@ class Lookups {
     const Found found = pattern == "#" ? element : value_at(pattern, element);
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
+    x_.note_work((pattern.size() + found.value_or("").size()) / 4);
     if (bytes_ <= WorkLimits::sort_lookups_bytes_max) return found;
     return fail(
         Fault::refused,

@@ -40,6 +40,8 @@ void digest(Execution& x) {
 bool can_compare(Execution& x, const SetOptions& options) {
   const auto record = find_typed(x, x.arg(0), ValueType::string);
   if (!record) return false;
+  if (*record != nullptr && options.compares_digest())
+    x.note_work((*record)->value.string().size() / 16);
   if (*record == nullptr || !options.compares_digest() || options.expected.size() == digest_digits)
     return true;
   x.reply().error("ERR must be exactly 16 hexadecimal characters");

@@ -77,7 +77,6 @@ class Execution {
     Activity* activity = nullptr;               // REQUIRES: settings
     int64_t now_ms = 0;
     bool may_block = false;  // false inside EXEC, for a waiter being served, and for reads
-    bool in_script = false;
     std::optional<std::string_view> serving_key;
     Creations* creations = nullptr;  // nullptr: the entry's feature level knows none
     uint16_t feature_level = feature_level_known;
@@ -182,7 +181,10 @@ class Execution {
   // From here on keys are those of another database. REQUIRES: it exists
   void use_database(uint8_t db) { db_ = db; }
 
-  bool in_script() const { return context_.in_script; }
+  // Work that neither the arguments nor the sizes of its keys tell (script_costs.cc), in the steps
+  // that it costs a script.
+  void note_work(uint64_t steps) const { work_ += steps; }
+  uint64_t work() const { return work_; }
   // For the commands about scripts, which reach more than keys.
   const StateData& state() const { return *context_.state; }
   Executor* executor() const { return context_.executor; }
@@ -223,6 +225,7 @@ class Execution {
   mutable KeyPlace last_place_;  // most commands ask for one key several times
   std::optional<BlockRequest> block_request_;
   mutable const Record* last_used_ = nullptr;  // only compared: a command uses a key once
+  mutable uint64_t work_ = 0;
   bool would_block_ = false;
   bool editing_ = false;
 };

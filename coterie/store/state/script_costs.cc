@@ -25,6 +25,7 @@ enum class Extent : uint8_t {
   value_per_word,
   product,  // of two values
   keys,     // as many as it names
+  words,
   bytes,    // of its words
   scanned,  // as many keys or elements as COUNT says, or all, by the size of the pattern
 };
@@ -37,17 +38,17 @@ struct Rate {
 
 constexpr Rate rates[] = {
     {" linsert lpos lrem xpending ", Extent::values, 1},
-    {" bitcount bitpos bitop copy zrangestore ", Extent::values, 4},
+    {" bitcount bitpos bitop copy digest zrangestore ", Extent::values, 4},
     {" geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro ",
-     Extent::values, 8},
+     Extent::keys, 1'000},
     {" sunion sunionstore zunion zunionstore ", Extent::values, 40},
     {" sinter sintercard sinterstore zinter zintercard zinterstore ", Extent::smallest_value, 20},
     {" sdiff sdiffstore zdiff zdiffstore ", Extent::first_value, 20},
     {" sort sort_ro ", Extent::value_per_word, 20},
     {" lcs ", Extent::product, 1'000},
-    {" pfcount pfmerge ", Extent::keys, 4'000},
-    {" pfadd ", Extent::keys, 200},
-    {" restore ", Extent::bytes, 8},
+    {" pfcount pfmerge pfdebug ", Extent::keys, 4'000},
+    {" pfadd geoadd geodist ", Extent::words, 200},
+    {" restore restore-asking ", Extent::bytes, 16},
     {" keys scan hscan sscan zscan ", Extent::scanned, 10},
 };
 
@@ -128,6 +129,8 @@ uint64_t units_of(Extent extent, const StateData& state, uint8_t db,
       return sizes.first * (sizes.sum - sizes.first);
     case Extent::keys:
       return sizes.keys;
+    case Extent::words:
+      return words.size();
     case Extent::bytes:
       return bytes_of(words);
     case Extent::scanned:

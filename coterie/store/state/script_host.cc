@@ -117,7 +117,7 @@ class StateHost final : public script::Host {
     return {};
   }
 
-  // Returns the steps for the memory that it has added.
+  // Returns the steps that steps_of() could not foresee.
   uint64_t execute(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
     const Observation observation(state_.observer, command, db_, args, reply);
     if (command.run == nullptr) {
@@ -129,14 +129,13 @@ class StateHost final : public script::Host {
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
     context.chance = mix_seed(chance_, ++calls_);
     context.undo = changes ? &*undo_ : nullptr;
-    context.in_script = true;
     // As in Redis, a script that has begun to write is not stopped half way.
     may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
     const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
     Execution execution(context, command, db_, args, reply);
     run_function(execution);
-    return changes ? (std::max(state_.keyspace.memory_bytes(), bytes_before) - bytes_before) / 4
-                   : 0;
+    const uint64_t bytes = changes ? state_.keyspace.memory_bytes() : 0;
+    return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
   }
 
   void answer(std::string_view name, Words args, ReplyBuilder& reply) {

@@ -156,6 +156,9 @@ TEST_F(Scripts, WaitersAreServedAfterAScriptThatWasNotUndone) {
 
 TEST_F(Scripts, CommandsCostWhatTheyGoThrough) {
   eval("for i = 1, 2000 do redis.call('sadd', 's', i) redis.call('rpush', 'l', i) end");
+  eval(
+      "for i = 1, 100 do redis.call('geoadd', 'g', 1, 1, i) end redis.call('setrange', 'long', "
+      "1e5, 'x')");
   const auto often = [&](const std::string& command) {
     return eval("for i = 1, 1000 do redis.call(" + command + ") end");
   };
@@ -163,8 +166,13 @@ TEST_F(Scripts, CommandsCostWhatTheyGoThrough) {
     EXPECT_EQ(often(command), "_\r\n") << command;
   for (const char* command :
        {"'sintercard', 2, 's', 's'", "'lpos', 'l', 'x'", "'smembers', 's'",
-        "'sscan', 's', 0, 'match', 'x', 'count', 9999", "'setrange', i, 1e6, 'x'"})
+        "'delex', 'long', 'ifdeq', ('0'):rep(16)", "'sscan', 's', 0, 'match', 'x', 'count', 9999",
+        "'setrange', i, 1e6, 'x'"})
     EXPECT_THAT(often(command), was_undone) << command;
+  const std::string search =
+      "for i = 1, 200 do redis.call('georadius', 'g', ARGV[1], 1, 1, 'm', 'count', 1) end";
+  EXPECT_EQ(ask({"EVAL", search, "0", "50"}), "_\r\n");
+  EXPECT_THAT(ask({"EVAL", search, "0", "1"}), was_undone);
 }
 
 TEST_F(Scripts, OverrunsLowerTheBudgetForTheRestOfTheirEntry) {
