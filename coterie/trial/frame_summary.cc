@@ -115,6 +115,9 @@ struct NodeWords {
   MessageName operator()(const node::ProgressWanted& /*wanted*/) const {
     return {"progress wanted", "progress wanted", false};
   }
+  MessageName operator()(const node::KeysRead& read) const {
+    return {"keys read", fmt::format("{} keys read", read.uses.size()), false};
+  }
 };
 
 }  // namespace

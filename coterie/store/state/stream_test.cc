@@ -187,7 +187,7 @@ TEST_F(Streams, ChangesAreNotified) {
   const auto events = [&](const std::string& line) {
     ask(line);
     std::string all;
-    for (const auto& [channel, message] : driver_.effects.published) all += message.text() + " ";
+    for (const Published& event : driver_.effects.published) all += event.message.text() + " ";
     return all;
   };
   EXPECT_EQ(events("XGROUP CREATE s g 0 MKSTREAM"), "xgroup-create ");
