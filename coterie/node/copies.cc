@@ -46,6 +46,13 @@ bool Copies::await(Ticket ticket, const Committed& entry, const CopiesWanted& wa
   return true;
 }
 
+bool Copies::unblock(Ticket ticket) {
+  const auto found = waits_.find(ticket);
+  if (found == waits_.end()) return false;
+  found->second.deadline = look_at_ = world_.now().monotonic;
+  return true;
+}
+
 void Copies::on_hello(const Hello& hello) {
   if (hello.feature_level >= feature_level_of_questions) {
     peers_.try_emplace(hello.node);

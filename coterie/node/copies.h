@@ -30,6 +30,9 @@ class Copies {
   Reply count(const Committed& entry, bool synced) const;
   bool await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted);
   bool cancel(Ticket ticket) { return waits_.erase(ticket) > 0; }
+  // Its time is over now. False: it does not wait here.
+  bool unblock(Ticket ticket);
+  size_t waiting() const { return waits_.size(); }
 
   void on_hello(const Hello& hello);
   void on_wanted(NodeId from, const ProgressWanted& wanted);

@@ -288,7 +288,7 @@ NodeStatus Node::status() const {
     status.last = raft->last_index();
     status.snapshot = raft->snapshot().index;
     status.saves = replica_->save_status();
-    status.waiting = replica_->session().waiting();
+    status.waiting = replica_->session().waiting() + replica_->copies().waiting();
     status.log_bytes = raft->log_bytes();
     status.applied = replica_->state().applied();
     status.keys = replica_->state().keys();

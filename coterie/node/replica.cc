@@ -111,7 +111,7 @@ void Replica::cancel(Ticket ticket) {
 
 bool Replica::unblock(Ticket ticket) {
   world_.want_turn();
-  return session_.unblock(ticket, world_.now());
+  return copies_.unblock(ticket) || session_.unblock(ticket, world_.now());
 }
 
 void Replica::save(Ticket ticket) {

@@ -232,6 +232,17 @@ TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
   EXPECT_EQ(next(client), "2");
 }
 
+TEST_F(ThreeNodes, WaitCanBeEndedFromAnotherNode) {
+  start();
+  Client& client = connect(2);
+  for (const auto& [how, reply] : {std::pair("TIMEOUT", "2"), std::pair("ERROR", "UNBLOCKED")}) {
+    EXPECT_EQ(call(client, "WAIT 3 0"), "nothing");
+    EXPECT_THAT(call(connect(2), "INFO clients"), HasSubstr("blocked_clients:1"));
+    EXPECT_EQ(call(connect(3), fmt::format("CLIENT UNBLOCK 2 {}", how)), "1");
+    EXPECT_THAT(next(client), HasSubstr(reply));
+  }
+}
+
 class ThreeNodesThatSync : public ThreeNodes, public testing::WithParamInterface<store::FsyncMode> {
  protected:
   bool survives_loss_of_power(uint64_t id, std::string_view text) {
@@ -287,11 +298,17 @@ TEST_F(ThreeNodes, AFailoverIsAskedOfAnyNodeAndAnnounced) {
 TEST_F(ThreeNodes, WhoAsksDuringAnElectionGetsItsResult) {
   start();
   Client& client = connect(2);
+  Client& earlier = connect(2);
+  call(earlier, "SUBSCRIBE +switch-master");
   simulation.crash(NodeId(1));
   ASSERT_TRUE(simulation.run_until([&] { return leader_at(2) == 0; }, seconds(5)));
   const std::string address = call(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster");
   EXPECT_EQ(address, fmt::format("[n{}, 7379]", leader_at(2)));
-  simulation.run_for(seconds(3));
+  Client& later = connect(2);
+  call(later, "SUBSCRIBE +switch-master");
+  EXPECT_THAT(next(earlier), HasSubstr("mymaster n1"));
+  EXPECT_GT(took, milliseconds(400));
+  EXPECT_EQ(next(later), "nothing");
   EXPECT_THAT(call(client, "CLUSTER NODES"), HasSubstr("n1:7379@7579 slave,fail "));
   EXPECT_THAT(call(client, "CLUSTER SLOTS"), Not(HasSubstr("n1")));
 }

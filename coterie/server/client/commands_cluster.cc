@@ -7,6 +7,7 @@
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/store/state/errors.h"
 #include "coterie/store/state/numbers.h"
 #include "coterie/store/state/state.h"
 
@@ -202,7 +203,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   const bool lists = call.words.size() == 4;
   const auto slot = state::parse_integer(call.words[2]);
   const auto count = state::parse_integer(lists ? call.words[3] : "0");
-  if (!slot || !count) return call.refuse("ERR value is not an integer or out of range");
+  if (!slot || !count) return call.refuse(state::errors::not_an_integer);
   if (*slot < 0 || *slot >= state::slots || *count < 0)
     return call.refuse(lists ? "ERR Invalid slot or number of keys" : "ERR Invalid slot");
   if (!call.in_transaction && call.connection.waiting()) return Outcome::held;

@@ -3,6 +3,7 @@
 // has that (node/copies.h). The replicas of these commands are the other nodes, whichever leads.
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/store/state/errors.h"
 #include "coterie/store/state/numbers.h"
 
 namespace coterie::server {
@@ -11,8 +12,8 @@ namespace {
 
 using enum state::CommandFlag;
 using state::CommandDefinition;
+using state::errors::not_an_integer;
 
-constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 constexpr int64_t century_ms = int64_t{100} * 365 * 86'400'000;  // beyond: for ever
 
 // The timeout is the last word.

@@ -333,9 +333,11 @@ bool Connection::unblock(Reply reply) {
   PendingReply& waiting = replies_.at(replies_.end_sequence() - 1);
   if (waiting.ready || waiting.plan != nullptr || !hub_.gateway().unblock(waiting.ticket))
     return false;
-  waiting.plan = std::make_unique<ReplyPlan>(FunctionPlan{[reply = std::move(reply)](Reply answer) {
-    return answer.view().starts_with("-UNBLOCKED") ? reply : answer;
-  }});
+  const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
+  waiting.plan =
+      std::make_unique<ReplyPlan>(FunctionPlan{[always, reply = std::move(reply)](Reply answer) {
+        return always || answer.view().starts_with("-UNBLOCKED") ? reply : answer;
+      }});
   return true;
 }
 

@@ -14,6 +14,8 @@ namespace coterie::server {
 namespace {
 
 constexpr std::string_view the_only_shard = "[\"1\"]";
+// ioredis gives up for good if +switch-master comes while it waits for the primary's address.
+constexpr Duration announce_delay = milliseconds(500);
 
 bool takes_pushes(const Connection& connection) {
   return connection.info().protocol == resp::Protocol::resp3;
@@ -38,9 +40,11 @@ void Failovers::turn() {
     leader_ = leader;
     if (leader) {
       push_failover(false);
-      announce(Topology(hub_).primary);
+      announce_at_ = hub_.now().monotonic + (announced_ ? announce_delay : Duration{});
+      announce_up_to_ = hub_.connections().empty() ? 0 : hub_.connections().rbegin()->first;
     }
   }
+  if (leader && hub_.now().monotonic >= announce_at_) announce(Topology(hub_).primary);
   if (waiting_.empty() || electing()) return;
   const Topology topology(hub_);
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
@@ -83,6 +87,7 @@ void Failovers::push_failover(bool begins) {
 }
 
 void Failovers::announce(const Endpoint& primary) {
+  announce_at_ = Instant::never();
   const std::optional<Endpoint> former = std::exchange(announced_, primary);
   if (!former || former->node == primary.node) return;
   const std::string& name = hub_.settings().sentinel_name;
@@ -95,9 +100,10 @@ void Failovers::announce(const Endpoint& primary) {
 // Who subscribes to * at a server does not expect the events of a Sentinel.
 void Failovers::publish(std::string_view channel, const std::string& message) {
   const Personality personality = hub_.settings().personality;
-  if (personality == Personality::sentinel) hub_.deliver(channel, message, Hub::Audience::all);
+  if (personality == Personality::sentinel)
+    hub_.deliver(channel, message, Hub::Audience::all, announce_up_to_);
   if (personality == Personality::any)
-    hub_.deliver(channel, message, Hub::Audience::without_wildcard);
+    hub_.deliver(channel, message, Hub::Audience::without_wildcard, announce_up_to_);
 }
 
 void Failovers::notify(const ClientInfo& client, bool wants_endpoint) {

@@ -56,8 +56,10 @@ class Failovers {
   void publish(std::string_view channel, const std::string& message);
 
   Hub& hub_;
-  NodeId leader_;                      // as of the last turn
-  std::optional<Instant> lost_at_;     // since when there is none
+  NodeId leader_;                   // as of the last turn
+  std::optional<Instant> lost_at_;  // since when there is none
+  Instant announce_at_ = Instant::never();
+  ClientId announce_up_to_ = 0;        // younger clients know the new primary
   std::optional<Endpoint> announced_;  // the last primary
   int64_t last_number_ = 0;            // of a notification
   int64_t moving_number_ = 0;

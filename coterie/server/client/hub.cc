@@ -303,11 +303,13 @@ void Hub::on_shard_published(const Payload& channel, const Payload& message) {
   deliver(channel.view(), message.view(), Audience::shard);
 }
 
-void Hub::deliver(std::string_view channel, std::string_view message, Audience audience) {
+void Hub::deliver(std::string_view channel, std::string_view message, Audience audience,
+                  ClientId youngest) {
   const bool shard = audience == Audience::shard;
   const Subscription kind = shard ? Subscription::shard_channel : Subscription::channel;
   const auto send = [&](const std::set<ClientId>& clients, Message& form) {
     for (ClientId id : clients) {
+      if (id > youngest) break;
       Connection* connection = find(id);
       COTERIE_ASSERT(connection != nullptr);
       connection->deliver(form.in(connection->info().protocol));

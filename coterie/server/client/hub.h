@@ -104,13 +104,14 @@ class Hub final : public node::ClientSink {
   void reset_counters();
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
-  // Sends a message to subscribers on this node.
+  // Sends a message to subscribers on this node, but not to those younger than `youngest`.
   enum class Audience {
     all,               // of the channel, and of the patterns that match it
     without_wildcard,  // but not of patterns that begin with *
     shard,             // of the shard channel
   };
-  void deliver(std::string_view channel, std::string_view message, Audience audience);
+  void deliver(std::string_view channel, std::string_view message, Audience audience,
+               ClientId youngest = UINT64_MAX);
   size_t nodes() const { return nodes_; }  // of the cluster
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
