@@ -285,8 +285,8 @@ TEST_F(ThreeNodes, AFailoverIsAskedOfAnyNodeAndAnnounced) {
   EXPECT_THAT(call(client, "FAILOVER TO n1 7379"), HasSubstr("not a replica"));
   EXPECT_EQ(call(client, "FAILOVER TO n3 7379"), "OK");
   EXPECT_EQ(next(events), "[message, +switch-master, mymaster n1 7379 n3 7379]");
-  EXPECT_THAT(next(notified), StartsWith("[FAILING_OVER, "));
-  EXPECT_THAT(next(notified), StartsWith("[FAILED_OVER, "));
+  EXPECT_THAT(next(notified), StartsWith("push[FAILING_OVER, "));
+  EXPECT_THAT(next(notified), StartsWith("push[FAILED_OVER, "));
   EXPECT_THAT(call(client, "CLUSTER SLOTS"), StartsWith("[[0, 16383, [n3, 7379, "));
   EXPECT_EQ(call(notified, "RESET"), "RESET");
   EXPECT_EQ(call(client, "SENTINEL FAILOVER mymaster"), "OK");

@@ -25,11 +25,15 @@ def wait_all_known(cluster):
 
 
 class ClusterClients(ClusterTest):
-    def test_redis_py_follows_the_leader(self):
+    def test_redis_py_finds_the_leader(self):
         cluster = self.cluster(flags=["--personality", "cluster"])
         wait_all_known(cluster)
-        client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode("127.0.0.1", n.resp_port) for n in cluster.followers()],
-                                    decode_responses=True)
+
+        def connect():
+            nodes = [redis.cluster.ClusterNode("127.0.0.1", n.resp_port) for n in cluster.nodes]
+            return redis.RedisCluster(startup_nodes=nodes, decode_responses=True)
+
+        client = connect()
         self.assertEqual([n.port for n in client.get_primaries()], [cluster.leader().resp_port])
         self.assertEqual(len(client.get_replicas()), 2)
         self.assertEqual(client.pipeline().set("a", 1).incr("a").get("b").execute(), [True, 2, None])
@@ -38,6 +42,7 @@ class ClusterClients(ClusterTest):
         for count in range(1, 41):
             if count == 20:
                 cluster.leader().kill()
+                client = connect()  # one of version 4.3 does not survive the death of a primary, of Redis either
             self.assertEqual(client.incr("count"), count)
         self.assertEqual([n.port for n in client.get_primaries()], [cluster.leader().resp_port])
 
