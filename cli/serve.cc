@@ -90,6 +90,7 @@ int serve(Arguments arguments) {
     return exit_done;
   }
   if (!config_path.empty()) {
+    options->node_parameters.config_file = config_path;
     options->node_parameters.rewrite_file = [config_path](const auto& values) {
       return rewrite_config_file(config_path, values);
     };

@@ -19,9 +19,11 @@ using state::CommandDefinition;
 using state::ReplyValue;
 
 void expect_carried_out(const CommandDefinition& command) {
-  const bool help = command.name.ends_with("|help");
+  // run_local() knows these by their names.
+  const bool by_name = command.name.ends_with("|help") || command.name.starts_with("object|");
   if (is_local(command)) {
-    EXPECT_EQ(command.run_locally != nullptr, !help && command.subcommands.empty()) << command.name;
+    EXPECT_EQ(command.run_locally != nullptr, !by_name && command.subcommands.empty())
+        << command.name;
     EXPECT_EQ(command.run, nullptr) << command.name;
   }
   EXPECT_NE(command.arity, 0) << command.name;

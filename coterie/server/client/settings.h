@@ -105,6 +105,7 @@ struct Settings {
   size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited
   size_t tracking_table_bytes_max = 256u << 20;
   std::map<std::string_view, std::string> without_effect;  // parameters that are only remembered
+  std::string config_file;                                 // its path, for INFO
   RewriteFile rewrite_file;                                // empty: there is no configuration file
   std::function<ConfigTable()> config;  // what CONFIG GET shows beside the limits; may be empty
   std::function<void()> want_turn;  // asks for a turn soon: see Hub::turn; may be empty in tests

@@ -185,7 +185,11 @@ class StateGateway : public node::Gateway {
     }
     return false;
   }
-  node::NodeStatus status() const override { return {}; }
+  node::NodeStatus status() const override {
+    node::NodeStatus status;
+    status.ready = true;
+    return status;
+  }
   std::optional<uint64_t> state_digest() const override { return state.digest(); }
   const state::State* local_state() const override { return &state; }
   bool transfer_leadership(NodeId) override { return false; }

@@ -42,14 +42,12 @@ void change_bytes(Execution& x, uint64_t size, Change&& change) {
   if (x.find(x.arg(0)) == nullptr) {
     std::string fresh(size, '\0');
     change(fresh.data());
-    x.put(x.arg(0), Value(fresh));
-    return x.notify(EventClass::string, "setbit", x.arg(0));
+    return x.put(x.arg(0), Value(fresh));
   }
   Edit edit = x.edit_bytes(x.arg(0), size - std::min<uint64_t>(size, 9), 9);
   Bytes& bytes = edit.change().string();
   if (bytes.size() < size) bytes.append(std::string(size - bytes.size(), '\0'));
   change(bytes.mutable_data());
-  edit.notify("setbit");
 }
 
 std::optional<uint64_t> offset_arg(Execution& x, size_t i) {
@@ -71,7 +69,9 @@ void setbit(Execution& x) {
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes) return;
   x.reply().integer(bit_at(*bytes, *offset) ? 1 : 0);
+  const bool differs = *offset / 8 >= bytes->size() || bit_at(*bytes, *offset) != (*bit == 1);
   change_bytes(x, *offset / 8 + 1, [&](char* all) { put_bit(all, *offset, *bit == 1); });
+  if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
 
 void getbit(Execution& x) {
@@ -333,7 +333,8 @@ std::optional<int64_t> fitted(const FieldOperation& field, __int128 value) {
   return static_cast<int64_t>(wrapped);
 }
 
-void run_field(Execution& x, const FieldOperation& field) {
+// Sets `differs` if the string is not what it was.
+void run_field(Execution& x, const FieldOperation& field, bool& differs) {
   const Record* record = x.find(x.arg(0));
   const int64_t old =
       field_at(record == nullptr ? std::string_view() : record->value.string().view(), field);
@@ -346,7 +347,9 @@ void run_field(Execution& x, const FieldOperation& field) {
   const auto fresh = fitted(field, wanted);
   if (!fresh) return x.reply().null();
   x.reply().integer(adds ? *fresh : old);
-  change_bytes(x, (field.offset + field.bits + 7) / 8, [&](char* bytes) {
+  const uint64_t size = (field.offset + field.bits + 7) / 8;
+  if (record == nullptr || record->value.string().size() < size || *fresh != old) differs = true;
+  change_bytes(x, size, [&](char* bytes) {
     for (uint64_t i = 0; i < field.bits; ++i) {
       const auto bit = static_cast<uint64_t>(*fresh) >> (field.bits - 1 - i) & 1;
       put_bit(bytes, field.offset + i, bit != 0);
@@ -358,7 +361,9 @@ void bitfield(Execution& x) {
   const auto operations = parse_field_operations(x);
   if (!operations || !bytes_at(x, x.arg(0))) return;
   x.reply().array(operations->size());
-  for (const FieldOperation& operation : *operations) run_field(x, operation);
+  bool differs = false;
+  for (const FieldOperation& operation : *operations) run_field(x, operation, differs);
+  if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
 
 void bitfield_ro(Execution& x) {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <tuple>
-#include <unordered_set>
 #include <vector>
 
 #include "coterie/store/state/command_table.h"
@@ -73,7 +73,7 @@ Candidate candidate_at(const StateData& state, uint64_t rank, Random& random) {
 
 struct Choice {
   std::array<std::vector<std::string_view>, databases> keys;
-  std::unordered_set<const Record*> records;  // looked up only
+  std::set<const Record*> records;  // looked up only
   uint64_t key_bytes = 0;
   uint64_t freed_bytes = 0;
 };
