@@ -177,6 +177,7 @@ TEST(CommandDocs, SyntaxBecomesStructure) {
       {.type = block, .multiple = true, .parts = {{.name = "a"}, {.name = "b"}}},
       {.name = "w", .token = "WEIGHTS", .optional = true, .multiple = true}};
   EXPECT_EQ(parse_arguments("<key> [NX | EX seconds] a b [a b ...] [WEIGHTS w [w ...]]"), wanted);
+  EXPECT_TRUE(parse_arguments("[GET a | SET b ...]").at(0).multiple);
 }
 
 // A model says what each HELLO, AUTH and RESET may change: a refused one nothing at all.

@@ -102,13 +102,11 @@ class SyntaxParser {
   // Up to a closing bracket, or the end.
   Argument choice() {
     std::vector<Argument> alternatives, sequence;
-    for (bool repeats = false;;) {
+    bool repeats = false;
+    while (true) {
       const std::string_view word = next();
       if (word.empty() || word == "|" || word == "]" || word == ")" || word == ">") {
-        if (!sequence.empty()) {
-          alternatives.push_back(joined(std::exchange(sequence, {})));
-          alternatives.back().multiple |= std::exchange(repeats, false);
-        }
+        if (!sequence.empty()) alternatives.push_back(joined(std::exchange(sequence, {})));
         if (word != "|") break;
       } else if (word == "...") {
         repeats = true;
@@ -122,8 +120,11 @@ class SyntaxParser {
         sequence.push_back({.type = Argument::Type::token, .token = word});
       }
     }
-    if (alternatives.size() == 1) return alternatives[0];
-    return {.type = Argument::Type::one_of, .parts = std::move(alternatives)};
+    Argument whole = alternatives.size() == 1
+                         ? alternatives[0]
+                         : Argument{.type = Argument::Type::one_of, .parts = alternatives};
+    whole.multiple |= repeats;
+    return whole;
   }
 
  private:

@@ -176,6 +176,8 @@ void Connection::decide_reads(Route route) {
   }
   undecided_.clear();
   undecided_words_.clear();
+  constexpr size_t words_kept = 4'096;  // a read of a million keys must not leave its room behind
+  if (undecided_words_.capacity() > words_kept) undecided_words_.shrink_to_fit();
 }
 
 void Connection::on_answer(uint64_t sequence, Reply reply) {

@@ -76,9 +76,9 @@ std::string check_nested(const state::CommandDefinition& command, Words args) {
   return {};
 }
 
-// As Redis sees it: the cache of scripts is not data, and PFCOUNT may store what it has counted.
+// As Redis sees it: time and the cache of scripts are not data, and PFCOUNT may store what it has counted.
 bool writes(Hub& hub, const CommandDefinition& command, Words args) {
-  if (is_local(command) || command.kind == CommandClass::internal ||
+  if (is_local(command) || command.kind == CommandClass::internal || command.name == "time" ||
       command.name.starts_with("script|"))
     return false;
   if (command.kind == CommandClass::read) return command.name == "pfcount";

@@ -27,6 +27,7 @@ void Transaction::end() {
   state_commands_ = 0;
   bytes_ = 0;
   items_.clear();
+  items_.shrink_to_fit();
   encoded_.take();
 }
 
