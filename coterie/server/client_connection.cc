@@ -48,7 +48,6 @@ void ClientConnection::receive() {
 }
 
 void ClientConnection::on_received(world::ErrorCode error, size_t bytes) {
-  receiving_ = false;
   if (!open_) return;
   error_ = error;
   received_bytes_ = bytes;
@@ -58,6 +57,7 @@ void ClientConnection::on_received(world::ErrorCode error, size_t bytes) {
 }
 
 ClientConnection::Fate ClientConnection::hand_over() {
+  receiving_ = false;
   if (error_ && error_ != boost::asio::error::eof) return Fate::lost;
   if (error_) {
     input_ended_ = true;

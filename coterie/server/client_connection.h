@@ -47,8 +47,7 @@ class ClientConnection final : public StreamHost,
   std::unique_ptr<ByteStream> take_stream() { return std::move(stream_); }
   bool has_stream() const { return stream_ != nullptr; }
 
-  // Starts to receive unless it does already. REQUIRES: what was received before has been handed
-  // over
+  // Starts to receive unless it does already, or what was received waits to be handed over.
   void receive();
   // Gives what was received to the stream; without a stream it is discarded.
   Fate hand_over();
@@ -89,7 +88,7 @@ class ClientConnection final : public StreamHost,
   ConnectionEvents& events_;
   std::unique_ptr<ByteStream> stream_;
   bool open_ = true;
-  bool receiving_ = false;  // an operation is under way
+  bool receiving_ = false;  // from receive() until hand_over(): the buffer is in use
   bool input_ended_ = false;
   bool writable_ = true;  // false: an operation waits for it
   bool progress_ = false;

@@ -350,6 +350,20 @@ TEST_F(ClientListenerTest, HandingOverIsSlicedAndNobodyIsForgotten) {
   }
 }
 
+TEST_F(ClientListenerTest, BytesThatWaitToBeHandedOverOutlastOutput) {
+  limits_.hand_over_time_max = nanoseconds(0);  // one connection a turn
+  std::vector<EchoStream*> streams;
+  on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
+  listen();
+  std::vector<std::unique_ptr<PlainSocket>> clients;
+  for (int i = 0; i < 5; ++i) clients.push_back(connect());
+  for (const auto& client : clients) client->send("x");
+  EXPECT_TRUE(until([&] {
+    for (EchoStream* stream : streams) stream->host.touch();
+    return std::ranges::all_of(records_, [](const auto& record) { return record->input == "x"; });
+  }));
+}
+
 TEST_F(ClientListenerTest, TheEndTellsEveryStream) {
   listen();
   const auto one = connect();
