@@ -35,7 +35,7 @@ std::vector<state::Guard> guards_of(const FakeGateway::Asked& exec) {
 
 TEST(Transaction, OneThatCouldNotBeRolledBackIsRefused) {
   using testing::HasSubstr;
-  FakeNode node;
+  StateNode node;
   TestClient client(node.hub);
   const auto last_of = [&](const std::vector<std::vector<std::string>>& commands) {
     std::string reply = client.call({"MULTI"});
