@@ -105,8 +105,14 @@ class Maintenance(ClusterTest):
         self.assertIn("+PONG\n", stream)
         return stream
 
+    def test_by_default_no_client_is_sent_past_its_proxy(self):
+        node = self.cluster().followers()[0]
+        stream = self.listen(node)
+        self.assertEqual(node.terminate(), 0)
+        self.assertNotIn("MOVING\n", stream)
+
     def test_a_node_that_stops_names_another_and_serves_meanwhile(self):
-        cluster = self.cluster()
+        cluster = self.cluster(flags=["--personality", "sentinel"])
         node = cluster.followers()[0]
         plain = self.listen(node)
         with_state = [self.listen(node, command) for command in ("SUBSCRIBE c", "WATCH k", "SELECT 1")]

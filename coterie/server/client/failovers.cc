@@ -121,11 +121,14 @@ bool Failovers::move_clients() {
   if (target == nodes.end()) return false;
   // A pool knows by the number that its connections tell it of one event.
   if (moving_number_ == 0) moving_number_ = ++last_number_;
+  // Libraries ask by themselves, also from behind a proxy: only a chosen personality says that they
+  // can reach every node. node-redis splits the endpoint at its first colon, so not for IPv6.
+  const bool may_name_target = hub_.settings().personality != Personality::any &&
+                               target->host.find(':') == std::string::npos;
   bool any = false;
   for (auto& [client, listener] : listeners_) {
     Connection& connection = *hub_.find(client);
-    // node-redis splits the endpoint at its first colon, which an IPv6 address does not survive.
-    if (listener.wants_endpoint && target->host.find(':') != std::string::npos) continue;
+    if (listener.wants_endpoint && !may_name_target) continue;
     if (!listener.moving && can_move(connection, listener.db)) {
       listener.moving = true;
       ReplyBuilder out;
