@@ -203,6 +203,7 @@ std::string stats_section(const Facts& facts) {
   out.add("pubsubshard_channels", hub.subscriptions().of(Subscription::shard_channel).size());
   out.add("latest_fork_usec", 0);  // snapshots need no fork
   out.add("total_forks", 0);
+  out.add("migrate_cached_sockets", 0);  // there is no MIGRATE
   out.add("total_error_replies", counters.error_replies);
   out.add("acl_access_denied_auth", counters.passwords_refused);
   out.add("client_output_buffer_limit_disconnections", counters.output_limit_closed);

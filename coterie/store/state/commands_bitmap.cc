@@ -70,6 +70,7 @@ void setbit(Execution& x) {
   if (!bytes) return;
   x.reply().integer(bit_at(*bytes, *offset) ? 1 : 0);
   const bool differs = *offset / 8 >= bytes->size() || bit_at(*bytes, *offset) != (*bit == 1);
+  if (!differs && x.feature_level() >= 4) return;  // no change, for WATCH too
   change_bytes(x, *offset / 8 + 1, [&](char* all) { put_bit(all, *offset, *bit == 1); });
   if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
@@ -348,7 +349,9 @@ void run_field(Execution& x, const FieldOperation& field, bool& differs) {
   if (!fresh) return x.reply().null();
   x.reply().integer(adds ? *fresh : old);
   const uint64_t size = (field.offset + field.bits + 7) / 8;
-  if (record == nullptr || record->value.string().size() < size || *fresh != old) differs = true;
+  const bool same = record != nullptr && record->value.string().size() >= size && *fresh == old;
+  if (same && x.feature_level() >= 4) return;
+  differs |= !same;
   change_bytes(x, size, [&](char* bytes) {
     for (uint64_t i = 0; i < field.bits; ++i) {
       const auto bit = static_cast<uint64_t>(*fresh) >> (field.bits - 1 - i) & 1;

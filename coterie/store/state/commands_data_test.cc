@@ -121,6 +121,15 @@ TEST_F(DataCommands, WatchNoticesDatabasesThatWereSwappedAndSwappedBack) {
   EXPECT_TRUE(holds(apart) && holds(watch("here")) && holds(watch("there")));
 }
 
+TEST_F(DataCommands, WatchIgnoresBitsThatStayAsTheyAre) {
+  ask("SETBIT k 7 1");
+  const Guard guard = watch("k");
+  expect({{"SETBIT k 7 1", ":1"}, {"BITFIELD k SET u8 0 1 INCRBY u8 0 0", "*[:1 :1 ]"}});
+  EXPECT_TRUE(holds(guard));
+  ask("BITFIELD k SET u8 8 0");  // it grows
+  EXPECT_FALSE(holds(guard));
+}
+
 TEST_F(DataCommands, WaitersStayWithTheirDatabaseAndDeadlinesWithTheirKeys) {
   const SessionId waiting = log_.open(2);
   ASSERT_EQ(log_.run(waiting, {"BLPOP", "q", "0"}, 3), "");
