@@ -31,8 +31,8 @@ class Case:
     has_memory: bool = True
 
 
-def scored(count: int) -> str:
-    return " ".join(f"{random.randrange(1_000_000)} member:{i}" for i in range(count))
+def scored(count: int, prefix: str = "member:") -> str:
+    return " ".join(f"{random.randrange(1_000_000)} {prefix}{i}" for i in range(count))
 
 
 def visitors(count: int) -> str:
@@ -42,6 +42,7 @@ def visitors(count: int) -> str:
 CASES = [
     Case("sorted-set-small", 10_000, lambda i: f"ZADD z:{i:012} {scored(32)}",
          {f"ZADD z:{ANY} {ANY} member:16": 150, f"ZSCORE z:{ANY} member:16": 200, f"ZRANGE z:{ANY} 0 9 WITHSCORES": 80}),
+    Case("sorted-set-small-ids", 10_000, lambda i: f"ZADD z:{i:012} {scored(32, str(10_000 + i))}", {}),
     Case("sorted-set-medium", 1_000, lambda i: f"ZADD z:{i:012} {scored(129 + i // 2)}", {}),
     Case("sorted-set-large", 500_000, lambda i: f"ZADD z {random.randrange(500_000)} m:{i:012}",
          {f"ZADD z {ANY} m:{ANY}": 100, f"ZSCORE z m:{ANY}": 200, f"ZRANGE z {ANY} +inf BYSCORE LIMIT 0 10": 80, "ZPOPMIN z": 100}),

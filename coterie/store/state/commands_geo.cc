@@ -149,7 +149,7 @@ class Search final : public LargeReply {
     look(UINT64_MAX);
     while (taken_ < results()) {
       const Match& match = take();
-      result.sorted_set().insert(match.place.member,
+      result.sorted_set().insert(match.place.member.view(),
                                  query_.store_distance ? match.distance : match.place.score);
     }
     return result;
@@ -157,7 +157,7 @@ class Search final : public LargeReply {
 
  private:
   struct Match {
-    ScoredView place;
+    ScoredMember place;
     double distance = 0;  // in the query's unit
     double weight = 0;    // the lowest is handed out first,
     uint64_t number = 0;  // and of equal ones that which was found first
@@ -190,7 +190,10 @@ class Search final : public LargeReply {
     const auto meters = area_.distance_within(geo::point_of(place.score));
     if (!meters) return;
     const double weight = query_.order == geo::Order::farthest_first ? -*meters : *meters;
-    matches_.push_back({place, *meters / query_.unit_meters, weight, matches_.size()});
+    matches_.push_back({{Bytes(place.member), place.score},
+                        *meters / query_.unit_meters,
+                        weight,
+                        matches_.size()});
     if (query_.order != geo::Order::as_found) std::push_heap(matches_.begin(), matches_.end());
   }
 
@@ -203,7 +206,7 @@ class Search final : public LargeReply {
 
   void write_match(const Match& match, ReplyBuilder& reply) const {
     if (query_.details() > 0) reply.array(1 + query_.details());
-    reply.bulk(match.place.member);
+    reply.bulk(match.place.member.view());
     if (query_.with_distance) write_distance(match.distance, reply);
     if (query_.with_hash) reply.integer(static_cast<int64_t>(match.place.score));
     if (query_.with_position) write_position(match.place.score, reply);

@@ -49,7 +49,7 @@ std::string_view encoding_of(const SetValue& set) {
 }
 
 std::string_view encoding_of(const SortedSetValue& set) {
-  const auto fits = [](ScoredView one) { return is_short(one.member); };
+  const auto fits = [](const ScoredMember& one) { return is_short(one.member.view()); };
   return few_and_all(set, 0, packed_members_max, fits) ? "listpack" : "skiplist";
 }
 

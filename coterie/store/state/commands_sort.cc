@@ -110,20 +110,21 @@ struct Item {
   uint64_t position = 0;
 };
 
-std::vector<Item> items_of(const Value& value, const Range& range) {
+// The items of a sorted set point into `members`: a packed one does not hold each as text.
+std::vector<Item> items_of(const Value& value, const Range& range,
+                           std::vector<ScoredMember>& members) {
   std::vector<Item> items;
   items.reserve(range.count);
-  const auto add = [&](std::string_view element) {
-    items.push_back({element, 0, element, items.size()});
-    return items.size() < range.count;
+  const auto add = [&](const Bytes& element) {
+    items.push_back({element.view(), 0, element.view(), items.size()});
   };
-  const auto add_bytes = [&](const Bytes& element) { add(element.view()); };
   if (value.is(ValueType::list)) {
-    value.list().visit(range.first, range.count, add_bytes);
+    value.list().visit(range.first, range.count, add);
   } else if (value.is(ValueType::set)) {
-    value.set().visit(range.first, range.count, add_bytes);
-  } else if (range.count > 0) {
-    value.sorted_set().visit(range.first, [&](ScoredView one) { return add(one.member); });
+    value.set().visit(range.first, range.count, add);
+  } else {
+    members = value.sorted_set().range(range.first, range.count);
+    for (const ScoredMember& one : members) add(one.member);
   }
   return items;
 }
@@ -150,16 +151,17 @@ Result<void> weigh(Item& item, const SortOptions& options, Lookups& lookups) {
 
 // Those that LIMIT asks for, in order.
 Result<std::vector<Item>> ordered_items(const Value& value, const SortOptions& options,
-                                        Lookups& lookups) {
+                                        Lookups& lookups, std::vector<ScoredMember>& members) {
   const uint64_t size = value.elements();
   const uint64_t first = std::min(static_cast<uint64_t>(options.offset), size);
   const uint64_t count = std::min(static_cast<uint64_t>(options.count), size - first);
   if (options.unsorted && !value.is(ValueType::set)) {
-    auto items = items_of(value, {options.descending ? size - first - count : first, count});
+    auto items =
+        items_of(value, {options.descending ? size - first - count : first, count}, members);
     if (options.descending) std::reverse(items.begin(), items.end());
     return items;
   }
-  auto items = items_of(value, {0, size});
+  auto items = items_of(value, {0, size}, members);
   if (!options.unsorted) {  // a set has no order to keep: it gets that of its members' text
     for (Item& item : items) {
       COTERIE_CHECK(weigh(item, options, lookups));
@@ -177,8 +179,9 @@ Result<std::vector<Item>> ordered_items(const Value& value, const SortOptions& o
   return std::vector<Item>(begin, end);
 }
 
-// Views into the keyspace, valid until it is changed.
-Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options) {
+// Views into the keyspace, valid until it is changed, and into `members`.
+Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options,
+                                  std::vector<ScoredMember>& members) {
   std::vector<Found> results;
   const Record* record = x.find(x.arg(0));
   if (record == nullptr) return results;
@@ -186,7 +189,7 @@ Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options
   if (!value.is(ValueType::list) && !value.is(ValueType::set) && !value.is(ValueType::sorted_set))
     return fail(Fault::invalid, std::string(errors::wrong_type));
   Lookups lookups(x);
-  COTERIE_TRY(items, ordered_items(value, options, lookups));
+  COTERIE_TRY(items, ordered_items(value, options, lookups, members));
   for (const Item& item : items) {
     if (options.get.empty()) results.emplace_back(item.element);
     for (const std::string_view pattern : options.get) {
@@ -201,7 +204,8 @@ void sort(Execution& x) {
   const auto options =
       parse_sort_options(x.args().subspan(1), x.command().kind == CommandClass::write);
   if (!options) return reply_error(x, options.error());
-  const auto results = sorted(x, *options);
+  std::vector<ScoredMember> members;
+  const auto results = sorted(x, *options, members);
   if (!results) return reply_error(x, results.error());
   if (options->destination) {
     Value list(ValueType::list);

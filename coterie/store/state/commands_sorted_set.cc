@@ -224,8 +224,8 @@ void zrandmember(Execution& x) {
   if (!record) return;
   reply_picked(x, *record, *options,
                [](const Value& value, uint64_t rank, bool with_score, ReplyBuilder& reply) {
-                 const ScoredView element = value.sorted_set().at(rank);
-                 reply.bulk(element.member);
+                 const ScoredMember element = value.sorted_set().at(rank);
+                 reply.bulk(element.member.view());
                  if (with_score) reply.real(element.score);
                });
 }

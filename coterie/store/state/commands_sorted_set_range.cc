@@ -59,7 +59,8 @@ uint64_t members_below(const SortedSetValue& set, const MemberBound& bound, bool
   uint64_t first = 0, end = set.size();
   while (first < end) {
     const uint64_t middle = first + (end - first) / 2;
-    const std::string_view member = set.at(middle).member;
+    const ScoredMember element = set.at(middle);
+    const std::string_view member = element.member.view();
     if (member < bound.member || (or_equal && member == bound.member)) {
       first = middle + 1;
     } else {
@@ -210,13 +211,9 @@ void write_forwards(const Value& value, const Range& range, ReplyBuilder& reply)
 template <bool scores>
 void write_backwards(const Value& value, const Range& range, ReplyBuilder& reply) {
   const SortedSetValue& set = value.sorted_set();
-  std::vector<ScoredView> elements;
-  elements.reserve(range.count);
-  set.visit(set.size() - range.first - range.count, [&](ScoredView element) {
-    elements.push_back(element);
-    return elements.size() < range.count;
-  });
-  for (size_t i = elements.size(); i > 0; --i) write_member(elements[i - 1], scores, reply);
+  const auto elements = set.range(set.size() - range.first - range.count, range.count);
+  for (auto one = elements.rbegin(); one != elements.rend(); ++one)
+    write_member({one->member.view(), one->score}, scores, reply);
 }
 
 void reply_range(Execution& x, RangeQuery query) {

@@ -2,15 +2,31 @@
 #include "coterie/store/state/packed_members.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdlib>
 #include <new>
 
 #include "coterie/base/assert.h"
+#include "coterie/store/state/numbers.h"
 
 namespace coterie::state {
 
 PackedMembers::~PackedMembers() {
   if (header_ != nullptr && --header_->references == 0) std::free(header_);
+}
+
+std::optional<std::string_view> PackedMembers::binary_of(std::string_view member, Buffer& out) {
+  int64_t number = parse_integer(member).value_or(-1);
+  if (number < 0) return std::nullopt;
+  auto first = out.end();
+  for (; number > 0; number >>= 8) *--first = static_cast<char>(number);
+  return std::string_view(first, out.end());
+}
+
+std::string_view PackedMembers::decimal_of(std::string_view binary, Buffer& out) {
+  uint64_t number = 0;
+  for (const char byte : binary) number = number << 8 | static_cast<uint8_t>(byte);
+  return {out.data(), std::to_chars(out.data(), out.data() + out.size(), number).ptr};
 }
 
 auto PackedMembers::at(uint64_t rank) const -> Entry {
@@ -20,12 +36,15 @@ auto PackedMembers::at(uint64_t rank) const -> Entry {
 }
 
 auto PackedMembers::find(std::string_view member) const -> Entry {
+  Buffer buffer;
+  const auto binary = binary_of(member, buffer);
+  const std::string_view stored = binary.value_or(member);
   Entry entry{begin()};
   for (const char* const stop = end(); entry.begin != stop; entry = entry.next()) {
-    const std::string_view here = entry.member();
+    const std::string_view here = entry.stored();
     // Members often begin alike: a look at the last byte spares most comparisons.
-    if (here.size() != member.size() || (!here.empty() && here.back() != member.back())) continue;
-    if (here == member) break;
+    if (here.size() != stored.size() || (!here.empty() && here.back() != stored.back())) continue;
+    if (here == stored && entry.is_number() == binary.has_value()) break;
   }
   return entry;
 }
@@ -33,11 +52,19 @@ auto PackedMembers::find(std::string_view member) const -> Entry {
 auto PackedMembers::lower_bound(ScoredView element) const -> std::pair<Entry, uint64_t> {
   Entry entry{begin()};
   uint64_t rank = 0;
+  Buffer digits;
   for (const char* const stop = end(); entry.begin != stop; entry = entry.next(), ++rank) {
     const double here = entry.score();
-    if (here > element.score || (here == element.score && entry.member() >= element.member)) break;
+    if (here > element.score || (here == element.score && entry.member(digits) >= element.member))
+      break;
   }
   return {entry, rank};
+}
+
+uint64_t PackedMembers::rank_of_score(double score, bool or_equal) const {
+  auto [entry, rank] = lower_bound({"", score});
+  for (; or_equal && entry.begin != end() && entry.score() == score; entry = entry.next()) ++rank;
+  return rank;
 }
 
 std::optional<double> PackedMembers::score(std::string_view member) const {
@@ -51,16 +78,19 @@ void PackedMembers::insert(ScoredView element) {
                 UINT16_MAX);
   const std::string_view member = element.member;
   COTERIE_ASSERT(has_room_for(member));
+  Buffer buffer;
+  const auto binary = binary_of(member, buffer);
+  const std::string_view stored = binary.value_or(member);
   const auto bits = std::bit_cast<uint64_t>(element.score);
   char whole[sizeof bits];
   store_le(whole, bits);
   const std::string_view kept(whole + std::countr_zero(bits) / 8, whole + sizeof whole);
 
   char* out =
-      splice(lower_bound(element).first, 0, Entry::sizes_bytes + member.size() + kept.size());
-  *out++ = static_cast<char>(member.size());
-  *out++ = static_cast<char>(kept.size());
-  std::copy(kept.begin(), kept.end(), std::copy(member.begin(), member.end(), out));
+      splice(lower_bound(element).first, 0, Entry::sizes_bytes + stored.size() + kept.size());
+  *out++ = static_cast<char>(stored.size());
+  *out++ = static_cast<char>(kept.size() | (binary ? Entry::number_flag : 0));
+  std::copy(kept.begin(), kept.end(), std::copy(stored.begin(), stored.end(), out));
   ++header_->count;
   header_->member_bytes = static_cast<uint16_t>(header_->member_bytes + member.size());
 }
@@ -80,8 +110,9 @@ void PackedMembers::erase_at(uint64_t first, uint64_t count) {
 void PackedMembers::erase_from(Entry first, uint64_t count) {
   Entry behind = first;
   size_t erased_bytes = 0;
+  Buffer digits;
   for (uint64_t i = 0; i < count; ++i, behind = behind.next())
-    erased_bytes += behind.member().size();
+    erased_bytes += behind.member(digits).size();
   splice(first, static_cast<size_t>(behind.begin - first.begin), 0);
   header_->count = static_cast<uint16_t>(header_->count - count);
   header_->member_bytes = static_cast<uint16_t>(header_->member_bytes - erased_bytes);

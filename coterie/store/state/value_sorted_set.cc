@@ -36,10 +36,28 @@ std::optional<double> SortedSetValue::score(std::string_view member) const {
   return found->score;
 }
 
-ScoredView SortedSetValue::at(uint64_t rank) const {
+template <class Visit>
+void SortedSetValue::visit_owned(uint64_t first, Visit&& visit) const {
+  if (trees_ != nullptr) return trees_->by_score.visit(first, visit);
+  packed_.visit(first, [&](ScoredView one) {
+    return visit(ScoredMember{Bytes(one.member), one.score});
+  });
+}
+
+std::vector<ScoredMember> SortedSetValue::range(uint64_t first, uint64_t count) const {
+  std::vector<ScoredMember> all;
+  if (count == 0) return all;
+  all.reserve(std::min(count, size()));
+  visit_owned(first, [&](const ScoredMember& element) {
+    return all.push_back(element), all.size() < count;
+  });
+  return all;
+}
+
+ScoredMember SortedSetValue::at(uint64_t rank) const {
   COTERIE_ASSERT(rank < size());
-  ScoredView found;
-  visit(rank, [&](ScoredView element) { return found = element, false; });
+  ScoredMember found;
+  visit_owned(rank, [&](const ScoredMember& element) { return found = element, false; });
   return found;
 }
 
@@ -49,22 +67,14 @@ uint64_t SortedSetValue::rank_of(double score, std::string_view member) const {
 }
 
 uint64_t SortedSetValue::rank_of_score(double score, bool or_equal) const {
-  const uint64_t place = place_of_score(score + 0.0) + (or_equal ? 1 : 0);
-  if (trees_ != nullptr) return trees_->by_score.rank_of_place(place);
-  uint64_t rank = 0;
-  packed_.visit(0, [&](ScoredView element) {
-    if (place_of_score(element.score) >= place) return false;
-    return ++rank, true;
-  });
-  return rank;
+  if (trees_ == nullptr) return packed_.rank_of_score(score, or_equal);
+  return trees_->by_score.rank_of_place(place_of_score(score + 0.0) + (or_equal ? 1 : 0));
 }
 
 SortedSetValue::MemberTree SortedSetValue::by_member() const {
   if (trees_ != nullptr) return trees_->by_member;
   MemberTree tree;
-  packed_.visit(0, [&](ScoredView element) {
-    return tree.insert({Bytes(element.member), element.score}), true;
-  });
+  visit_owned(0, [&](const ScoredMember& element) { return tree.insert(element), true; });
   return tree;
 }
 
@@ -106,8 +116,7 @@ bool SortedSetValue::erase(std::string_view member) {
 
 ScoredMember SortedSetValue::erase_at(uint64_t rank) {
   if (trees_ == nullptr) {
-    const ScoredView element = at(rank);
-    ScoredMember gone{Bytes(element.member), element.score};
+    ScoredMember gone = at(rank);
     packed_.erase_at(rank, 1);
     return gone;
   }
@@ -147,17 +156,12 @@ uint64_t SortedSetValue::digest() const {
 
 uint64_t SortedSetValue::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
   uint64_t written = 0;
-  const auto write = [&](const ScoredMember& element) {
+  visit_owned(first, [&](const ScoredMember& element) {
     if (!out.has_room()) return false;
     out.put_number(std::bit_cast<uint64_t>(element.score));
     out.put_last(element.member);
     return ++written, true;
-  };
-  if (trees_ != nullptr) {
-    trees_->by_score.visit(first, write);
-  } else {
-    packed_.visit(first, [&](ScoredView one) { return write({Bytes(one.member), one.score}); });
-  }
+  });
   return written;
 }
 

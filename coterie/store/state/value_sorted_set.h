@@ -12,6 +12,7 @@
 #include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "coterie/base/digest.h"
 #include "coterie/store/state/bytes.h"
@@ -88,7 +89,9 @@ class SortedSetValue {
 
   uint64_t size() const { return trees_ == nullptr ? packed_.size() : trees_->by_score.size(); }
   std::optional<double> score(std::string_view member) const;  // none: no such member
-  ScoredView at(uint64_t rank) const;                          // REQUIRES: rank < size()
+  ScoredMember at(uint64_t rank) const;                        // REQUIRES: rank < size()
+  // Copies of up to `count` elements from a rank on.
+  std::vector<ScoredMember> range(uint64_t first, uint64_t count) const;
   // How many stand before it, or before where it would stand.
   uint64_t rank_of(double score, std::string_view member) const;
   // How many have a lower score; with `or_equal` those with this one count, too.
@@ -128,6 +131,8 @@ class SortedSetValue {
 
     void insert(ScoredView element);
   };
+  template <class Visit>
+  void visit_owned(uint64_t first, Visit&& visit) const;  // as visit(), with a ScoredMember
   Trees& trees_for_write();  // made of the packed members, or copied if they are shared
 
   PackedMembers packed_;    // empty when there are trees

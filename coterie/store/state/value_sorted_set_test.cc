@@ -52,7 +52,7 @@ void expect_same(const SortedSetValue& set, const Model& model) {
     const auto& [score, member] = all[rank];
     const auto [first, end] = std::equal_range(all.begin(), all.end(), all[rank], by_score);
     ASSERT_EQ(set.score(member), score);
-    ASSERT_EQ(set.at(rank).member, member);
+    ASSERT_EQ(set.at(rank).member.view(), member);
     ASSERT_EQ(set.rank_of(score, member), rank);
     ASSERT_EQ(set.rank_of_score(score, false), static_cast<uint64_t>(first - all.begin()));
     ASSERT_EQ(set.rank_of_score(score, true), static_cast<uint64_t>(end - all.begin()));
@@ -71,10 +71,18 @@ double any_score(Random& random) {
   return static_cast<double>(random.next() >> random.below(64));
 }
 
-void change_both(SortedSetValue& set, Model& model, uint64_t members, Random& random) {
-  const uint64_t number = random.below(members);
-  std::string member = number == 0 ? "" : "\xff" + std::to_string(number);
+std::string member_of(uint64_t number) {
+  // Pairs that are stored with the same bytes, and what only looks like a number.
+  constexpr const char* special[] = {
+      "", "0", "A", "65", "065", "-65", "9223372036854775807", "9223372036854775808"};
+  if (number < std::size(special)) return special[number];
+  std::string member = (number % 2 == 0 ? "" : "\xff") + std::to_string(number << (number % 50));
   if (number % 7 == 1) member.resize(PackedMembers::member_bytes_max);
+  return member;
+}
+
+void change_both(SortedSetValue& set, Model& model, uint64_t members, Random& random) {
+  const std::string member = member_of(random.below(members));
   if (model.empty() || random.chance(0.8)) {
     const double score = any_score(random);
     ASSERT_EQ(set.set(member, score), model.insert_or_assign(member, score + 0.0).second);
