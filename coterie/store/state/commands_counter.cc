@@ -38,7 +38,7 @@ void incrbyfloat(Execution& x) {
     return x.reply().error(errors::not_a_float);
   if (old.kind == FloatText::Kind::infinite || amount.kind == FloatText::Kind::infinite)
     return x.reply().error(errors::not_finite);
-  const std::string sum = decimal_text(state::add(old.value, amount.value));
+  const std::string sum = decimal_text(state::add(old.value, amount.value), x.feature_level());
   if (edit) {
     edit.change().string() = Bytes(sum);
   } else {

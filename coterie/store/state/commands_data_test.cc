@@ -69,6 +69,16 @@ TEST_F(DataCommands, NewConditionsAreSyntaxErrorsAtOlderLevels) {
     EXPECT_EQ(old.run(session, {"SET", "k", "v", condition, "x"}), "-ERR syntax error\r\n");
 }
 
+TEST_F(DataCommands, HalvesOfTheLastPlaceGoToTheEvenDigitFromLevel4On) {
+  EXPECT_EQ(ask("INCRBYFLOAT n 25e-18"), "$0.00000000000000002");
+  EXPECT_EQ(ask("INCRBYFLOAT n -25e-18"), "$0");
+  EXPECT_EQ(ask("INCRBYFLOAT n 251e-19"), "$0.00000000000000003");
+  EXPECT_EQ(ask("HINCRBYFLOAT h f 35e-18"), "$0.00000000000000004");
+  LogDriver old;
+  old.feature_level = 3;
+  EXPECT_EQ(old.run(old.open(1), {"INCRBYFLOAT", "n", "25e-18"}), bulk("0.00000000000000003"));
+}
+
 TEST_F(DataCommands, DelexDeletesOnACondition) {
   expect({{"MSET a v b v c v d v", "+OK"},
           {"DELEX a IFEQ w", ":0"},

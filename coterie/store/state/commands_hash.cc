@@ -154,7 +154,7 @@ void hincrbyfloat(Execution& x) {
   if (const Bytes* value = find_field(x, *record, x.arg(1))) old = parse_float_text(value->view());
   if (old.kind == FloatText::Kind::invalid) return x.reply().error("ERR hash value is not a float");
   if (old.kind == FloatText::Kind::infinite) return x.reply().error(errors::not_finite);
-  const std::string sum = decimal_text(state::add(old.value, amount.value));
+  const std::string sum = decimal_text(state::add(old.value, amount.value), x.feature_level());
   store_sum(x, sum);
   x.reply().bulk(sum);
 }

@@ -91,15 +91,18 @@ std::string difference_of(const std::string& a, const std::string& b) {
   return difference.substr(std::min(difference.find_first_not_of('0'), difference.size()));
 }
 
-// Half a unit of the last place kept goes away from zero.
-Decimal rounded(const Decimal& value) {
+Decimal rounded(const Decimal& value, bool halves_to_even) {
   const int64_t too_many = -places_max - value.exponent;
   if (too_many <= 0) return value;
   Decimal result{value.minus, {}, -places_max};
   const auto cut = static_cast<size_t>(too_many);
   if (cut > value.digits.size()) return result;
   result.digits = value.digits.substr(0, value.digits.size() - cut);
-  if (value.digits[value.digits.size() - cut] >= '5') result.digits = sum_of(result.digits, "1");
+  const std::string_view rest = std::string_view(value.digits).substr(result.digits.size());
+  const bool half = rest[0] == '5' && rest.find_first_not_of('0', 1) == rest.npos;
+  const bool even = result.digits.empty() || (result.digits.back() - '0') % 2 == 0;
+  if (rest[0] >= '5' && !(halves_to_even && half && even))
+    result.digits = sum_of(result.digits, "1");
   return result;
 }
 
@@ -141,8 +144,8 @@ Decimal add(const Decimal& a, const Decimal& b) {
   return sum;
 }
 
-std::string decimal_text(const Decimal& value) {
-  const Decimal kept = rounded(value);
+std::string decimal_text(const Decimal& value, uint16_t feature_level) {
+  const Decimal kept = rounded(value, feature_level >= 4);
   if (kept.digits.empty()) return "0";
   std::string text = kept.digits;
   if (kept.exponent >= 0) {

@@ -33,7 +33,9 @@ FloatText parse_float_text(std::string_view text);
 Decimal add(const Decimal& a, const Decimal& b);
 
 // Plainly ("-0.5", "100"), rounded to 17 places behind the point, without zeros at the end.
-std::string decimal_text(const Decimal& value);
+// Halves go to the even digit, so that adding a number to 0 and taking it away leaves 0; below
+// feature level 4 they go away from zero.
+std::string decimal_text(const Decimal& value, uint16_t feature_level);
 
 // The whole number that is nearest away from zero if `round_up`, toward it otherwise. The sign does
 // not count. None: above int64.
