@@ -56,6 +56,12 @@ workload::ScriptOptions script_options(const LoadOptions& load, uint32_t client,
   return options;
 }
 
+std::unique_ptr<workload::Script> closing_script(const LoadOptions& load, bool plain_redis) {
+  const std::vector<Kind> kinds = kinds_of_clients(load, plain_redis);
+  return workload::closing_reads(script_options(load, load.clients, plain_redis), load.clients,
+                                 std::set<Kind>(kinds.begin(), kinds.end()));
+}
+
 ScriptFactory redis_scripts(const LoadOptions& load, bool plain_redis) {
   return [load, plain_redis, kinds = kinds_of_clients(load, plain_redis)](uint32_t client) {
     workload::ScriptOptions options = script_options(load, client, plain_redis);
@@ -279,9 +285,8 @@ class ClusterRun {
     const auto watch = [this] { return holds(fault_injector_->watch(monotonic_now())); };
     if (!runner_.finish_clients(runner_.clients(), watch)) return false;
     const LoadOptions& load = options_.load;
-    return runner_.read_all(
-        workload::closing_reads(script_options(load, load.clients, false), load.clients),
-        redis_drivers(load, cluster_->urls()), watch);
+    return runner_.read_all(closing_script(load, false), redis_drivers(load, cluster_->urls()),
+                            watch);
   }
 
   ClusterTortureOptions options_;
@@ -323,8 +328,7 @@ Run torture_target(const Target& target, const LoadOptions& load,
   }
   const auto watch = [] { return true; };
   if (runner.finish_clients(runner.clients(), watch) && redis) {
-    runner.read_all(workload::closing_reads(script_options(load, load.clients, true), load.clients),
-                    drivers, watch);
+    runner.read_all(closing_script(load, true), drivers, watch);
   }
   return runner.result();
 }

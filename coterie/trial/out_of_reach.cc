@@ -35,8 +35,6 @@ const std::vector<OutOfReach>& out_of_reach() {
       {"once: a client forgotten for a new one", "it takes 65,536 clients"},
       {"once: replies dropped after silence", "it takes an hour"},
       {"once: replies dropped for their bytes", "it takes large replies"},
-      {"waiter: pushed to, and nothing for it",
-       "it takes a push and a pop in one script or transaction"},
       {"reads: a command of a feature level that is about to begin", "it takes an upgrade"},
       {"reads: a long read in slices", "it takes large values"},
       {"reads: the rest of the replies in the next turn", "it takes large values"},

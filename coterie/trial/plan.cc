@@ -184,6 +184,19 @@ void draw_clients(Random& random, const PlanOptions& options, Plan& plan) {
   }
 }
 
+// In a quarter of the runs, up to twelve clients behind the first four do what job queues do.
+void draw_job_clients(Plan& plan) {
+  using workload::Kind;
+  constexpr Kind order[] = {Kind::streams,    Kind::streams,    Kind::lua, Kind::priorities,
+                            Kind::priorities, Kind::mixed,      Kind::lua, Kind::streams,
+                            Kind::streams,    Kind::priorities, Kind::lua, Kind::mixed};
+  if (mix_seed(plan.seed, 9'771) % 4 != 0) return;
+  uint32_t number = 4;
+  for (const Kind kind : order) {
+    if (number < plan.clients.size()) plan.clients.at(number++).kind = kind;
+  }
+}
+
 // Some of those who speak in single commands share a connection. The others would take each other's
 // transaction, or subscription, for their own.
 void draw_pipelines(Random random, Plan& plan) {
@@ -193,7 +206,8 @@ void draw_pipelines(Random random, Plan& plan) {
     const bool single =
         client.kind == workload::Kind::strings || client.kind == workload::Kind::sets ||
         client.kind == workload::Kind::hashes || client.kind == workload::Kind::queue ||
-        client.kind == workload::Kind::expiry;
+        client.kind == workload::Kind::expiry || client.kind == workload::Kind::streams ||
+        client.kind == workload::Kind::priorities || client.kind == workload::Kind::lua;
     if (!single) continue;
     // Who gives up hangs up for all.
     client.hurry_permille /= 8;
@@ -221,6 +235,7 @@ Plan draw_plan(const PlanOptions& options) {
   plan.freeze = random.chance(0.8);
   plan.frozen_ms = some(random, 0.1, 34'000, 40'000);
   draw_clients(random, options, plan);
+  draw_job_clients(plan);
   draw_pipelines(Random(mix_seed(options.seed, 80)), plan);
   if (options.pause_mean.ns == 0 && Random(mix_seed(options.seed, 81)).chance(share_of_idle))
     plan.pause_us *= 20;

@@ -328,8 +328,11 @@ class Trial {
   void read_all() {
     if (failure_ != Failure::none) return;
     const workload::ScriptOptions script = script_options(closing_client);
-    auto closing = late_runner(workload::closing_reads(script, plan_.clients.rbegin()->first + 1),
-                               closing_client, nodes_, script.seed);
+    std::set<workload::Kind> present;
+    for (const auto& [number, client] : plan_.clients) present.insert(client.kind);
+    auto closing =
+        late_runner(workload::closing_reads(script, plan_.clients.rbegin()->first + 1, present),
+                    closing_client, nodes_, script.seed);
     all_end(closing, nodes_);
     probers_.push_back(std::move(closing[0]));
   }

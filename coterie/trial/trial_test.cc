@@ -43,6 +43,23 @@ TEST(Trial, TheSamePlanIsTheSameRun) {
   EXPECT_NE(once.digest, run(options_of(8)).digest);
 }
 
+TEST(Trial, StreamsSortedSetsAndScriptsAreUsedUnderFaults) {
+  std::set<std::string> answered;
+  for (const uint64_t seed : {6u, 10u, 13u}) {
+    const TrialReport report = run(options_of(seed));
+    EXPECT_TRUE(report.passed()) << "seed " << seed << ": " << report.reason;
+    EXPECT_GT(report.injected, 0u);
+    for (const checker::Operation& operation : report.history) {
+      if (!operation.result.text.empty() || !operation.result.list.empty())
+        answered.insert(operation.calls[0].name + " " + operation.calls[0].key);
+    }
+  }
+  for (const char* call : {"xadd events", "xread events", "xreadgroup events", "xack events",
+                           "xpending events", "zpopmin jobs", "incr lua0", "get script0"}) {
+    EXPECT_TRUE(answered.contains(call)) << call;
+  }
+}
+
 // Nobody asks anything: the run passes and proves nothing.
 TEST(Trial, ARunInWhichTooLittleHappensIsVacuous) {
   PlanOptions options = options_of(1);

@@ -45,6 +45,17 @@ std::vector<Read> all_reads(const ScriptOptions& options, uint32_t clients) {
   return reads;
 }
 
+// Of the kinds that only some runs have.
+void add_reads_of(Kind kind, std::vector<Read>& reads) {
+  const std::string stream(stream_key), queue(priorities_key);
+  if (kind == Kind::streams)
+    reads.push_back({{"XRANGE", stream, "-", "+"}, {"xread", stream, {"0-0", "0"}}, as_entries});
+  if (kind == Kind::priorities)
+    reads.push_back({{"ZRANGE", queue, "0", "-1"}, {"zrange", queue, {}}, as_list});
+  if (kind != Kind::lua) return;
+  for (const std::string_view counter : lua_counters) reads.push_back(get(std::string(counter)));
+}
+
 class ClosingReads final : public Conversation {
  public:
   ClosingReads(const ScriptOptions& options, std::vector<Read> reads)
@@ -64,8 +75,10 @@ class ClosingReads final : public Conversation {
 
 }  // namespace
 
-std::unique_ptr<Script> closing_reads(const ScriptOptions& options, uint32_t clients) {
+std::unique_ptr<Script> closing_reads(const ScriptOptions& options, uint32_t clients,
+                                      const std::set<Kind>& present) {
   std::vector<Read> reads = all_reads(options, clients);
+  for (const Kind kind : present) add_reads_of(kind, reads);
   ScriptOptions own = options;
   own.pause_mean = {};
   own.hurry = 0;

@@ -19,7 +19,7 @@ constexpr std::string_view not_executed[] = {"CLUSTERDOWN", "LOADING",  "UNBLOCK
 // In a new cluster, until the leader has heard of all nodes that they know the command.
 bool says_not_known_yet(std::string_view error) {
   return error.starts_with("ERR unknown command number") ||
-         error.ends_with("can be used when all nodes run this version");
+         error.ends_with("when all nodes run this version");
 }
 
 bool says_not_executed(std::string_view error) {
@@ -122,9 +122,14 @@ std::string Conversation::describe() const {
                      joined(under_way_.empty() ? follows_ : under_way_));
 }
 
-std::string Conversation::own_value() {
+std::string Conversation::own_name() {
   std::string value = fmt::format("{}-{}", options_.client, begun_);
   if (values_++ > 0) value += fmt::format("-{}", values_);
+  return value;
+}
+
+std::string Conversation::own_value() {
+  std::string value = own_name();
   if (value.size() < options_.value_bytes) value += ' ';
   while (value.size() < options_.value_bytes) value += 'x';
   return value;
@@ -176,8 +181,17 @@ checker::Value as_flag(const resp::Value& value) {
 }
 
 checker::Value as_popped(const resp::Value& value) {
-  if (value.elements.size() != 2) return {};
+  if (value.elements.size() < 2) return {};
   return as_text(value.elements[1]);
+}
+
+checker::Value as_entries(const resp::Value& value) {
+  std::vector<checker::Value> list;
+  for (const resp::Value& entry : value.elements) {
+    list.push_back(as_text(entry.elements.at(0)));
+    list.push_back(as_text(entry.elements.at(1).elements.at(1)));
+  }
+  return checker::Value::of(std::move(list));
 }
 
 }  // namespace coterie::workload

@@ -37,6 +37,12 @@ class Conversation : public Script {
 
  protected:
   using Words = std::vector<std::string>;
+  // A command, and the operation that it is.
+  struct Draft {
+    Words words;
+    checker::Call call;
+    checker::Value (*reading)(const resp::Value&);  // of the reply
+  };
 
   // The first command of a conversation, drawn from random().
   virtual Words begin() = 0;
@@ -56,7 +62,8 @@ class Conversation : public Script {
 
   const ScriptOptions& options() const { return options_; }
   Random& random() { return random_; }  // of this conversation
-  std::string own_value();              // a new one; unique among all clients
+  std::string own_name();               // a new one; unique among all clients
+  std::string own_value();              // the same, padded
   std::string some_key(std::string_view prefix);
   void record(checker::Operation operation) { history_.push_back(std::move(operation)); }
   // The operation that `heard` ended. `result` counts for Outcome::ok only.
@@ -85,11 +92,6 @@ class SingleCommand : public Conversation {
   using Conversation::Conversation;
 
  protected:
-  struct Draft {
-    Words words;
-    checker::Call call;
-    checker::Value (*reading)(const resp::Value&);  // of the reply
-  };
   virtual Draft draw() = 0;
 
   Words begin() final;
@@ -100,10 +102,12 @@ class SingleCommand : public Conversation {
 };
 
 // Readings of replies.
-checker::Value as_text(const resp::Value& value);    // bulk, integer or null
-checker::Value as_list(const resp::Value& value);    // of texts, maps and sets included
-checker::Value as_done(const resp::Value& value);    // "OK", whatever was said
-checker::Value as_flag(const resp::Value& value);    // "1" unless it is null or 0
-checker::Value as_popped(const resp::Value& value);  // the item of BLPOP's [key, item]
+checker::Value as_text(const resp::Value& value);  // bulk, integer or null
+checker::Value as_list(const resp::Value& value);  // of texts, maps and sets included
+checker::Value as_done(const resp::Value& value);  // "OK", whatever was said
+checker::Value as_flag(const resp::Value& value);  // "1" unless it is null or 0
+checker::Value as_popped(
+    const resp::Value& value);  // the item of BLPOP's [key, item], or BZPOPMIN's
+checker::Value as_entries(const resp::Value& value);  // of a stream: id, first value, id ...
 
 }  // namespace coterie::workload

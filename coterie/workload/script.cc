@@ -10,7 +10,8 @@ namespace coterie::workload {
 
 namespace {
 constexpr std::array<std::string_view, kinds> names = {
-    "strings", "sets", "hashes", "queue", "once", "lock", "transfer", "expiry", "pubsub", "watch"};
+    "strings", "sets",   "hashes", "queue",   "once",       "lock", "transfer",
+    "expiry",  "pubsub", "watch",  "streams", "priorities", "lua",  "mixed"};
 }
 
 std::string_view kind_name(Kind kind) { return names[static_cast<size_t>(kind)]; }
@@ -23,7 +24,7 @@ std::optional<Kind> kind_of(std::string_view name) {
 }
 
 bool offered(Kind kind, bool plain_redis) {
-  return !plain_redis || (kind != Kind::once && kind != Kind::lock);
+  return !plain_redis || (kind != Kind::once && kind != Kind::lock && kind < Kind::streams);
 }
 
 std::unique_ptr<Script> make_script(const ScriptOptions& options) {
@@ -47,6 +48,14 @@ std::unique_ptr<Script> make_script(const ScriptOptions& options) {
       return expiry_script(options);
     case Kind::watch:
       return watch_script(options);
+    case Kind::streams:
+      return streams_script(options);
+    case Kind::priorities:
+      return priorities_script(options);
+    case Kind::lua:
+      return lua_script(options);
+    case Kind::mixed:
+      return mixed_script(options);
     case Kind::pubsub:
       return options.client % 2 == 0 ? publisher_script(options) : subscriber_script(options);
   }

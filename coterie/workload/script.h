@@ -73,18 +73,22 @@ class Script {
 
 // The kinds of clients there are; docs/testing.md has them in words.
 enum class Kind : uint8_t {
-  strings,   // GET, SET, DEL, INCR, APPEND, SETNX, SET IFEQ on few keys
-  sets,      // SADD, SREM, SISMEMBER, SMEMBERS; ZADD, ZREM, ZSCORE
-  hashes,    // HSET, HGET, HDEL, HGETALL
-  queue,     // RPUSH of unique items, LPOP, BLPOP
-  once,      // ONCE client n INCR, repeated until it is answered
-  lock,      // SET NX PX TOKEN, FENCE, DELIFEQ
-  transfer,  // WATCH, GET, MULTI, EXEC between accounts
-  expiry,    // SET PX and GET: there until its time is over, then gone
-  pubsub,    // SUBSCRIBE by some, PUBLISH by others: what arrives comes in one order
-  watch,     // WATCH, MULTI, EXEC about a key that comes and goes
+  strings,     // GET, SET, DEL, INCR, APPEND, SETNX, SET IFEQ on few keys
+  sets,        // SADD, SREM, SISMEMBER, SMEMBERS; ZADD, ZREM, ZSCORE
+  hashes,      // HSET, HGET, HDEL, HGETALL
+  queue,       // RPUSH of unique items, LPOP, BLPOP
+  once,        // ONCE client n INCR, repeated until it is answered
+  lock,        // SET NX PX TOKEN, FENCE, DELIFEQ
+  transfer,    // WATCH, GET, MULTI, EXEC between accounts
+  expiry,      // SET PX and GET: there until its time is over, then gone
+  pubsub,      // SUBSCRIBE by some, PUBLISH by others: what arrives comes in one order
+  watch,       // WATCH, MULTI, EXEC about a key that comes and goes
+  streams,     // XADD, with IDMP too; XREAD and XREADGROUP, which may wait; XACK, XPENDING
+  priorities,  // ZADD of unique items, ZPOPMIN, BZPOPMIN
+  lua,         // EVAL, EVALSHA and EVAL_RO on two counters; some scripts are undone
+  mixed,       // many other commands, after which the replicas must be alike
 };
-inline constexpr size_t kinds = static_cast<size_t>(Kind::watch) + 1;
+inline constexpr size_t kinds = static_cast<size_t>(Kind::mixed) + 1;
 std::string_view kind_name(Kind kind);
 std::optional<Kind> kind_of(std::string_view name);
 
@@ -111,7 +115,8 @@ bool offered(Kind kind, bool plain_redis);
 std::unique_ptr<Script> make_script(const ScriptOptions& options);
 
 // Reads all that the other scripts may have written, once; for the end, when all is quiet: what was
-// acknowledged must be there.
-std::unique_ptr<Script> closing_reads(const ScriptOptions& options, uint32_t clients);
+// acknowledged must be there. `present`: the kinds of those clients.
+std::unique_ptr<Script> closing_reads(const ScriptOptions& options, uint32_t clients,
+                                      const std::set<Kind>& present);
 
 }  // namespace coterie::workload

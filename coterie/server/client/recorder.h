@@ -36,6 +36,9 @@ class Recorder final : public state::Observer {
   void resume(state::ObservedCall& call) override;
   void refused(const state::CommandDefinition& command, std::string_view error) override;
   void logged(std::string_view text) override;
+  void failed_late(const state::CommandDefinition& command) override {
+    ++statistics.of(command).failed;
+  }
 
   // A connection has executed a command by itself.
   void executed_locally(const Connection& client, const state::ObservedCall& call, bool failed);

@@ -3,6 +3,7 @@
 // when one of its keys has been added to.
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/numbers.h"
@@ -101,7 +102,10 @@ void take_one(Execution& x, ValueType type, End end) {
 }
 void blpop(Execution& x) { take_one(x, ValueType::list, End::first); }
 void brpop(Execution& x) { take_one(x, ValueType::list, End::last); }
-void bzpopmin(Execution& x) { take_one(x, ValueType::sorted_set, End::first); }
+void bzpopmin(Execution& x) {
+  take_one(x, ValueType::sorted_set,
+           COTERIE_MUTANT("bzpopmin-takes-highest") ? End::last : End::first);
+}
 void bzpopmax(Execution& x) { take_one(x, ValueType::sorted_set, End::last); }
 
 std::optional<End> parse_end(std::string_view word, std::string_view first, std::string_view last) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/stream_handlers.h"
 
@@ -185,7 +186,8 @@ Result<void> xadd(Execution& x) {
       content_name = name_of_content(request.fields);
       request.message = {content_name.data(), content_name.size()};
     }
-    if (const auto known = before.producers.find(request.producer, request.message, x.now_ms())) {
+    const auto known = before.producers.find(request.producer, request.message, x.now_ms());
+    if (known && !COTERIE_MUTANT("idmp-adds-again")) {
       ++edit.change_unwatched().stream().change().producers.duplicates;
       write_id(x.reply(), *known);
       return {};

@@ -118,8 +118,10 @@ Result<void> xpending(Execution& x) {
   if (x.argc() > 2) COTERIE_CHECK(assign(query, parse_pending_query(x)));
   COTERIE_TRY(group, require_group(x));
   if (query) {
+    if (query->idle_ms_least > 0) x.note_work(4 * group->pending().size());
     x.reply_large<PendingEntriesReply>(*group, *query, x.now_ms());
   } else {
+    x.note_work(group->consumers().size());
     write_pending_summary(x.reply(), *group);
   }
   return {};
@@ -255,6 +257,7 @@ Result<uint64_t> parse_full(const Execution& x) {
 Result<void> xinfo_stream(Execution& x) {
   COTERIE_TRY(found, require_stream(x));
   const Stream& stream = *found;
+  x.note_work(stream.producers.messages().size());  // the producers are counted
   ReplyBuilder& reply = x.reply();
   if (x.argc() == 1) {
     write_counters(reply, stream, x.now_ms(), 3);

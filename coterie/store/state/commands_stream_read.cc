@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/stream_handlers.h"
 
 namespace coterie::state {
@@ -117,17 +118,15 @@ class StreamsReply final : public LargeReply {
   std::optional<EntriesReply> current_;
 };
 
-StreamId last_id_of(const Stream* stream) {
-  return stream == nullptr ? StreamId{} : stream->last_id;
-}
-
 // REQUIRES: the request has been made to wait
 void resolve_last_ids(Execution& x, const ReadRequest& request) {
   std::vector<std::string> args(x.args().begin(), x.args().end());
   const std::span<std::string> ids = std::span(args).last(request.ids.size());
   for (size_t i = 0; i < ids.size(); ++i) {
     if (ids[i] != "$") continue;
-    const StreamId last = last_id_of(*find_stream(x, request.keys[i]));
+    const Stream* stream = *find_stream(x, request.keys[i]);
+    const bool from_start = stream == nullptr || COTERIE_MUTANT("xread-waits-from-start");
+    const StreamId last = from_start ? StreamId{} : stream->last_id;
     ids[i] = fmt::format("{}-{}", last.ms, last.sequence);
   }
   x.wait_with(std::move(args));
@@ -254,6 +253,8 @@ Result<void> xreadgroup(Execution& x) {
     parts.bulk(request.keys[i]);
     if (wants_new) {
       deliver_new(edit, request.acknowledged ? nullptr : &consumer, count, x.now_ms(), parts);
+      if (COTERIE_MUTANT("woken-group-stays") && x.serving_key())
+        edit.group().last_delivered = *unread.first.previous();
     } else {
       deliver_again(edit, consumer, *ids[i].next(), request.count, x.now_ms(), parts);
     }

@@ -269,6 +269,8 @@ void Executor::ask_again(Waiter waiter, std::string_view key) {
     COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
     return;
   }
+  const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
+  if (own && reply.view().starts_with('-')) state_.observer->failed_late(*definition);
   answer(waiter, reply.take());
 }
 

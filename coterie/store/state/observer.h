@@ -48,6 +48,8 @@ class Observer {
   virtual void refused(const CommandDefinition& command, std::string_view error) = 0;
   // A script has called redis.log. `text` is any bytes.
   virtual void logged(std::string_view text) = 0;
+  // A command of this node that has waited is answered with an error.
+  virtual void failed_late(const CommandDefinition& command) = 0;
 
   // What follows belongs to this request.
   void set_origin(const RequestOrigin& origin) {

@@ -37,7 +37,7 @@ struct Rate {
 };
 
 constexpr Rate rates[] = {
-    {" linsert lpos lrem xpending ", Extent::values, 1},
+    {" linsert lpos lrem ", Extent::values, 1},
     {" bitcount bitpos bitop copy digest zrangestore ", Extent::values, 4},
     {" geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro ",
      Extent::keys, 1'000},

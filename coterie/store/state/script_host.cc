@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/store/script/shebang.h"
 #include "coterie/store/state/activity.h"
@@ -237,7 +238,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const bool exceeded = outcome.ending != script::Ending::answered;
   budget.note(outcome.steps, exceeded);
   if (!exceeded) return x.reply().raw(outcome.reply.view());
-  host.roll_back();
+  if (!COTERIE_MUTANT("script-not-undone")) host.roll_back();
   x.reply().error(overrun_error(outcome.ending, invocation.steps_max, setting));
 }
 

@@ -232,6 +232,8 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
   record.value = Value(static_cast<ValueType>(type));
   if (record.value.is(ValueType::string) && elements_missing != 1)
     return tl::unexpected(malformed("a malformed key"));
+  if (record.value.is(ValueType::stream) && state.feature_level < 4)
+    return tl::unexpected(malformed("a stream where there can be none"));
   if (timed_hash && (!record.value.is(ValueType::hash) || state.feature_level < 4))
     return tl::unexpected(malformed("deadlines of fields where there can be none"));
   if (state.keyspace.find(db, KeyPlace(record.key.view()), INT64_MIN) != nullptr) {

@@ -329,7 +329,8 @@ void SnapshotSource::Impl::put_fence(FrameWriter& frame) {
 }
 
 void SnapshotSource::Impl::put_script(FrameWriter& frame) {
-  if (rank < state.scripts.size()) return state.scripts.write(rank++, frame);
+  if (rank < state.scripts.size() && !COTERIE_MUTANT("snapshot-without-scripts"))
+    return state.scripts.write(rank++, frame);
   if (part < state.libraries.size()) return state.libraries.write(part++, frame);
   go_on(Stage::creations);
 }

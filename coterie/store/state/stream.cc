@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/value_stream.h"
 
 namespace coterie::state {
@@ -142,6 +143,7 @@ bool read_block(FrameReader& in, Stream& stream) {
   block.last_added = read_id(in);
   block.entries = in.get<uint32_t>();
   block.added = in.get<uint32_t>();
+  if (COTERIE_MUTANT("snapshot-without-trimmed")) block.added = block.entries;
   block.redis_bytes = in.get<uint32_t>();
   block.packed = Bytes(in.get_bytes());
   return stream.entries.restore(std::move(block)) &&
@@ -185,6 +187,7 @@ bool read_pending(FrameReader& in, StreamGroup& group) {
   const auto deliveries = in.get<uint64_t>(), rank = in.get<uint64_t>();
   if (delivered_ms < 0 || rank >= group.consumers().size() || group.pending().find(id) != nullptr)
     return false;
+  if (COTERIE_MUTANT("snapshot-without-pending")) return true;
   const Bytes consumer = group.consumers().at(rank)->name;
   group.assign(id, group.consumer(consumer.view()), delivered_ms, deliveries);
   return true;

@@ -115,8 +115,9 @@ TEST_F(Streams, AnEntryWakesAllReadersAndOneConsumerOfAGroup) {
 }
 
 TEST_F(Streams, AConsumerStopsWaitingWhenItsStreamOrGroupGoes) {
-  for (const std::string line : {"DEL s", "SET s text", "FLUSHALL", "RENAME s other", "MOVE s 1",
-                                 "PEXPIRE s 5", "XGROUP DESTROY s g", "RENAME plain s"}) {
+  for (const std::string line :
+       {"DEL s", "SET s text", "FLUSHALL", "RENAME s other", "MOVE s 1", "SWAPDB 0 1",
+        "PEXPIRE s 5", "XGROUP DESTROY s g", "RENAME plain s"}) {
     ask("FLUSHALL");
     ask("XADD plain 1 f v");
     ask("XGROUP CREATE s g $ MKSTREAM");
@@ -168,6 +169,24 @@ TEST_F(Streams, OnceRepeatsADelivery) {
   ask("XADD s 1 f v");
   for (int i = 0; i < 2; ++i)
     EXPECT_EQ(ask("ONCE client 3 XREADGROUP GROUP g c STREAMS s >"), "s 1-0 f v");
+}
+
+TEST_F(Streams, AScriptPaysForWhatItLooksAtAndIsUndone) {
+  ask("#8 script-steps-max 100000");
+  for (int i = 0; i < 1'000; ++i) ask("XADD s IDMP " + std::to_string(i) + " m * f v");
+  ask("XGROUP CREATE s g 0");
+  ask("XREADGROUP GROUP g c STREAMS s >");
+  const uint64_t digest = record().value.digest();
+  const auto repeat = [&](const std::string& line) {
+    Words words = words_of(line);
+    words.insert(words.begin(), {"EVAL", "for i = 1, 100 do redis.call(unpack(ARGV)) end", "0"});
+    return driver_.run(session_, words);
+  };
+  EXPECT_EQ(repeat("XRANGE s - + COUNT 3"), "_\r\n");
+  for (const char* line :
+       {"XAUTOCLAIM s g other 9999 0", "XPENDING s g IDLE 9999 - + 1", "XINFO STREAM s"})
+    EXPECT_NE(repeat(line).find("undone"), std::string::npos) << line;
+  EXPECT_EQ(record().value.digest(), digest);
 }
 
 TEST_F(Streams, WatchNoticesEntriesAndNotGroups) {
