@@ -25,8 +25,9 @@ function(coterie_precompile target)
     add_library(${shared} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
     target_link_libraries(${shared} PRIVATE PkgConfig::FMT)
     target_compile_options(${shared} PRIVATE ${WITH_OPTIONS})
-    target_precompile_headers(${shared} PRIVATE <algorithm> <deque> <functional> <map> <memory> <optional> <string> <variant>
-                              <vector> <fmt/format.h> <tl/expected.hpp> ${WITH_HEADERS})
+    target_precompile_headers(${shared} PRIVATE <algorithm> <charconv> <deque> <functional> <map> <memory> <optional> <set> <span> <string>
+                              <variant> <vector> <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h>
+                              <tl/expected.hpp> ${WITH_HEADERS})
   endif()
   target_precompile_headers(${target} REUSE_FROM ${shared})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -39,7 +40,7 @@ function(coterie_test name)
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_USES} GTest::gmock GTest::gtest_main)
   # Optimising the tests' own code fully costs more time than it saves.
-  coterie_precompile(${name} SET tests HEADERS <chrono> <filesystem> <fstream> <span> <gmock/gmock.h>
+  coterie_precompile(${name} SET tests HEADERS <chrono> <filesystem> <fstream> <gmock/gmock.h>
                      OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og>)
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
