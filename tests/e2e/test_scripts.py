@@ -15,6 +15,11 @@ def resident_mib(node):
 
 
 class Scripts(ClusterTest):
+    def test_they_run_where_addresses_are_limited(self):
+        cluster = self.cluster(1, start=False)
+        cluster[1].started_by = ["prlimit", f"--as={2 << 30}"]
+        self.assertEqual(cluster.start()[1].client().eval("return 6 * 7", 0), 42)
+
     def test_what_was_loaded_at_the_leader_outlives_it(self):
         cluster = self.cluster()
         leader, follower = cluster.leader(), cluster.followers()[0]

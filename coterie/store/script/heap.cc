@@ -31,18 +31,18 @@ constexpr SizeClass size_class(size_t bytes) {
 }
 
 // Only addresses are reserved: a page takes memory when it is first written.
+// Aligned places are asked for one after the other, since reserving 4 GiB to find one would fail
+// under `ulimit -v`.
 void* map_aligned_range() {
   constexpr size_t alignment = size_t{1} << 32;
-  void* const mapped = mmap(nullptr, alignment + range_bytes, PROT_NONE,
-                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  COTERIE_ASSERT(mapped != MAP_FAILED && "scripts need 5 GiB of addresses: raise ulimit -v");
-  const size_t before = (alignment - Heap::offset_of(mapped)) % alignment;
-  char* const start = static_cast<char*>(mapped) + before;
-  if (before > 0) munmap(mapped, before);
-  munmap(start + range_bytes, alignment - before);
-  const int failed = mprotect(start, range_bytes, PROT_READ | PROT_WRITE);
-  COTERIE_ASSERT(failed == 0);
-  return start;
+  for (uintptr_t wanted = alignment;; wanted += alignment) {
+    void* const mapped = mmap(reinterpret_cast<void*>(wanted), range_bytes, PROT_READ | PROT_WRITE,
+                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    COTERIE_ASSERT(mapped != MAP_FAILED && wanted < uintptr_t{1} << 47 &&
+                   "scripts need 256 MiB of addresses: raise ulimit -v");
+    if (Heap::offset_of(mapped) == 0) return mapped;
+    munmap(mapped, range_bytes);
+  }
 }
 
 }  // namespace
