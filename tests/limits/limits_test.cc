@@ -152,7 +152,8 @@ Group connections() {
        {"sent behind a waiting `BLPOP`", bytes(clients.blocked_input_bytes_max), "closed",
         "it may wait for ever"},
        {"all that waits for clients to read or to say `EXEC`", bytes(clients.clients_bytes_max),
-        "the client with the most is closed", "memory is for data; Redis: `maxmemory-clients`"},
+        "the client with the most is closed",
+        "memory is for data; `maxmemory-clients` sets it, also as a share of `maxmemory`"},
        {"incomplete requests of all clients", bytes(clients.input.total_bytes_max),
         "one large request is read at a time",
         "many clients that begin large requests must not fill the memory"},
@@ -316,7 +317,7 @@ Group cluster() {
 }
 
 // A field that is added to one of these wants a row above, and a new number here.
-static_assert(boost::pfr::tuple_size_v<server::ConnectionLimits> == 19);
+static_assert(boost::pfr::tuple_size_v<server::ConnectionLimits> == 20);
 static_assert(boost::pfr::tuple_size_v<server::ClientLimits> == 6);
 static_assert(boost::pfr::tuple_size_v<http::HttpLimits> == 4);
 
