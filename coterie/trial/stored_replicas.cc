@@ -61,6 +61,10 @@ void StoredReplicas::took_effect(Directory& directory, const sim::DiskEffect& ef
     case sim::DiskOperation::remove:
       return removed(directory, effect.name);
     case sim::DiskOperation::create:
+      // A start removes a segment that was half prepared, and its number is used again.
+      if (const auto segment = store::segment_sequence(effect.name))
+        replicas_[directory.replica].removed_segments.erase(*segment);
+      return;
     case sim::DiskOperation::read:
       return;
   }
