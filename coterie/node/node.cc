@@ -228,6 +228,7 @@ void Node::deliver_answers() {
                    std::make_move_iterator(more.end()));
   }
   for (auto& [ticket, reply] : answers) sink_.on_reply(ticket, std::move(reply));
+  first_request_at_.reset();  // last, since an answer may lead to a request
 }
 
 void Node::set_wake() {
@@ -238,11 +239,17 @@ void Node::set_wake() {
   world_.wake_at(next);
 }
 
+// The timeouts of a turn's requests count from the first: the clocks cost a twentieth of a GET.
+Now Node::time_of_requests() {
+  if (!first_request_at_) first_request_at_ = world_.now();
+  return *first_request_at_;
+}
+
 Ticket Node::write(const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args) {
   const Ticket ticket = next_ticket_++;
   if (replica_) {
-    replica_->write(ticket, definition, db, args);
+    replica_->write(ticket, definition, db, args, time_of_requests());
   } else {
     early_.submit(ticket, definition, db, args, EarlyRequest::Way::write, world_.now());
   }
@@ -253,7 +260,7 @@ Ticket Node::read(const state::CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, bool stale) {
   const Ticket ticket = next_ticket_++;
   if (replica_) {
-    replica_->read(ticket, definition, db, args, stale);
+    replica_->read(ticket, definition, db, args, stale, time_of_requests());
   } else {
     const auto way = stale ? EarlyRequest::Way::stale_read : EarlyRequest::Way::read;
     early_.submit(ticket, definition, db, args, way, world_.now());

@@ -123,6 +123,7 @@ class Node : public world::Process, public Gateway {
   void stop_if_misplaced();
   void check_disks();
   void deliver_answers();
+  Now time_of_requests();
   void drive_shut_down();
   void ask_early_requests();
   void set_wake();
@@ -139,7 +140,8 @@ class Node : public world::Process, public Gateway {
   std::unique_ptr<Replica> replica_;
   std::map<NodeId, Peer> peers_;
   Ticket next_ticket_ = 1;
-  EarlyRequests early_;  // what is asked before there is a replica
+  std::optional<Now> first_request_at_;  // of this turn
+  EarlyRequests early_;                  // what is asked before there is a replica
   Questions questions_{world_, sink_};
   Instant hello_at_{0};
   bool disk_full_ = false;

@@ -211,10 +211,10 @@ void Node::ask_early_requests() {
   for (const EarlyRequest& early : early_.take()) {
     const std::vector<std::string_view> args(early.args.begin(), early.args.end());
     if (early.way == EarlyRequest::Way::write) {
-      replica_->write(early.ticket, *early.definition, early.db, args);
+      replica_->write(early.ticket, *early.definition, early.db, args, world_.now());
     } else {
       const bool stale = early.way == EarlyRequest::Way::stale_read;
-      replica_->read(early.ticket, *early.definition, early.db, args, stale);
+      replica_->read(early.ticket, *early.definition, early.db, args, stale, world_.now());
     }
   }
 }

@@ -95,13 +95,13 @@ Replica::Replica(world::World& world, store::Log& log, raft::Recovered&& recover
 void Replica::step(raft::Input&& input) { raft_.step(std::move(input), world_.now(), effects_); }
 
 void Replica::write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
-                    std::span<const std::string_view> args) {
-  session_.submit(ticket, definition, db, args, world_.now());
+                    std::span<const std::string_view> args, Now now) {
+  session_.submit(ticket, definition, db, args, now);
 }
 
 void Replica::read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
-                   std::span<const std::string_view> args, bool stale) {
-  reads_.submit(ticket, definition, db, args, stale, world_.now());
+                   std::span<const std::string_view> args, bool stale, Now now) {
+  reads_.submit(ticket, definition, db, args, stale, now);
 }
 
 void Replica::cancel(Ticket ticket) {

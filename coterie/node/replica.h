@@ -65,9 +65,9 @@ class Replica {
                                         const ReplicaOptions& options, Callbacks callbacks);
 
   void write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
-             std::span<const std::string_view> args);
+             std::span<const std::string_view> args, Now now);
   void read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
-            std::span<const std::string_view> args, bool stale);
+            std::span<const std::string_view> args, bool stale, Now now);
   void cancel(Ticket ticket);
   bool unblock(Ticket ticket);
   void save(Ticket ticket);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/base/codec.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/numbers.h"
@@ -39,12 +40,12 @@ std::optional<std::string_view> bytes_at(Execution& x, std::string_view key) {
 // REQUIRES: the key is absent or holds a string
 template <class Change>
 void change_bytes(Execution& x, uint64_t size, Change&& change) {
-  if (x.find(x.arg(0)) == nullptr) {
+  Edit edit = x.edit_bytes(x.arg(0), size - std::min<uint64_t>(size, 9), 9);
+  if (!edit) {
     std::string fresh(size, '\0');
     change(fresh.data());
     return x.put(x.arg(0), Value(fresh));
   }
-  Edit edit = x.edit_bytes(x.arg(0), size - std::min<uint64_t>(size, 9), 9);
   Bytes& bytes = edit.change().string();
   if (bytes.size() < size) bytes.append(std::string(size - bytes.size(), '\0'));
   change(bytes.mutable_data());
@@ -111,6 +112,8 @@ uint64_t ones(std::string_view bytes, BitRange range) {
   uint64_t count = 0;
   for (; range.first < range.end && range.first % 8 != 0; ++range.first)
     count += bit_at(bytes, range.first);
+  for (; range.first + 64 <= range.end; range.first += 64)
+    count += static_cast<uint64_t>(std::popcount(load_le<uint64_t>(&bytes[range.first / 8])));
   for (; range.first + 8 <= range.end; range.first += 8)
     count += static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(bytes[range.first / 8])));
   for (; range.first < range.end; ++range.first) count += bit_at(bytes, range.first);
@@ -120,7 +123,7 @@ uint64_t ones(std::string_view bytes, BitRange range) {
 void bitcount(Execution& x) {
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes) return;
-  if (x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
+  if (bytes->empty() && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
   if (x.argc() == 2) return x.reply().error(errors::syntax);
   BitRange range{0, bytes->size() * 8};
   if (x.argc() > 1) {

@@ -1,5 +1,6 @@
-// Commands on HyperLogLogs (hyperloglog.h). Each works on a copy and stores that at its end, so a
+// Commands on HyperLogLogs (hyperloglog.h). They work on a copy and store that at the end, so a
 // value that turns out to be damaged stays as it was.
+#include <algorithm>
 #include <set>
 
 #include <fmt/format.h>
@@ -60,13 +61,30 @@ std::optional<Union> union_of_keys(Execution& x) {
   return all;
 }
 
+// A dense one cannot turn out to be damaged, so its 12 KiB need no copy. Returns whether it changed.
+bool add_in_place(Execution& x, const char* dense, std::span<const std::string_view> elements) {
+  const auto changes = [&](std::string_view one) { return HyperLogLog::changes_dense(dense, one); };
+  if (std::ranges::none_of(elements, changes)) return false;
+  Edit edit = x.edit(x.arg(0));
+  char* const bytes = edit.change().string().mutable_data();
+  for (const std::string_view element : elements) HyperLogLog::add_to_dense(bytes, element);
+  return true;
+}
+
 void pfadd(Execution& x) {
   auto sketch = open(x, x.find(x.arg(0)));
   if (!sketch) return;
-  for (const std::string_view element : x.args().subspan(1)) sketch->add(element);
-  if (!store(x, x.arg(0), *sketch)) return;
-  if (sketch->changed()) x.notify(EventClass::string, "pfadd", x.arg(0));
-  x.reply().integer(sketch->changed() ? 1 : 0);
+  const auto elements = x.args().subspan(1);
+  bool changed = false;
+  if (sketch->dense()) {
+    changed = add_in_place(x, sketch->bytes().data(), elements);
+  } else {
+    for (const std::string_view element : elements) sketch->add(element);
+    if (!store(x, x.arg(0), *sketch)) return;
+    changed = sketch->changed();
+  }
+  if (changed) x.notify(EventClass::string, "pfadd", x.arg(0));
+  x.reply().integer(changed ? 1 : 0);
 }
 
 // It keeps its estimate in the value, where GET and WATCH see it: so it goes through the log.

@@ -35,6 +35,16 @@ uint64_t murmur_hash(std::string_view bytes) {
   return fold(fold(hash) * factor);
 }
 
+// The index of the register that an element falls on, and the value that it gives it at least.
+std::pair<size_t, uint8_t> register_of(std::string_view element) {
+  const uint64_t hash = murmur_hash(element);
+  const int zeros = std::countr_zero(hash >> index_bits | uint64_t{1} << counted_bits);
+  return {hash % HyperLogLog::register_count, static_cast<uint8_t>(zeros + 1)};
+}
+
+// By its sign bit.
+void mark_estimate_stale(char* header) { header[header_bytes - 1] |= '\x80'; }
+
 // Dense: four registers share three bytes, the first in the lowest bits.
 uint32_t group_of(const char* dense, size_t index) {
   const auto* group = reinterpret_cast<const uint8_t*>(dense) + header_bytes + index / 4 * 3;
@@ -151,10 +161,13 @@ HyperLogLog::HyperLogLog(std::string_view bytes, size_t sparse_bytes_max)
 
 bool HyperLogLog::dense() const { return bytes()[encoding_at] == encoding_dense; }
 
-std::string& HyperLogLog::change() { return changed() ? copy_ : copy_.assign(original_); }
+std::string& HyperLogLog::change() {
+  if (changed()) return copy_;
+  copy_.reserve(original_.size() + 4);  // what a run grows by when it is split
+  return copy_.assign(original_);
+}
 
-// By its sign bit.
-void HyperLogLog::forget_estimate() { change()[header_bytes - 1] |= '\x80'; }
+void HyperLogLog::forget_estimate() { mark_estimate_stale(change().data()); }
 
 // Calls visit(index of its first register, run).
 template <class Visit>
@@ -171,9 +184,20 @@ void HyperLogLog::visit_runs(Visit&& visit) {
 }
 
 void HyperLogLog::add(std::string_view element) {
-  const uint64_t hash = murmur_hash(element);
-  const int zeros = std::countr_zero(hash >> index_bits | uint64_t{1} << counted_bits);
-  raise(hash % register_count, static_cast<uint8_t>(zeros + 1));
+  const auto [index, value] = register_of(element);
+  raise(index, value);
+}
+
+bool HyperLogLog::changes_dense(const char* dense, std::string_view element) {
+  const auto [index, value] = register_of(element);
+  return dense_register(dense, index) < value;
+}
+
+void HyperLogLog::add_to_dense(char* dense, std::string_view element) {
+  const auto [index, value] = register_of(element);
+  if (dense_register(dense, index) >= value) return;
+  set_dense_register(dense, index, value);
+  mark_estimate_stale(dense);
 }
 
 void HyperLogLog::raise_to(const Registers& registers) {

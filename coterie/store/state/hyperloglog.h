@@ -18,6 +18,9 @@ class HyperLogLog {
 
   static bool has_header(std::string_view bytes);
   static int64_t estimate_of(const Registers& registers);
+  // add() in place, and whether it would change anything. REQUIRES: the bytes of a dense() one
+  static void add_to_dense(char* dense, std::string_view element);
+  static bool changes_dense(const char* dense, std::string_view element);
 
   // Without elements; it counts as changed. It becomes dense rather than grow beyond that size.
   explicit HyperLogLog(size_t sparse_bytes_max);

@@ -8,22 +8,32 @@ namespace coterie::state {
 namespace {
 
 // CRC16 with polynomial x^16 + x^12 + x^5 + 1, initial value 0, most significant bit first
-// (XMODEM).
-constexpr std::array<uint16_t, 256> make_table() {
-  std::array<uint16_t, 256> table{};
+// (XMODEM). Table n has the CRC of a byte with n zero bytes behind it, so that four bytes are looked
+// up side by side ("slicing").
+using Tables = std::array<std::array<uint16_t, 256>, 4>;
+constexpr Tables make_tables() {
+  Tables tables{};
   for (unsigned byte = 0; byte < 256; ++byte) {
     unsigned crc = byte << 8;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc & 0x8000u) != 0 ? (crc << 1) ^ 0x1021u : crc << 1;
-    table[byte] = static_cast<uint16_t>(crc);
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit)
+        crc = (crc & 0x8000u) != 0 ? (crc << 1) ^ 0x1021u : crc << 1;
+      table[byte] = static_cast<uint16_t>(crc);
+    }
   }
-  return table;
+  return tables;
 }
-constexpr std::array<uint16_t, 256> table = make_table();
+constexpr Tables tables = make_tables();
 
 uint16_t crc16(std::string_view bytes) {
+  const auto at = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
   unsigned crc = 0;
-  for (char c : bytes)
-    crc = ((crc << 8) ^ table[((crc >> 8) ^ static_cast<unsigned char>(c)) & 0xffu]) & 0xffffu;
+  for (; bytes.size() >= 4; bytes.remove_prefix(4)) {
+    crc = tables[3][at(0) ^ (crc >> 8)] ^ tables[2][at(1) ^ (crc & 0xffu)] ^ tables[1][at(2)] ^
+          tables[0][at(3)];
+  }
+  for (size_t i = 0; i < bytes.size(); ++i)
+    crc = ((crc << 8) ^ tables[0][at(i) ^ (crc >> 8)]) & 0xffffu;
   return static_cast<uint16_t>(crc);
 }
 
