@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/random.h"
 #include "coterie/store/state/execution.h"
 #include "coterie/store/state/reply_value.h"
 
@@ -43,7 +44,7 @@ class CommandRunner {
     context.published = &published;
     context.pushed = &pushed;
     context.now_ms = now_ms;
-    context.chance = revision.value;
+    context.chance = mix_seed(revision.value, static_cast<uint64_t>(now_ms));
     context.may_block = may_block && !serving_key && definition->kind == CommandClass::blocking;
     context.serving_key = serving_key;
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
