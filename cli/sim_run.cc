@@ -25,6 +25,7 @@ constexpr const char* who = "coterie sim";
 picture::Run picture_of(trial::Recording& recording, const trial::TrialReport& report,
                         const trial::Plan& plan, const OneRun& what) {
   std::vector<picture::ClientOperation> operations;
+  operations.reserve(report.history.size());
   for (size_t i = 0; i < report.history.size(); ++i)
     operations.push_back({report.history[i], static_cast<uint32_t>(report.nodes[i].value)});
   picture::Verdict verdict;

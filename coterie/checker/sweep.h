@@ -165,6 +165,7 @@ class Sweep {
     }
     std::sort(ranks.begin(), ranks.end());
     std::vector<Config> best;
+    best.reserve(plan_.width);
     for (size_t i = 0; i < plan_.width; ++i) best.push_back(now_[ranks[i].second]);
     now_ = std::move(best);
     narrowed_ = truncated_ = true;

@@ -74,6 +74,7 @@ std::string network_svg(const Network& network, const PlotSize& size) {
              SvgWriter::Anchor::middle);
   }
   std::vector<std::string> notes;
+  notes.reserve(network.notes.size());
   for (const std::string& note : network.notes) notes.push_back(readable(note));
   const double end = top + row_px * static_cast<double>(rows_of(network) - 1) + radius_px;
   const double bottom = draw_notes(svg, notes, size.width, end + margin_px);
