@@ -84,6 +84,7 @@ class Drawer {
   // Of the violated operations the last.
   Span decisive() const {
     std::vector<const checker::Operation*> last;
+    last.reserve(accused_.size());
     for (const size_t i : accused_) last.push_back(&run_.history[i]);
     std::stable_sort(last.begin(), last.end(),
                      [](const auto* a, const auto* b) { return a->called_ns < b->called_ns; });

@@ -312,6 +312,7 @@ Run torture_target(const Target& target, const LoadOptions& load,
     scripts = redis_scripts(load, true);
   } else {
     std::vector<uint16_t> ports;
+    ports.reserve(target.nodes.size());
     for (const client::RedisUrl& node : target.nodes) ports.push_back(node.port);
     drivers = [seed = load.seed, ports](uint32_t client) {
       return std::make_unique<EtcdDriver>(ports, mix_seed(mix_seed(seed, 5), client));

@@ -48,6 +48,7 @@ std::string held_line(uint32_t client, uint64_t conversation, const PlannedConve
 // The lines that begin with a time, in their order.
 std::vector<std::string> timed_lines(const Plan& plan) {
   std::vector<std::pair<Duration, std::string>> timed;
+  timed.reserve(plan.faults.size());
   for (const PlannedFault& fault : plan.faults) timed.emplace_back(fault.at, describe(fault));
   for (const auto& [number, client] : plan.clients) {
     for (const auto& [conversation, held] : client.held)

@@ -23,6 +23,7 @@ std::vector<Read> all_reads(const ScriptOptions& options, uint32_t clients) {
   const auto named = [](std::string_view prefix, uint64_t n) {
     return fmt::format("{}{}", prefix, n);
   };
+  reads.reserve(options.keys);
   for (uint64_t n = 0; n < options.keys; ++n) reads.push_back(get(named(string_prefix, n)));
   reads.push_back(get(fmt::format("{}cell", string_prefix)));
   for (uint64_t n = 0; n < 2; ++n) reads.push_back(get(named(counter_prefix, n)));

@@ -169,6 +169,7 @@ checker::Value as_text(const resp::Value& value) {
 
 checker::Value as_list(const resp::Value& value) {
   std::vector<checker::Value> list;
+  list.reserve(value.elements.size());
   for (const resp::Value& element : value.elements) list.push_back(as_text(element));
   return checker::Value::of(std::move(list));
 }

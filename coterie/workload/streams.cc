@@ -17,6 +17,7 @@ checker::Value as_read(const resp::Value& value) {
 
 checker::Value as_pending_ids(const resp::Value& value) {
   std::vector<checker::Value> ids;
+  ids.reserve(value.elements.size());
   for (const resp::Value& row : value.elements) ids.push_back(as_text(row.elements.at(0)));
   return checker::Value::of(std::move(ids));
 }

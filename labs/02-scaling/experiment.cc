@@ -50,6 +50,7 @@ Found observe_all(const lab::Setup& setup) {
 
 std::vector<Speedup> speedups(const std::vector<double>& seconds) {
   std::vector<Speedup> points;
+  points.reserve(seconds.size());
   for (size_t i = 0; i < seconds.size(); ++i)
     points.push_back({static_cast<double>(tried[i]), seconds.front() / seconds[i]});
   return points;
@@ -57,6 +58,7 @@ std::vector<Speedup> speedups(const std::vector<double>& seconds) {
 
 std::vector<double> uneven_s(const Found& found) {
   std::vector<double> seconds;
+  seconds.reserve(found.scattered.size());
   for (const Finished& one : found.scattered) seconds.push_back(one.seconds.mean());
   return seconds;
 }

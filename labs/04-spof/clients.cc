@@ -130,6 +130,7 @@ Told tell_outage(const RaftServiceOptions& options) {
   const Duration around = options.timeout * 4 / 5, pause = options.timeout / 5;
   const Duration glance = options.timeout / 300;  // between two looks at the clients
   std::vector<Client> clients;
+  clients.reserve(many);
   for (uint32_t i = 0; i < many; ++i)
     clients.emplace_back(i + 1, pause, cluster.now() + pause * i / many);
   const auto run_until = [&](const auto& condition) {

@@ -150,6 +150,7 @@ Row alike_row(size_t replicas, bool nearest, uint64_t runs, uint64_t seed) {
   lab::Sample sample;
   for (uint64_t run = 0; run < runs; ++run) {
     std::vector<double> answers;
+    answers.reserve(others);
     for (size_t i = 0; i < others; ++i) answers.push_back(random.exponential(1));
     sample.add(nearest ? *std::min_element(answers.begin(), answers.end())
                        : commit_ms(std::move(answers)));

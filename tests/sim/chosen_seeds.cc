@@ -109,6 +109,7 @@ std::vector<SeedRun> choose(std::vector<SeedRun> runs, size_t most) {
   };
   while (chosen.size() < most && !runs.empty()) {
     std::vector<size_t> gains;
+    gains.reserve(runs.size());
     for (const SeedRun& run : runs) gains.push_back(adds(run));
     const auto best = std::max_element(gains.begin(), gains.end());
     if (*best == 0) break;

@@ -116,6 +116,7 @@ class FakeGateway : public node::Gateway {
   }
   std::vector<std::string> lines() const {
     std::vector<std::string> out;
+    out.reserve(asked.size());
     for (const Asked& a : asked) out.push_back(a.way + ": " + a.text);
     return out;
   }

@@ -164,6 +164,7 @@ class OpenedLog {
 
 inline std::vector<std::string> bodies(const std::vector<Entry>& entries) {
   std::vector<std::string> result;
+  result.reserve(entries.size());
   for (const Entry& entry : entries) result.push_back(entry.body().text());
   return result;
 }

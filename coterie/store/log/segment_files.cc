@@ -207,6 +207,7 @@ void SegmentFiles::compact(Index keep_from) {
     low = std::min(low, live[i].low);
     if (low > keep_from) continue;
     std::vector<uint32_t> gone;
+    gone.reserve(i);
     for (size_t j = 0; j < i; ++j) gone.push_back(live[j].sequence);
     live.erase(live.begin(), live.begin() + static_cast<ptrdiff_t>(i));
     impl_->remove_for_good(std::move(gone));

@@ -33,6 +33,7 @@ SimDisk::SimDisk(uint64_t seed, DiskOptions options)
 Result<std::vector<world::FileInfo>> SimDisk::list() {
   COTERIE_ASSERT(recovering_);
   std::vector<world::FileInfo> result;
+  result.reserve(files_.size());
   for (const auto& [name, file] : files_) result.push_back({name, file->size_bytes()});
   return result;
 }
@@ -304,6 +305,7 @@ void SimDisk::fail_next(DiskOperation operation, Fault fault, unsigned count) {
 
 std::vector<std::string> SimDisk::names() const {
   std::vector<std::string> names;
+  names.reserve(files_.size());
   for (const auto& [name, file] : files_) names.push_back(name);
   return names;
 }

@@ -68,6 +68,7 @@ bool Simulation::running(NodeId id) const { return nodes_[position(id)]->running
 
 std::vector<NodeId> Simulation::nodes() const {
   std::vector<NodeId> ids;
+  ids.reserve(positions_.size());
   for (const auto& [id, place] : positions_) ids.push_back(id);
   return ids;
 }

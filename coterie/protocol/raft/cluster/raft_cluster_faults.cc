@@ -210,6 +210,7 @@ NodeId RaftCluster::leader() const {
 
 std::vector<NodeId> RaftCluster::nodes() const {
   std::vector<NodeId> ids;
+  ids.reserve(nodes_.size());
   for (const Node& node : nodes_) ids.push_back(node.options.node);
   return ids;
 }
