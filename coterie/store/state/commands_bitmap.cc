@@ -108,10 +108,29 @@ std::optional<BitRange> parse_bit_range(Execution& x, size_t at, uint64_t size_b
   return BitRange{range.first * unit, (range.first + range.count) * unit};
 }
 
+// std::popcount is a call of a function unless a newer processor is required. This adds neighbouring
+// counts in two words at a time.
+constexpr size_t block_bytes = 128;
+uint64_t ones_in_block(const char* block) {
+  using Pair [[gnu::vector_size(16)]] = uint64_t;
+  Pair sums = {};  // a count in each byte
+  for (size_t at = 0; at < block_bytes; at += sizeof(Pair)) {
+    Pair bits;
+    std::memcpy(&bits, block + at, sizeof bits);
+    bits -= bits >> 1 & 0x5555555555555555u;
+    bits = (bits & 0x3333333333333333u) + (bits >> 2 & 0x3333333333333333u);
+    sums += (bits + (bits >> 4)) & 0x0f0f0f0f0f0f0f0fu;
+  }
+  sums = (sums + (sums >> 8)) & 0x00ff00ff00ff00ffu;
+  return (sums[0] + sums[1]) * 0x0001000100010001u >> 48;
+}
+
 uint64_t ones(std::string_view bytes, BitRange range) {
   uint64_t count = 0;
   for (; range.first < range.end && range.first % 8 != 0; ++range.first)
     count += bit_at(bytes, range.first);
+  for (; range.first + 8 * block_bytes <= range.end; range.first += 8 * block_bytes)
+    count += ones_in_block(&bytes[range.first / 8]);
   for (; range.first + 64 <= range.end; range.first += 64)
     count += static_cast<uint64_t>(std::popcount(load_le<uint64_t>(&bytes[range.first / 8])));
   for (; range.first + 8 <= range.end; range.first += 8)

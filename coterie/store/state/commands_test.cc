@@ -400,6 +400,20 @@ TEST(Scan, OneCallLooksAtABoundedNumberOfKeys) {
   EXPECT_EQ(most, 10'000u);
 }
 
+TEST(BitCount, CountsLongStringsFromAnyBit) {
+  Random random(1);
+  std::string bytes(300, '\xff');
+  while (bytes.size() < 700) bytes += static_cast<char>(random.below(256));
+  CommandRunner r;
+  r.ask({"SET", "k", bytes});
+  int ones = 0;
+  for (size_t bit = bytes.size() * 8; bit-- > 0;) {
+    ones += bytes[bit / 8] >> (7 - bit % 8) & 1;
+    ASSERT_EQ(r.ask({"BITCOUNT", "k", std::to_string(bit), "-1", "BIT"}),
+              ":" + std::to_string(ones));
+  }
+}
+
 TEST(RandomKey, IsTheSameForEqualKeyspacesAndTimes) {
   CommandRunner a, b;
   std::set<std::string> picked;
