@@ -48,7 +48,8 @@ int dial(uint16_t port) {
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   // A refusal is seen when the socket is looked at.
-  static_cast<void>(::connect(socket, reinterpret_cast<sockaddr*>(&address), sizeof address));
+  [[maybe_unused]] const int begun =
+      ::connect(socket, reinterpret_cast<sockaddr*>(&address), sizeof address);
   return socket;
 }
 

@@ -135,6 +135,7 @@ Outcome run_watch(LocalCall& call) {
   COTERIE_ASSERT(revisions != nullptr);
   const std::vector<std::string> keys = [&] {
     std::vector<std::string> names;
+    names.reserve(plan.keys.size());
     for (const WatchedKey& key : plan.keys) names.push_back(key.key);
     return names;
   }();

@@ -160,7 +160,7 @@ class StateGateway : public node::Gateway {
     state::encode_command(command, definition.number, db, args);
     log_.emplace_back(command.view());
     pending_bytes_ += command.size();
-    tickets_[first_number_ + applied_ + log_.size() - 1] = ++last_ticket_;
+    tickets_[first_number + applied_ + log_.size() - 1] = ++last_ticket_;
     return last_ticket_;
   }
   node::Ticket read(const state::CommandDefinition& definition, uint8_t db,
@@ -202,7 +202,7 @@ class StateGateway : public node::Gateway {
   // Applies the oldest write. Its answers wait for deliver().
   void apply_next() {
     observe();
-    const uint64_t number = first_number_ + applied_;
+    const uint64_t number = first_number + applied_;
     const std::string command = std::move(log_.front());
     log_.erase(log_.begin());
     pending_bytes_ -= command.size();
@@ -302,7 +302,7 @@ class StateGateway : public node::Gateway {
 
   int64_t now_ms_ = 1'000;
   SessionId session_;
-  static constexpr uint64_t first_number_ = 1;
+  static constexpr uint64_t first_number = 1;
   uint64_t applied_ = 0;
   node::Ticket last_ticket_ = 0;
   uint64_t pending_bytes_ = 0;

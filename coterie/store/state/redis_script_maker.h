@@ -34,8 +34,8 @@ class RedisScriptMaker {
               "string.match(@s, @p, @i)",
               "string.gsub(@s, @p, @r)",
               "string.gsub(@s, @p, @r, @i)",
-              "(function() local t = {} for a, b in (@s):gmatch(@p) do t[#t + 1] = {a, b} end "
-              "return t end)()",
+              ("(function() local t = {} for a, b in (@s):gmatch(@p) do t[#t + 1] = {a, b} end "
+               "return t end)()"),
               "string.format(@f, @n, @n)",
               "(@s):rep(@i):upper():reverse(), (@s):lower()",
               "tostring(@n), @n .. ''",
@@ -186,8 +186,8 @@ inline const std::vector<std::string> script_corner_cases = {
     "redis.call('eval', '', 0)",
     "redis.call('script', 'none')",
     "redis.call('wait', 0, 0)",
-    "return {redis.call('ping'), redis.call('ping', 1.5), redis.call('echo', 2^53), "
-    "redis.pcall('ping', 1, 2)}",
+    ("return {redis.call('ping'), redis.call('ping', 1.5), redis.call('echo', 2^53), "
+     "redis.pcall('ping', 1, 2)}"),
     "redis.call('select', 1) return {redis.call('incr', 'n'), redis.pcall('select', 16)}",
     "return redis.call('get', 'n')",
     "return redis.call('publish', 'a', 'b')",
@@ -200,8 +200,8 @@ inline const std::vector<std::string> script_corner_cases = {
     "return loadstring('return KEYS')()",
     "return coroutine.wrap(function() coroutine.yield(redis.call('ping')) end)()",
     "coroutine.yield()",
-    "local c = cjson.new() c.encode_sparse_array(true) c.encode_number_precision(2) return "
-    "c.encode({[99] = 1/3})",
+    ("local c = cjson.new() c.encode_sparse_array(true) c.encode_number_precision(2) return "
+     "c.encode({[99] = 1/3})"),
     "local c = cjson.new() c.decode_invalid_numbers(false) return c.decode('01')",
     "return {cmsgpack.unpack_limit(cmsgpack.pack(1, ('x'):rep(300), 3), 2)}",
     "#!lua\nreturn x",
