@@ -12,9 +12,13 @@
 
 namespace coterie::state::snapshot {
 
-// A state of feature level 1 is written in version 1, so that a program that knows no more can read
-// it.
-inline constexpr uint32_t format_version = 2, format_version_of_level_1 = 1;
+// A state is written in the oldest version that can hold its feature level, so that every program
+// that knows the level can read it.
+inline constexpr uint32_t format_version = 3;
+constexpr uint32_t format_version_of(uint16_t feature_level) {
+  if (feature_level >= 5) return 3;
+  return feature_level >= 2 ? 2 : 1;
+}
 
 enum class FrameKind : uint8_t {
   header = 1,       // version and counters; the first frame

@@ -185,7 +185,7 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
   const auto version = in.get<uint32_t>();
-  if (version != snapshot::format_version_of_level_1 && version != snapshot::format_version) {
+  if (version == 0 || version > snapshot::format_version) {
     return fail(Fault::invalid, "snapshot of a format this version does not know");
   }
   state.applied = Index(in.get<uint64_t>());
@@ -196,7 +196,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
   last_waiter = in.get<uint64_t>();
   once_uses = in.get<uint64_t>();
   state.once.restore_uses(once_uses);
-  if (version == snapshot::format_version) {
+  if (version > 1) {
     state.feature_level = in.get<uint16_t>();
     state.creations.begin(Revision(in.get<uint64_t>()));
     if (state.feature_level > feature_level_known) {
@@ -204,7 +204,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
                   "snapshot of feature level " + std::to_string(state.feature_level) +
                       ", written by a newer version: install that version here too");
     }
-    if (in.ok() && state.feature_level < 2)
+    if (in.ok() && version != snapshot::format_version_of(state.feature_level))
       return tl::unexpected(malformed("a level that has another format"));
   }
   begun = true;

@@ -154,7 +154,7 @@ void SnapshotSource::Impl::stream_tail(PayloadBuilder& out, size_t size_bytes) {
 void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   frame.begin(FrameKind::header);
   const bool with_level = state.feature_level > 1;
-  frame.put(with_level ? snapshot::format_version : snapshot::format_version_of_level_1);
+  frame.put(snapshot::format_version_of(state.feature_level));
   frame.put(state.applied.value);
   frame.put(state.applied_term.value);
   frame.put(state.now_ms);
