@@ -508,6 +508,7 @@ void Replica::apply(const Entry& entry) {
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
   for (NodeId node : applied_.unblocked) notify_follower(node);
   if (!applied_.published.empty()) notify_followers();
+  if (COTERIE_MUTANT("messages-in-reverse")) std::ranges::reverse(applied_.published);
   for (const state::Published& published : applied_.published) {
     (published.sharded ? callbacks_.shard_published : callbacks_.published)(published.channel,
                                                                             published.message);

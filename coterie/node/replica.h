@@ -48,7 +48,8 @@ struct ReplicaOptions {
   // Of the log kept in memory, also behind a snapshot, for followers a little behind
   uint64_t keep_log_bytes = 8u << 20;
   uint64_t snapshot_bytes_max = store::snapshot_body_bytes_max;
-  uint64_t entry_bytes = 4u << 20;  // a batch is closed above this
+  size_t snapshot_step_bytes_max = SIZE_MAX;  // tests make steps smaller than SnapshotPace does
+  uint64_t entry_bytes = 4u << 20;            // a batch is closed above this
   uint64_t apply_bytes_a_turn = 512u << 10;
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity

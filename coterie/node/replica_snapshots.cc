@@ -27,7 +27,8 @@ bool Replica::compact(Now now) {
   snapshot_if_due(now);
   snapshot_step_at_ = Instant::never();
   if (!snapshots_.making()) return false;
-  const size_t step_bytes = snapshot_pace_.step(applied_bytes, now.monotonic);
+  const size_t step_bytes =
+      std::min(snapshot_pace_.step(applied_bytes, now.monotonic), options_.snapshot_step_bytes_max);
   if (step_bytes > 0 && !snapshots_.work(step_bytes)) return false;
   if (snapshot_pace_.next_step() <= now.monotonic) return true;
   snapshot_step_at_ = snapshot_pace_.next_step();
@@ -76,7 +77,7 @@ void Replica::on_snapshot_received(const raft::SnapshotPoint& point,
     chunks_from_ = world_.now().monotonic + receive_retry;
     return step(raft::SnapshotInstalled{point, false});
   }
-  to_apply_.clear();
+  if (!COTERIE_MUTANT("deferred-entries-outlive-snapshot")) to_apply_.clear();
   std::erase_if(effects_.committed, [&](const Entry& entry) { return entry.index <= point.index; });
   state->observe_by(state_.observer());
   saves_.installed(state->revision(), world_.now());

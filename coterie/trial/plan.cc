@@ -157,6 +157,7 @@ Knobs draw_knobs(uint64_t seed) {
   knobs.window_kib = some(random, 0.1, 4, 64);
   knobs.turn_items = some(random, 0.2, 1, 8);
   knobs.silence_ms = some(random, 0.2, 50, 400);
+  if (knobs.snapshot_log_kib != 0) knobs.snapshot_step_bytes = some(random, 0.3, 256, 4'096);
   return knobs;
 }
 

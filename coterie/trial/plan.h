@@ -28,9 +28,10 @@ struct Knobs {
   uint64_t snapshot_log_kib = 0;  // log that makes a snapshot due
   uint64_t keep_log_kib = 0;      // of it kept behind a snapshot
   uint64_t snapshot_chunk_bytes = 0;
-  uint64_t entry_bytes = 0;         // a batch is closed above this
-  uint64_t append_bytes = 0;        // of entries in one message
-  uint64_t in_flight_messages = 0;  // sent to one follower and not yet answered
+  uint64_t snapshot_step_bytes = 0;  // of a snapshot made in one turn
+  uint64_t entry_bytes = 0;          // a batch is closed above this
+  uint64_t append_bytes = 0;         // of entries in one message
+  uint64_t in_flight_messages = 0;   // sent to one follower and not yet answered
   uint64_t apply_bytes_a_turn = 0;
   uint64_t request_timeout_ms = 0;
   uint64_t commands_per_turn = 0;  // of all clients of a node
@@ -50,6 +51,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("snapshot-log-kib", knobs.snapshot_log_kib);
   visit("keep-log-kib", knobs.keep_log_kib);
   visit("snapshot-chunk-bytes", knobs.snapshot_chunk_bytes);
+  visit("snapshot-step-bytes", knobs.snapshot_step_bytes);
   visit("entry-bytes", knobs.entry_bytes);
   visit("append-bytes", knobs.append_bytes);
   visit("in-flight-messages", knobs.in_flight_messages);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/client/hub.h"
 
 namespace coterie::server {
@@ -108,7 +109,8 @@ void Tracking::take_accesses() {
       gather(key, spared, broadcasts);
     } else if (kind == Kind::all_changed) {
       invalidate_all();
-    } else if (kind == Kind::state_replaced) {  // any reply that is owed may come out of it
+    } else if (kind == Kind::state_replaced && !COTERIE_MUTANT("snapshot-invalidates-nothing")) {
+      // Any reply that is owed may come out of the snapshot.
       for (auto& [id, client] : clients_)
         client.executed_end = client.connection->replies().end_sequence();
       invalidate_all();

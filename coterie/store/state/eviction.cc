@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/key_events.h"
 #include "coterie/store/state/nesting.h"
@@ -161,8 +162,9 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
   for (uint32_t i = 0; i < command.argc(); ++i) {
     const KeyPlace place(command.arg(i));
     const Record* record = state.keyspace.find(db, place, before_all_deadlines);
-    if (record == nullptr || (only_volatile(policy) && record->deadline_ms() == no_deadline))
-      continue;
+    if (record == nullptr) continue;
+    const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
+    if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
     if (state.keyspace.erase(db, place, state.now_ms)) {
       state.revision = state.revision.next();
       announce_change(state, effects, EventClass::evicted, "evicted", db, place.key);

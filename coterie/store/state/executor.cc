@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/store/state/activity.h"
 #include "coterie/store/state/errors.h"
@@ -278,6 +279,7 @@ void Executor::serve_key(uint8_t db, std::string_view key) {
     if (state_.keyspace.find(db, place, state_.now_ms) == nullptr) return;
     last_asked = next->id;
     ask_again(*next, key);
+    if (COTERIE_MUTANT("push-wakes-one-waiter")) return;
   }
 }
 

@@ -5,6 +5,7 @@
 #include <new>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/size_class.h"
 
 namespace coterie::state {
@@ -32,6 +33,10 @@ size_t room_for(std::string_view string, size_t others) {
 size_t room_for(const Value& value, size_t others) {
   return value.is(ValueType::string) ? room_for(value.string(), others)
                                      : room_for(Value::class_bytes(value.type()), others);
+}
+
+bool is_shared(uint32_t references) {
+  return references > 1 && !COTERIE_MUTANT("shared-record-overwritten");
 }
 
 }  // namespace
@@ -96,8 +101,8 @@ template <class Content>
 Record& SharedRecord::assign_content(std::string_view key, Content&& content, int64_t deadline_ms) {
   const size_t room_bytes = room_for(content, bytes_besides_room(key, deadline_ms));
   Record* old = nullptr;  // released last: the content may lie in it
-  if (record_ == nullptr || record_->references_ > 1 || record_->room_bytes() != room_bytes ||
-      !record_->has_place_for(deadline_ms))
+  if (record_ == nullptr || is_shared(record_->references_) ||
+      record_->room_bytes() != room_bytes || !record_->has_place_for(deadline_ms))
     old = std::exchange(record_, allocate(key, room_bytes, deadline_ms, record_));
   record_->value = std::forward<Content>(content);
   record_->write_deadline(deadline_ms);

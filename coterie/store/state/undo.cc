@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/activity.h"
 
 namespace coterie::state {
@@ -104,7 +105,8 @@ void Undo::roll_back() {
     state_.keyspace.erase(saved.db, place, state_.now_ms);
     if (!saved.existed) continue;
     const Record* restored = nullptr;
-    state_.keyspace.put(saved.db, place, record.value, record.revision, record.deadline_ms(),
+    state_.keyspace.put(saved.db, place, record.value, record.revision,
+                        COTERIE_MUTANT("undo-drops-deadline") ? no_deadline : record.deadline_ms(),
                         &restored);
     restored->usage = record.usage;
   }

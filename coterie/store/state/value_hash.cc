@@ -1,6 +1,8 @@
 // See value_hash.h.
 #include "coterie/store/state/value_hash.h"
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::state {
 
 HashValue::Trees::Trees(const Packed& packed) {
@@ -86,6 +88,8 @@ int64_t HashValue::last_deadline_ms() const {
 }
 
 bool HashValue::set(std::string_view field, std::string_view value, int64_t deadline_ms) {
+  if (COTERIE_MUTANT("hset-keeps-field-deadline") && deadline_ms == no_deadline)
+    deadline_ms = this->deadline_ms(field);
   if (is_packed() && deadline_ms == no_deadline) {
     const auto [place, found] = packed().locate(field);
     const bool fits = found ? form_.packed().replace_text(packed().next_text(place), value)
