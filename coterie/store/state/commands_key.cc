@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "coterie/base/random.h"
+#include "coterie/store/state/commands_publish.h"
 #include "coterie/store/state/glob.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
@@ -245,14 +246,6 @@ void flushall(Execution& x) {
   x.reply().simple("OK");
 }
 
-// Subscribers are at every node, so their number is not known where the entry is applied: the
-// connection that asked puts that of its own node in place of the zero.
-template <bool sharded>
-void publish(Execution& x) {
-  x.publish(x.arg(0), x.arg(1), sharded);
-  x.reply().integer(0);
-}
-
 constexpr KeySpecification old_and_new_key[] = {{.flags = key_rw | key_access | key_delete},
                                                 {.flags = key_ow | key_update, .begin = 2}};
 constexpr KeySpecification old_and_absent_key[] = {{.flags = key_rw | key_access | key_delete},
@@ -262,6 +255,16 @@ constexpr KeySpecification keys_of_copy[] = {{.flags = key_ro | key_access},
                                              {.flags = key_ow | key_update, .begin = 2}};
 
 constexpr CommandDefinition definitions[] = {
+    {.number = number::count_subscribers,
+     .name = "count-subscribers",
+     .arity = -2,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_subscriber_counts},
+    {.number = number::drop_subscribers,
+     .name = "drop-subscribers",
+     .arity = 2,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_subscriber_counts},
     {.number = 200,
      .name = "del",
      .arity = -2,
@@ -377,7 +380,7 @@ constexpr CommandDefinition definitions[] = {
      .group = "pubsub",
      .summary = "Sends a message to the subscribers of a channel on every node.",
      .arguments = "channel message",
-     .run = publish<false>},
+     .run = publish},
     {.number = 808,
      .name = "spublish",
      .arity = 3,
@@ -388,7 +391,7 @@ constexpr CommandDefinition definitions[] = {
      .group = "pubsub",
      .summary = "Sends a message to the subscribers of a shard channel on every node.",
      .arguments = "shardchannel message",
-     .run = publish<true>},
+     .run = spublish},
     {.number = 1100,
      .name = "dbsize",
      .arity = 1,

@@ -10,6 +10,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/store/state/activity.h"
+#include "coterie/store/state/commands_publish.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/observer.h"
@@ -150,6 +151,10 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
     reply.error(fmt::format("ERR unknown command number {}", request.command()));
   } else if (command->number == number::cancel_request) {
     cancel(session, args_, reply);
+  } else if (command->number == number::count_subscribers) {
+    count_subscribers(state_, session, args_, reply);
+  } else if (command->number == number::drop_subscribers) {
+    drop_subscribers(state_, args_, reply);
   } else if (state_.settings.out_of_memory && command->number != number::once &&
              needs_memory(*command, args_)) {
     reply.error(errors::out_of_memory);

@@ -61,6 +61,7 @@ struct SnapshotLoader::Impl {
   Result<void> take_once_reply(FrameReader& in);
   Result<void> take_fence(FrameReader& in);
   Result<void> take_creations(FrameReader& in);
+  Result<void> take_subscribers(FrameReader& in);
   Result<void> complete_session();
   Result<void> complete_client();
 };
@@ -173,6 +174,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return tl::unexpected(malformed("an impossible library"));
     case FrameKind::creations:
       return take_creations(in);
+    case FrameKind::subscribers:
+      return take_subscribers(in);
     case FrameKind::end:
       if (in.get<uint64_t>() != bytes_before || in.get<uint32_t>() != crc) {
         return tl::unexpected(malformed("a wrong checksum"));
@@ -399,6 +402,14 @@ Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
   }
   if (state.feature_level < 2 || !state.creations.restore(bucket))
     return tl::unexpected(malformed("malformed creations"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
+  const SessionId of(in.get<uint64_t>());
+  if (state.feature_level < 5 || state.sessions.find(of) == nullptr ||
+      !state.subscribers.read(of, in))
+    return tl::unexpected(malformed("malformed counts of subscribers"));
   return {};
 }
 

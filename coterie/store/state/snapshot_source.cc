@@ -23,6 +23,7 @@ struct SnapshotSource::Impl {
     fences,
     scripts,
     creations,
+    subscribers,
     end,
     done
   };
@@ -43,6 +44,7 @@ struct SnapshotSource::Impl {
   void put_fence(FrameWriter& frame);
   void put_script(FrameWriter& frame);
   void put_creations(FrameWriter& frame);
+  void put_subscribers(FrameWriter& frame);
 
   void keep_tail(const Bytes& bytes) {
     tail_owner = bytes;
@@ -133,6 +135,9 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
           break;
         case Stage::creations:
           put_creations(frame);
+          break;
+        case Stage::subscribers:
+          put_subscribers(frame);
           break;
         case Stage::end:
         case Stage::done:
@@ -336,7 +341,7 @@ void SnapshotSource::Impl::put_script(FrameWriter& frame) {
 }
 
 void SnapshotSource::Impl::put_creations(FrameWriter& frame) {
-  if (rank == state.creations.buckets()) return go_on(Stage::end);
+  if (rank == state.creations.buckets()) return go_on(Stage::subscribers);
   state.creations.visit(rank++, [&](const CreationBucket& bucket) {
     frame.begin(FrameKind::creations);
     frame.put(bucket.number);
@@ -348,6 +353,12 @@ void SnapshotSource::Impl::put_creations(FrameWriter& frame) {
     frame.end();
     return false;
   });
+}
+
+void SnapshotSource::Impl::put_subscribers(FrameWriter& frame) {
+  Bytes name;
+  if (!state.subscribers.write(part, rank, frame, name)) return go_on(Stage::end);
+  keep_tail(name);
 }
 
 }  // namespace coterie::state

@@ -137,6 +137,7 @@ uint64_t State::digest() const {
   impl_->waiters.add_to(digest);
   impl_->once.add_to(digest);
   impl_->fences.add_to(digest);
+  impl_->subscribers.add_to(digest);
   if (impl_->scripts.size() + impl_->libraries.size() > 0) {
     digest.add(impl_->scripts.digest());
     digest.add(impl_->libraries.digest());

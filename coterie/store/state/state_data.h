@@ -12,6 +12,7 @@
 #include "coterie/store/state/scripts.h"
 #include "coterie/store/state/sessions.h"
 #include "coterie/store/state/state.h"
+#include "coterie/store/state/subscriber_counts.h"
 #include "coterie/store/state/waiters.h"
 
 namespace coterie::state {
@@ -33,6 +34,7 @@ struct StateData {
   FenceTable fences;
   ScriptCache scripts;  // both from feature level 4 on
   Libraries libraries;
+  SubscriberCounts subscribers;  // from feature level 5 on
 };
 
 struct State::Impl : StateData {};
