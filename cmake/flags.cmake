@@ -3,10 +3,22 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)  # Boost is found by its own configuration file
+endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 
 if(PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-Wall -Wextra -Wshadow $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor> -Werror)
+  add_compile_options(-Wall -Wextra -Wshadow $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor>)
+  # Only with the compilers that check every change: a warning that another compiler has added must not stop its user's build.
+  string(REGEX MATCH "^(GNU 12|Clang 14)\\." checked_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
+  if(checked_compiler)
+    set(checked_compiler ON)
+  endif()
+  option(COTERIE_WERROR "treat warnings as errors" ${checked_compiler})
+  if(COTERIE_WERROR)
+    add_compile_options(-Werror)
+  endif()
 else()
   add_compile_options(-w)  # the warnings, and errors, of another project are for its own sources
 endif()

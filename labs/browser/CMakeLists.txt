@@ -2,7 +2,7 @@
 # as the target labs_wasm. The reasons are in docs/decisions/0023-labs-in-the-browser.md.
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_SYSTEM_NAME Generic)
-set(CMAKE_CXX_COMPILER clang++-22)
+find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++-20 REQUIRED)  # what ./dev installs on Debian, and on Ubuntu
 set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 project(coterie_labs_wasm LANGUAGES CXX)
 get_filename_component(root ${PROJECT_SOURCE_DIR}/../.. ABSOLUTE)
