@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "coterie/base/written_text.h"
+#include "coterie/world/net/file_system.h"
 
 namespace coterie::cli {
 
@@ -74,8 +75,9 @@ Result<void> replace_file(const std::string& path, std::string_view text) {
   if (folder < 0) return failure(errno);
   code = ::fsync(folder) == 0 ? 0 : errno;
   ::close(folder);
-  if (code != 0) return failure(code);
-  return {};
+  if (code == 0 || world::has_no_directory_sync(code)) return {};
+  return fail(Fault::io, fmt::format("the directory of {} cannot be synced: {} (on {})", path,
+                                     std::strerror(code), world::describe_file_system(path)));
 }
 
 bool write_file(std::string_view who, const std::string& path, std::string_view text) {

@@ -77,6 +77,8 @@ class FaultyCalls : public FileCalls {
       fully_synced_.push_back(
           std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), ignored).string());
     }
+    if (directory_sync_error != 0 && (::fcntl(fd, F_GETFL) & O_DIRECTORY) != 0)
+      return -directory_sync_error;
     return full_sync_error != 0 ? -full_sync_error : FileCalls::sync_all(fd);
   }
   int write_out(int fd, uint64_t offset, uint64_t size_bytes) override {
@@ -93,6 +95,7 @@ class FaultyCalls : public FileCalls {
   std::atomic<int> direct_write_error{0};
   std::atomic<int> sync_error{0};
   std::atomic<int> full_sync_error{0};
+  std::atomic<int> directory_sync_error{0};
   std::atomic<int> write_out_error{0};
   std::atomic<int> allocate_error{0};
   std::atomic<int64_t> room_bytes{INT64_MAX};  // what may still be written

@@ -21,6 +21,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
 #include "coterie/world/net/direct_buffer.h"
+#include "coterie/world/net/file_system.h"
 
 namespace coterie::world {
 
@@ -91,8 +92,8 @@ Result<std::unique_ptr<FileStore>> FileStore::open(Settings settings, FileCalls&
     error = std::max(0, -store->directory_);
   }
   if (error != 0) {
-    return fail(Fault::io,
-                fmt::format("cannot use data directory {}: {}", path, std::strerror(error)));
+    return fail(Fault::io, fmt::format("cannot use data directory {}: {} (on {})", path,
+                                       std::strerror(error), describe_file_system(path)));
   }
   COTERIE_CHECK(store->lock());
   COTERIE_CHECK(store->remove_leftovers());
@@ -118,7 +119,8 @@ int FileStore::make_directory() {
     if (fd < 0) return 0;  // it may be entered and not read: nothing more can be done
     const int error = calls_.sync_all(fd);
     calls_.close(fd);
-    return error == -EINVAL || error == -EROFS ? 0 : -error;  // where directories need no sync
+    // A read-only directory above the data directory has nothing to sync.
+    return has_no_directory_sync(-error) || error == -EROFS ? 0 : -error;
   };
   if (const int error = sync_above(there.empty() ? "." : there.string()); error != 0) return error;
   for (auto path = missing.rbegin(); path != missing.rend(); ++path) {
@@ -575,8 +577,18 @@ void FileStore::free_blocks(OpenFile& removed, const Breathe& breathe) {
 
 Result<void> FileStore::sync_directory() {
   const int error = calls_.sync_all(directory_);
-  if (error < 0) return fail(Fault::io, failure(-error, "sync the directory", "").message);
-  return {};
+  if (error == 0 || has_no_directory_sync(-error)) return {};
+  return fail(Fault::io,
+              fmt::format("cannot sync the directory {}: {} (on {})", settings_.directory,
+                          std::strerror(-error), describe_file_system(settings_.directory)));
+}
+
+std::string FileStore::durability_warning() {
+  if (!has_no_directory_sync(-calls_.sync_all(directory_))) return {};
+  return fmt::format(
+      "the data directory {} is on {}, which cannot sync directories: new files may be missing "
+      "after a loss of power. A local file system such as ext4 or XFS is safer",
+      settings_.directory, describe_file_system(settings_.directory));
 }
 
 }  // namespace coterie::world

@@ -46,6 +46,9 @@ class FileStore {
   FileStore(const FileStore&) = delete;
   FileStore& operator=(const FileStore&) = delete;
 
+  // A line for the log if the file system cannot sync directories (file_system.h); otherwise empty.
+  std::string durability_warning();
+
   Result<std::vector<FileInfo>> list();
   Result<Payload> load(const std::string& name);
   // Fault::invalid when the range does not lie within the file.

@@ -3,11 +3,13 @@
 
 #include <fstream>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 
 #include "coterie/world/net/direct_buffer.h"
 #include "coterie/world/net/faulty_calls_for_test.h"
+#include "coterie/world/net/file_system.h"
 #include "coterie/world/net/loop_for_test.h"
 #include "coterie/world/net/socket.h"
 
@@ -187,6 +189,27 @@ TEST_F(FileStoreTest, EveryLevelOfANewDirectoryIsSynced) {
   FaultyCalls failing;
   failing.full_sync_error = EIO;
   EXPECT_EQ(FileStore::open({.directory = top + "/e"}, failing).error().fault, Fault::io);
+}
+
+TEST_F(FileStoreTest, AFileSystemThatCannotSyncDirectoriesWorksAndIsNamed) {
+  EXPECT_EQ(store_->durability_warning(), "");
+  calls_.directory_sync_error = EINVAL;
+  open();
+  EXPECT_TRUE(create("segment", 4096));
+  EXPECT_THAT(store_->durability_warning(),
+              testing::ContainsRegex("is on the .+ file system at /.*cannot sync directories"));
+  calls_.full_sync_error = EINVAL;
+  EXPECT_FALSE(create("other", 4096)) << "a file must be synced all the same";
+}
+
+TEST_F(FileStoreTest, AnyOtherErrorFromSyncingTheDirectoryFailsAndNamesTheFileSystem) {
+  for (const int error : {EIO, EROFS}) {
+    calls_.directory_sync_error = error;
+    const auto created = create("segment" + std::to_string(error), 4096);
+    ASSERT_FALSE(created);
+    EXPECT_THAT(created.error().message, testing::ContainsRegex("on the .+ file system at /"));
+  }
+  EXPECT_EQ(describe_file_system("/proc/not/there"), "the proc file system at /proc");
 }
 
 TEST_F(FileStoreTest, ADirectoryThatCannotBeMadeSaysWhy) {

@@ -117,10 +117,13 @@ Result<std::unique_ptr<NetWorld>> NetWorld::open(NetOptions options, FileCalls* 
                                       .open_files_max = options.disk.open_files_max,
                                       .direct_io = options.disk.direct_io},
                                      calls == nullptr ? *own_calls : *calls));
+  const std::string warning = store->durability_warning();
   auto impl = std::make_unique<Impl>(std::move(options), std::move(sink), std::move(own_calls),
                                      std::move(store));
   COTERIE_CHECK(impl->peers.listen());
-  return std::unique_ptr<NetWorld>(new NetWorld(std::move(impl)));
+  std::unique_ptr<NetWorld> world(new NetWorld(std::move(impl)));
+  if (!warning.empty()) world->log(LogLevel::warning, warning);
+  return world;
 }
 
 void NetWorld::attach(Process& process) {
