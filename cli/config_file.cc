@@ -33,14 +33,11 @@ std::optional<std::string> as_text(const toml::node& node) {
   return std::nullopt;
 }
 
-std::optional<std::string> as_cluster(const toml::table& table) {
-  std::string all;
-  for (const auto& [name, address] : table) {
-    const auto* text = address.as_string();
-    if (text == nullptr) return std::nullopt;
-    all += fmt::format("{}{}={}", all.empty() ? "" : ",", name.str(), text->get());
-  }
-  return all;
+// What was found, for a message.
+std::string described(const toml::node& node) {
+  if (node.is_array()) return "a list";
+  if (node.is_table()) return "a table";
+  return as_text(node).value_or("a date or a time");
 }
 
 std::string place_of(const std::string& path, const toml::source_position& at) {
@@ -72,6 +69,38 @@ Result<void> check_name(std::string_view name, const std::string& place) {
               fmt::format("{}: there is no setting '{}'{} (they are named as the flags of coterie "
                           "serve)",
                           place, name, did_you_mean(name, names)));
+}
+
+Result<std::string> as_cluster(const toml::table& table, const std::string& path) {
+  std::string all;
+  for (const auto& [name, address] : table) {
+    const std::string place = place_of(path, name.source().begin);
+    if (check_name(name.str(), place)) {
+      return fail(Fault::invalid,
+                  fmt::format("{}: the setting '{}' is below [cluster], where only nodes are "
+                              "expected: move it above that line",
+                              place, name.str()));
+    }
+    const auto* text = address.as_string();
+    if (text == nullptr) {
+      return fail(Fault::invalid,
+                  fmt::format("{}: node {} of [cluster] is {}, expected \"HOST:PORT\"", place,
+                              name.str(), described(address)));
+    }
+    all += fmt::format("{}{}={}", all.empty() ? "" : ",", name.str(), text->get());
+  }
+  return all;
+}
+
+Result<std::string> text_of_setting(std::string_view name, const toml::node& node,
+                                    const std::string& path, const std::string& place) {
+  if (name == cluster && node.is_table()) return as_cluster(*node.as_table(), path);
+  if (auto text = as_text(node)) return *std::move(text);
+  const std::string_view wanted =
+      name == cluster ? "[cluster] and below it a line 1 = \"HOST:PORT\" for each node"
+                      : "one value: a text, a number, true or false";
+  return fail(Fault::invalid,
+              fmt::format("{}: {} is {}, expected {}", place, name, described(node), wanted));
 }
 
 // Columns count characters of UTF-8.
@@ -133,16 +162,8 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
   for (const auto& [name, node] : table) {
     const std::string place = place_of(path, name.source().begin);
     COTERIE_CHECK(check_name(name.str(), place));
-    const toml::table* inner = node.as_table();
-    const auto text =
-        inner != nullptr && name.str() == cluster ? as_cluster(*inner) : as_text(node);
-    if (!text) {
-      const std::string_view wanted =
-          name.str() == cluster ? "[cluster] and below it a line 1 = \"HOST:PORT\" for each node"
-                                : "one value: a text, a number, true or false";
-      return fail(Fault::invalid, fmt::format("{}: {} takes {}", place, name.str(), wanted));
-    }
-    settings.emplace(name.str(), Setting{*text, place});
+    COTERIE_TRY(text, text_of_setting(name.str(), node, path, place));
+    settings.emplace(name.str(), Setting{text, place});
   }
   return settings;
 }
@@ -150,6 +171,22 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
 Result<Settings> read_config_file(const std::string& path) {
   COTERIE_TRY(content, read_text_file("coterie serve", path, file_bytes_max));
   return parse_config(content, path);
+}
+
+Result<void> check_not_empty(const Settings& settings, const std::string& path) {
+  if (settings.empty()) {
+    return fail(Fault::invalid,
+                fmt::format("{} sets nothing, expected settings such as node = 1: restore the "
+                            "file, or leave out --config",
+                            path));
+  }
+  const auto nodes = settings.find(std::string(cluster));
+  if (nodes == settings.end() || !nodes->second.text.empty()) return {};
+  return fail(
+      Fault::invalid,
+      fmt::format("{}: [cluster] names no node, expected a line 1 = \"HOST:PORT\" for each; "
+                  "a single node needs no [cluster]",
+                  nodes->second.place));
 }
 
 Result<std::string> with_values(std::string content, const std::string& path,

@@ -30,6 +30,10 @@ using Settings = std::map<std::string, Setting>;
 Result<Settings> read_config_file(const std::string& path);
 Result<Settings> parse_config(std::string_view content, const std::string& path);
 
+// An error if the file sets nothing, or has a [cluster] without nodes. That is what remains of a file
+// that was not saved completely, and it would turn a member of a cluster into a single node.
+Result<void> check_not_empty(const Settings& settings, const std::string& path);
+
 // CONFIG REWRITE. Values that the file names are replaced where they stand, others are added unless
 // they are the default; all else stays, comments too.
 Result<std::string> with_values(std::string content, const std::string& path,

@@ -109,8 +109,12 @@ TEST(Serve, AnEmptyFileIsTold) {
   const std::string path = (std::filesystem::path(testing::TempDir()) / "empty.toml").string();
   std::ofstream{path};
   const Typed typed = type({"serve", "--config", path, "--check-config"});
-  EXPECT_EQ(typed.code, 0);
-  EXPECT_THAT(typed.error, HasSubstr("empty.toml sets nothing"));
+  EXPECT_EQ(typed.code, exit_config);
+  EXPECT_THAT(typed.error, HasSubstr("empty.toml sets nothing, expected settings such as"));
+  std::ofstream{path} << "node = 1\n[cluster]\n#1 = '127.0.0.1:7579'\n";
+  const Typed cut_short = type({"serve", "--config", path, "--check-config"});
+  EXPECT_EQ(cut_short.code, exit_config);
+  EXPECT_THAT(cut_short.error, HasSubstr("empty.toml:2:2: [cluster] names no node, expected"));
   std::filesystem::remove(path);
 }
 

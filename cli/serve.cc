@@ -70,8 +70,10 @@ int serve(Arguments arguments) {
     Result<Settings> config = read_config_file(config_path);
     if (!config) return refuse(config.error(), exit_config);
     from_file = *std::move(config);
-    if (from_file.empty()) {
-      fmt::print(stderr, "coterie serve: warning: {} sets nothing\n", config_path);
+    if (const auto whole = check_not_empty(from_file, config_path); !whole) {
+      // A node still starts: flags may say everything, and CONFIG REWRITE fills an empty file.
+      if (check_only) return refuse(whole.error(), exit_config);
+      fmt::print(stderr, "coterie serve: warning: {}\n", whole.error().message);
     }
     apply_config(from_file, settings);
   }

@@ -389,7 +389,7 @@ TEST(CheckHistory, WhatAModelDoesNotKnowIsNotJudged) {
       {op(1, {"fly", "x", {}}, {}, 0, 1), "there is no operation 'fly'"},
       {op(1, {"get", "x", {"y"}}, {}, 0, 1), "takes 0 arguments"},
       {op(1, {"incr", "x", {"many"}}, text("1"), 0, 1), "takes a number, not 'many'"},
-      {op(1, {"setpx", "x", {"1", "0"}}, text("OK"), 0, 1), "takes no 0"},
+      {op(1, {"setpx", "x", {"1", "0"}}, text("OK"), 0, 1), "of 1 or more, not 0"},
       {op(1, {"incr", "x", {}}, {}, 0, 1), "returns a number, not null"},
       {op(1, {"del", "x", {}}, text("2"), 0, 1), "returns \"1\" or \"0\""},
       {op(1, {"hgetall", "x", {}}, Value::of(std::vector<Value>{text("f")}), 0, 1), "fields and"},

@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
@@ -22,6 +23,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t list_depth_max = 4;
+constexpr std::string_view outcomes = R"("ok", "fail" or "unknown")";
 
 tl::unexpected<Error> refuse(std::string message) {
   return fail(Fault::invalid, std::move(message));
@@ -77,6 +79,16 @@ std::string shown(const json::value& value) {
                            : readable(json::serialize(value), bytes_max);
 }
 
+// Every wrong value is reported in this form: what was found, then what was expected.
+tl::unexpected<Error> refuse_value(std::string_view what, const json::value& found,
+                                   std::string_view expected) {
+  return refuse(fmt::format("{} is {}, expected {}", what, shown(found), expected));
+}
+
+tl::unexpected<Error> refuse_missing(std::string_view name, std::string_view expected) {
+  return refuse(fmt::format("\"{}\" is missing, expected {}", name, expected));
+}
+
 // What to do about a number that one program writes in one way and another otherwise.
 std::string not_text(const json::value& value) {
   return value.is_double() ? fmt::format("; write {} as a text, as the store has it", shown(value))
@@ -86,7 +98,10 @@ std::string not_text(const json::value& value) {
 Result<Value> value_of(const json::value& given, size_t depth = 0) {
   if (given.is_null()) return Value();
   if (given.is_array()) {
-    if (depth == list_depth_max) return refuse("\"result\" has lists in lists in lists");
+    if (depth == list_depth_max)
+      return refuse(
+          fmt::format("\"result\" has lists in lists to a depth of {}, expected {} at most",
+                      depth + 1, list_depth_max));
     std::vector<Value> list;
     list.reserve(given.get_array().size());
     for (const json::value& part : given.get_array()) {
@@ -97,17 +112,17 @@ Result<Value> value_of(const json::value& given, size_t depth = 0) {
   }
   auto text = text_of(given);
   if (!text) {
-    return refuse(fmt::format("\"result\" is a text, a whole number, null or a list of these{}",
-                              not_text(given)));
+    return refuse_value(depth == 0 ? "\"result\"" : "an element of \"result\"", given,
+                        "a text, a whole number, null or a list of these" + not_text(given));
   }
   return Value::of(*std::move(text));
 }
 
 Result<std::string> text_field(const json::object& object, std::string_view name) {
   const json::value* value = field_of(object, name);
-  if (value == nullptr) return refuse(fmt::format("\"{}\" is missing", name));
+  if (value == nullptr) return refuse_missing(name, name == "outcome" ? outcomes : "a text");
   auto text = text_of(*value);
-  if (!text) return refuse(fmt::format("\"{}\" is no text{}", name, not_text(*value)));
+  if (!text) return refuse_value(fmt::format("\"{}\"", name), *value, "a text" + not_text(*value));
   return *std::move(text);
 }
 
@@ -120,7 +135,7 @@ Result<std::string> word_field(const json::object& object, std::string_view name
 // JavaScript writes large ones as texts.
 Result<int64_t> number_field(const json::object& object, std::string_view name) {
   const json::value* value = field_of(object, name);
-  if (value == nullptr) return refuse(fmt::format("\"{}\" is missing", name));
+  if (value == nullptr) return refuse_missing(name, "a whole number");
   if (const auto number = whole_number_of(*value)) return *number;
   if (value->is_string()) {
     if (const auto number = number_of(value->get_string())) return *number;
@@ -147,10 +162,10 @@ Result<Call> call_of(const json::object& object) {
     call.args.push_back(std::move(text));
   }
   if (args != nullptr) {
-    if (!args->is_array()) return refuse("\"args\" is no list");
+    if (!args->is_array()) return refuse_value("\"args\"", *args, "a list");
     for (const json::value& arg : args->get_array()) {
       auto text = text_of(arg);
-      if (!text) return refuse("\"args\" holds something that is no text");
+      if (!text) return refuse_value("an element of \"args\"", arg, "a text" + not_text(arg));
       call.args.push_back(*std::move(text));
     }
   }
@@ -167,8 +182,10 @@ Result<void> check_fields(const json::object& object, std::initializer_list<std:
     if (field.value().is_null() && std::find(others.begin(), others.end(), name) != others.end())
       continue;
     const std::vector<std::string> names(known.begin(), known.end());
-    return refuse(
-        fmt::format("there is no field \"{}\"{}", name.substr(0, 40), did_you_mean(name, names)));
+    const std::string closest = did_you_mean(name, names);
+    return refuse(fmt::format(
+        "there is no field \"{}\"{}", name.substr(0, 40),
+        closest.empty() ? fmt::format(", expected one of: {}", fmt::join(names, ", ")) : closest));
   }
   return {};
 }
@@ -188,12 +205,14 @@ Result<void> read_calls(const json::object& object, const ReadLimits& limits, Op
       object, {"client", "op", "calls", "start_ns", "end_ns", "outcome", "result", "order"},
       {"key", "value", "args"}));
   const json::value* calls = field_of(object, "calls");
-  if (calls == nullptr || !calls->is_array() || calls->get_array().empty())
-    return refuse("a \"txn\" has a list of \"calls\"");
+  if (calls == nullptr) return refuse_missing("calls", "the list of the transaction's calls");
+  if (!calls->is_array() || calls->get_array().empty())
+    return refuse_value("\"calls\"", *calls, "a list of one or more calls");
   if (calls->get_array().size() > limits.calls_max)
-    return refuse(fmt::format("a \"txn\" has {} \"calls\" at most", limits.calls_max));
+    return refuse(fmt::format("a \"txn\" has {} calls, expected {} \"calls\" at most",
+                              calls->get_array().size(), limits.calls_max));
   for (const json::value& given : calls->get_array()) {
-    if (!given.is_object()) return refuse("one of the \"calls\" is no object");
+    if (!given.is_object()) return refuse_value("an element of \"calls\"", given, "an object");
     COTERIE_CHECK(check_fields(given.get_object(), {"op", "key", "value", "args"}));
     COTERIE_TRY(call, call_of(given.get_object()));
     out.calls.push_back(std::move(call));
@@ -210,23 +229,27 @@ Result<void> read_outcome(const json::object& object, Operation& out) {
   } else if (outcome == "unknown") {
     out.outcome = Outcome::unknown;
   } else {
-    return refuse("\"outcome\" is \"ok\", \"fail\" or \"unknown\"");
+    return refuse_value("\"outcome\"", object.at("outcome"), outcomes);
   }
   COTERIE_TRY(called, number_field(object, "start_ns"));
   out.called_ns = out.returned_ns = called;
   if (out.outcome != Outcome::unknown) {
     COTERIE_TRY(returned, number_field(object, "end_ns"));
-    if (returned < called) return refuse("\"end_ns\" is before \"start_ns\"");
+    if (returned < called)
+      return refuse(
+          fmt::format("\"end_ns\" is {}, which is before \"start_ns\", {}", returned, called));
     out.returned_ns = returned;
   }
   if (out.outcome != Outcome::ok) return {};
   const json::value* result = object.if_contains("result");
-  if (result == nullptr) return refuse("\"result\" is missing: null, if there is none");
+  if (result == nullptr) return refuse_missing("result", "null if there is none");
   COTERIE_TRY(value, value_of(*result));
   // A transaction of one call is that call.
   const bool txn = field_of(object, "calls") != nullptr;
   if (txn && (value.kind != Value::Kind::list || value.list.size() != out.calls.size()))
-    return refuse("the \"result\" of a \"txn\" is a list with a result for each of its \"calls\"");
+    return refuse_value(
+        "the \"result\" of a \"txn\"", *result,
+        fmt::format("a list with a result for each of its {} \"calls\"", out.calls.size()));
   out.result = txn && out.calls.size() == 1 ? Value(value.list[0]) : std::move(value);
   return {};
 }
@@ -261,12 +284,14 @@ void put_call(const Call& call, json::object& out) {
 Result<Operation> operation_of_line(std::string_view line, const ReadLimits& limits) {
   json::monotonic_resource memory;
   COTERIE_TRY(whole, parse_json(line, &memory));
-  if (!whole.is_object()) return refuse("no JSON object");
+  if (!whole.is_object())
+    return refuse(
+        fmt::format("no JSON object: found {}, expected one operation in braces", shown(whole)));
   const json::object& object = whole.get_object();
   Operation operation;
   COTERIE_TRY(client, number_field(object, "client"));
   if (client < 0 || client > UINT32_MAX)
-    return refuse("\"client\" is a number from 0 to 4294967295");
+    return refuse_value("\"client\"", object.at("client"), "a number from 0 to 4294967295");
   operation.client = static_cast<uint32_t>(client);
   COTERIE_CHECK(read_calls(object, limits, operation));
   COTERIE_CHECK(read_outcome(object, operation));
@@ -275,7 +300,7 @@ Result<Operation> operation_of_line(std::string_view line, const ReadLimits& lim
       operation.order = order->get_uint64();
     } else {
       COTERIE_TRY(number, number_field(object, "order"));
-      if (number < 0) return refuse("\"order\" is a whole number from 0");
+      if (number < 0) return refuse_value("\"order\"", *order, "a whole number, 0 or more");
       operation.order = static_cast<uint64_t>(number);
     }
   }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
 
 namespace coterie::checker {
@@ -78,9 +79,13 @@ Result<void> JsonObjects::take_objects(std::string_view text, bool ended, size_t
     }
   }
   if (!ended) return {};
-  if (depth_ > 0) return refuse(fmt::format("line {}: an object that does not end", first_line_));
+  if (depth_ > 0)
+    return refuse(fmt::format(
+        "line {}: an object that does not end: found the end of the file, expected '}}'",
+        first_line_));
   if (form_ == Form::list && !list_ended_)
-    return refuse(fmt::format("line {}: the list does not end", line_));
+    return refuse(fmt::format(
+        "line {}: the list does not end: found the end of the file, expected ']'", line_));
   return {};
 }
 
@@ -98,7 +103,11 @@ Result<void> JsonObjects::between_objects(char c) {
   } else if (c == ',' && in_list && needs_comma_) {
     needs_comma_ = false;
   } else {
-    return refuse(fmt::format("line {}: no JSON object where one has to begin", line_));
+    const std::string_view expected = list_ended_    ? "the end of the file"
+                                      : needs_comma_ ? "',' or ']'"
+                                                     : "'{', which begins a JSON object";
+    return refuse(
+        fmt::format("line {}: found '{}', expected {}", line_, readable({&c, 1}), expected));
   }
   return {};
 }

@@ -95,9 +95,9 @@ std::string wrong_with(const Call& call, const Value* result, Model model) {
     const auto number = number_of(text);
     if (!number) return fmt::format("'{}' takes a number, not '{}'", call.name, text);
     const bool counts = info->word == Word::incr || info->word == Word::decr;
-    const int64_t least = info->word == Word::setpx ? 1 : 0;
-    if (counts ? *number == INT64_MIN : *number < least)
-      return fmt::format("'{}' takes no {}", call.name, text);
+    const int64_t least = counts ? INT64_MIN + 1 : info->word == Word::setpx ? 1 : 0;
+    if (*number < least)
+      return fmt::format("'{}' takes a number of {} or more, not {}", call.name, least, text);
   }
   if (result != nullptr && !fits(info->shape, *result))
     return fmt::format("'{}' returns {}, not {}", call.name, shape_text(info->shape),
