@@ -10,19 +10,26 @@
 #include <fmt/format.h>
 
 #include "cli/files.h"
+#include "coterie/base/host.h"
+#include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
 #include "coterie/server/client/parameters.h"
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[21] = {
+const ServeSetting serve_settings[24] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
     {"listen", &ServeSettings::listen, "HOST:PORT", "where clients are served"},
     {"http", &ServeSettings::http, "HOST:PORT",
      "where /healthz, /readyz and /status.json are served, or `off`"},
+    {"peer-listen", &ServeSettings::peer_listen, "HOST[:PORT]",
+     "where this node listens for the others, if not at its own address in --cluster"},
+    {"announce", &ServeSettings::announce, "HOST[:PORT]",
+     "the address that clients are told for this node, if they cannot reach it at --listen"},
+    {"announce-http", &ServeSettings::announce_http, "HOST[:PORT]", "the same for --http"},
     {"data", &ServeSettings::data, "FOLDER",
      "where the log and the snapshots are kept [./coterie-data/NODE]"},
     {"fsync", &ServeSettings::fsync, "always|interval|never",
@@ -185,11 +192,13 @@ Result<void> check_exposure(const ServeSettings& settings, const server::ServeOp
                                             "that only you can reach, say --insecure-network",
                                             what, address.text(), harm));
   };
+  constexpr std::string_view everything = "whoever reaches it can read and change everything";
   if (const auto own = options.cluster.find(options.node);
       own != options.cluster.end() && !world::is_loopback(own->second.host)) {
-    return refuse("--cluster: this node's address", own->second,
-                  "whoever reaches it can read and change everything");
+    return refuse("--cluster: this node's address", own->second, everything);
   }
+  if (options.peer_listen && !world::is_loopback(options.peer_listen->host))
+    return refuse("--peer-listen", *options.peer_listen, everything);
   if (!options.http.host.empty() && !world::is_loopback(options.http.host)) {
     return refuse("--http", options.http, "whoever reaches it can see the cluster's state");
   }
@@ -207,7 +216,10 @@ Result<void> parse_personality(const ServeSettings& settings, server::ServeOptio
   const std::string& name = settings.sentinel_name;
   if (name.empty() ||
       std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; }))
-    return fail(Fault::invalid, "--sentinel-name must be one word of printable ASCII characters");
+    return fail(
+        Fault::invalid,
+        fmt::format("--sentinel-name must be one word of printable ASCII characters, not '{}'",
+                    readable(name)));
   options.sentinel_name = name;
   return {};
 }
@@ -234,13 +246,57 @@ Result<void> check_parameters(const ServeSettings& settings, server::ServeOption
   return {};
 }
 
-// A wildcard is no address for others: the host by which the other nodes know this one is.
-world::HostPort advertised(const world::HostPort& bound, const server::ServeOptions& options) {
-  world::HostPort result = bound;
-  const auto own = options.cluster.find(options.node);
-  if ((bound.host == "0.0.0.0" || bound.host == "::") && own != options.cluster.end())
-    result.host = own->second.host;
-  return result;
+// HOST:PORT, or HOST alone with the port `usual`.
+Result<world::HostPort> parse_host(std::string_view flag, std::string_view given, uint16_t usual) {
+  const std::string text(without_blanks(given));
+  if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos) {
+    return fail(
+        Fault::invalid,
+        fmt::format("{}: found only the number {}, expected HOST or HOST:PORT", flag, text));
+  }
+  const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
+  return parse_address(flag, has_port ? text : fmt::format("{}:{}", text, usual));
+}
+
+// What others are told of a listener at `bound`. A wildcard is no address for them: the host by
+// which the other nodes know this one is.
+Result<world::HostPort> advertised(std::string_view flag, const std::string& given,
+                                   world::HostPort bound, const server::ServeOptions& options) {
+  if (given.empty()) {
+    const auto own = options.cluster.find(options.node);
+    if (is_wildcard_host(bound.host) && own != options.cluster.end()) bound.host = own->second.host;
+    return bound;
+  }
+  COTERIE_TRY(address, parse_host(flag, given, bound.port));
+  if (!is_wildcard_host(address.host)) return address;
+  return fail(Fault::invalid,
+              fmt::format("{}: nobody can connect to {}: give the name or the address at which "
+                          "others reach this node",
+                          flag, address.host));
+}
+
+// REQUIRES: `options` has its node and its cluster
+Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions& options) {
+  COTERIE_TRY(listen, parse_address("--listen", settings.listen));
+  options.listen = listen;
+  COTERIE_TRY(for_clients, advertised("--announce", settings.announce, listen, options));
+  options.advertised_listen = for_clients;
+  options.http = options.advertised_http = {};
+  if (settings.http != "off") {
+    COTERIE_TRY(http, parse_address("--http", settings.http));
+    options.http = http;
+    COTERIE_TRY(for_people, advertised("--announce-http", settings.announce_http, http, options));
+    options.advertised_http = for_people;
+  }
+  if (settings.peer_listen.empty()) return {};
+  if (options.cluster.empty())
+    return fail(Fault::invalid, "--peer-listen needs --cluster: a single node has no peers");
+  COTERIE_TRY(peers, parse_host("--peer-listen", settings.peer_listen,
+                                options.cluster.at(options.node).port));
+  if (peers.port == 0)
+    return fail(Fault::invalid, "--peer-listen: the others cannot find port 0: choose a port");
+  options.peer_listen = peers;
+  return {};
 }
 
 }  // namespace
@@ -275,15 +331,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
                                             node, node));
   }
   options.cluster = std::move(cluster);
-  COTERIE_TRY(listen, parse_address("--listen", settings.listen));
-  options.listen = listen;
-  options.http = {};
-  if (settings.http != "off") {
-    COTERIE_TRY(http, parse_address("--http", settings.http));
-    options.http = http;
-  }
-  options.advertised_listen = advertised(options.listen, options);
-  options.advertised_http = advertised(options.http, options);
+  COTERIE_CHECK(parse_addresses(settings, options));
   COTERIE_TRY(data, parse_path("--data", settings.data));
   options.data = data.empty() ? fmt::format("./coterie-data/{}", node) : data;
   using store::FsyncMode;

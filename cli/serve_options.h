@@ -20,6 +20,9 @@ struct ServeSettings {
   std::string cluster;
   std::string listen = "127.0.0.1:7379";
   std::string http = "127.0.0.1:7479";
+  std::string peer_listen;
+  std::string announce;
+  std::string announce_http;
   std::string data;  // empty: ./coterie-data/NODE
   std::string fsync = "always";
   std::string disk_io = "direct";
@@ -47,7 +50,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[21];
+extern const ServeSetting serve_settings[24];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

@@ -98,6 +98,40 @@ TEST(ServeOptions, AWildcardIsAdvertisedAsTheNodesOwnHost) {
   EXPECT_EQ(options->advertised_http.text(), "10.0.0.1:7479");
 }
 
+TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
+  ServeSettings settings = member("1", "1=203.0.113.1:17579,2=203.0.113.2:17579");
+  apply_config(parse_config("listen = '0.0.0.0:7379'\nannounce = 'one.example:17379'\n"
+                            "announce-http = '[2001:db8::1]'\npeer-listen = '10.0.0.1:7579'\n"
+                            "insecure-network = true\n",
+                            "c.toml")
+                   .value(),
+               settings);
+  const auto options = check_serve_settings(settings);
+  ASSERT_TRUE(options) << options.error().message;
+  EXPECT_EQ(options->listen.text(), "0.0.0.0:7379");
+  EXPECT_EQ(options->advertised_listen.text(), "one.example:17379");
+  EXPECT_EQ(options->advertised_http.text(), "[2001:db8::1]:7479");
+  EXPECT_EQ(options->peer_listen, (world::HostPort{"10.0.0.1", 7579}));
+  EXPECT_EQ(options->cluster.at(NodeId(1)).text(), "203.0.113.1:17579");
+}
+
+TEST(ServeOptions, AnAddressThatCannotWorkIsRefused) {
+  ServeSettings settings = member("1", "1=127.0.0.1:7579");
+  for (const char* wildcard : {"0.0.0.0", "[::]:7379", "[0::0]"}) {
+    settings.announce = wildcard;
+    EXPECT_THAT(complaint(settings), HasSubstr("--announce: nobody can connect to"));
+  }
+  settings.announce = "7379";
+  EXPECT_THAT(complaint(settings), HasSubstr("found only the number 7379"));
+  settings.announce = "";
+  settings.peer_listen = "0.0.0.0";
+  EXPECT_THAT(complaint(settings), HasSubstr("--peer-listen 0.0.0.0:7579 can be reached"));
+  settings.peer_listen = "127.0.0.1:0";
+  EXPECT_THAT(complaint(settings), HasSubstr("cannot find port 0"));
+  settings.cluster = "";
+  EXPECT_THAT(complaint(settings), HasSubstr("--peer-listen needs --cluster"));
+}
+
 TEST(ServeOptions, HttpCanBeOff) {
   ServeSettings settings;
   settings.http = "off";
@@ -268,9 +302,11 @@ TEST(Config, NumbersAreReadAsTheyAreWritten) {
 TEST(Config, WhatIsWrongIsSaidWithItsPlace) {
   const std::pair<const char*, const char*> wrong[] = {
       {"node = 1\nnode = \n", "c.toml:2:"},
-      {"listen = [1]\n", "c.toml:1:1: listen takes one value"},
-      {"[cluster]\n1 = 2\n", "c.toml:1:2: cluster takes [cluster] and below it"},
-      {"cluster = ['a:1']\n", "c.toml:1:1: cluster takes [cluster] and below it"},
+      {"listen = [1]\n", "c.toml:1:1: listen is a list, expected one value"},
+      {"[listen]\n", "c.toml:1:2: listen is a table, expected one value"},
+      {"[cluster]\n1 = 2\n", "c.toml:2:1: node 1 of [cluster] is 2, expected \"HOST:PORT\""},
+      {"[cluster]\n1 = 'a:1'\ndata = '/d'\n", "c.toml:3:1: the setting 'data' is below [cluster]"},
+      {"cluster = ['a:1']\n", "c.toml:1:1: cluster is a list, expected [cluster] and below it"},
       {"\n[Cluster]\n1 = 'a:1'\n",
        "c.toml:2:2: there is no setting 'Cluster'; did you mean 'cluster'?"},
       {"colour = 'red'\n", "c.toml:1:1: there is no setting 'colour'"},

@@ -40,4 +40,8 @@ bool is_loopback_host(std::string_view host) {
          std::memcmp(&six, &in6addr_loopback, sizeof(six)) == 0;
 }
 
+bool is_wildcard_host(std::string_view host) {
+  return host.find_first_not_of("0.:") == std::string_view::npos && !host.empty();
+}
+
 }  // namespace coterie

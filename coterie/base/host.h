@@ -13,4 +13,8 @@ std::string why_no_host(std::string_view host);
 // True for numeric loopback addresses and for "localhost".
 bool is_loopback_host(std::string_view host);
 
+// True for 0.0.0.0 and ::, however they are written. To listen there means on all addresses; to
+// connect there is no way to reach another machine.
+bool is_wildcard_host(std::string_view host);
+
 }  // namespace coterie

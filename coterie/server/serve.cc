@@ -5,11 +5,13 @@
 #include <cstdio>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "coterie/node/node.h"
+#include "coterie/server/addresses.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/status_json.h"
 #include "coterie/server/client_listener.h"
@@ -66,7 +68,7 @@ world::NetOptions net_options(const ServeOptions& options, const world::Descript
   net.peers.unidentified_max = static_cast<int>(shares.peers_unidentified);
   net.self = options.node;
   for (const auto& [node, address] : options.cluster) net.nodes[node] = address.text();
-  if (!options.cluster.empty()) net.listen = net.nodes[options.node];
+  if (options.peer_listen) net.listen = options.peer_listen->text();
   net.data_dir = options.data;
   net.log.level = options.log_level;
   net.log.format =
@@ -88,12 +90,14 @@ node::NodeOptions node_options(const ServeOptions& options) {
 // One node of this process, from its parts to its end.
 class Server {
  public:
-  Server(const ServeOptions& options, const world::DescriptorShares& shares)
-      : options_(options), shares_(shares) {}
+  Server(ServeOptions options, const world::DescriptorShares& shares)
+      : options_(std::move(options)), shares_(shares) {}
 
   Result<void> open() {
+    const std::vector<std::string> warnings = settle_addresses(options_);
     COTERIE_TRY(world, world::NetWorld::open(net_options(options_, shares_)));
     world_ = std::move(world);
+    for (const std::string& warning : warnings) world_->log(world::LogLevel::warning, warning);
     if (shares_.clients < options_.clients_max) {
       world_->log(
           world::LogLevel::warning,
@@ -239,7 +243,7 @@ class Server {
                     [this, give_up] { await_last_replies(give_up); });
   }
 
-  const ServeOptions options_;
+  ServeOptions options_;
   const world::DescriptorShares shares_;
   uint64_t refused_counted_ = 0;
   Instant announce_at_{0};

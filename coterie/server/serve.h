@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "coterie/base/ids.h"
@@ -25,10 +26,11 @@ struct ServeOptions {
   // Where the nodes hear each other, this one's own address included; empty: a single node, which
   // listens to no peer.
   std::map<NodeId, world::HostPort> cluster;
-  world::HostPort listen{"127.0.0.1", 7379};  // clients
-  world::HostPort http{"127.0.0.1", 7479};    // health, status; an empty host: no HTTP
-  // How clients and people elsewhere reach this node: the above, with this node's host of `cluster`
-  // in place of a wildcard. Told to the other nodes.
+  std::optional<world::HostPort> peer_listen;  // none: at this node's address in `cluster`
+  world::HostPort listen{"127.0.0.1", 7379};   // clients
+  world::HostPort http{"127.0.0.1", 7479};     // health, status; an empty host: no HTTP
+  // How clients and people elsewhere reach this node: what was given for that, or else the above
+  // with this node's host of `cluster` in place of a wildcard. Told to the other nodes.
   world::HostPort advertised_listen{"127.0.0.1", 7379};
   world::HostPort advertised_http{"127.0.0.1", 7479};
   std::string data = "./coterie-data/1";  // made when it is not there

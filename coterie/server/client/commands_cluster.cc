@@ -96,7 +96,7 @@ Outcome as_cluster(LocalCall& call) {
 
 // Empty means: where the client has connected to.
 std::string_view host_for_cluster(const Endpoint& node) {
-  return node.host == "0.0.0.0" || node.host == "::" ? std::string_view() : node.host;
+  return node.as_connected ? std::string_view() : node.host;
 }
 
 void describe_slots(const Hub& /*hub*/, const Topology& topology, ReplyBuilder& reply) {
@@ -171,7 +171,7 @@ void describe_cluster(const Hub& /*hub*/, const Topology& topology, ReplyBuilder
 }
 
 Outcome run_cluster_replicas(LocalCall& call) {
-  const Topology topology(call.hub);
+  const Topology topology(call.hub, &call.connection);
   const std::string_view id = call.words[2];
   for (const Endpoint& replica : topology.replicas) {
     if (replica.id == id) return call.refuse("ERR The specified node is not a master");
@@ -305,7 +305,7 @@ void describe_replicas(const Hub& /*hub*/, const Topology& topology, ReplyBuilde
 }
 
 Outcome run_sentinel_sentinels(LocalCall& call) {
-  const Topology topology(call.hub);
+  const Topology topology(call.hub, &call.connection);
   std::vector<Endpoint> others = topology.all();
   std::erase_if(others, [&](const Endpoint& node) { return node.node == topology.self.node; });
   call.reply.array(others.size());
@@ -320,7 +320,7 @@ Outcome run_sentinel_address(LocalCall& call) {
 }
 
 Outcome run_sentinel_ckquorum(LocalCall& call) {
-  const Topology topology(call.hub);
+  const Topology topology(call.hub, &call.connection);
   size_t usable = 1;
   for (const Endpoint& node : topology.all())
     usable += node.online && node.node != topology.self.node ? 1 : 0;

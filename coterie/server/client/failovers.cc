@@ -46,12 +46,11 @@ void Failovers::turn() {
   }
   if (leader && hub_.now().monotonic >= announce_at_) announce(Topology(hub_).primary);
   if (waiting_.empty() || electing()) return;
-  const Topology topology(hub_);
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
     Connection* connection = hub_.find(waiting.client);
     if (connection == nullptr) continue;
     ReplyBuilder reply;
-    waiting.describe(hub_, topology, reply);
+    waiting.describe(hub_, Topology(hub_, connection), reply);
     connection->on_answer(waiting.sequence, reply.take());
   }
 }
@@ -65,7 +64,7 @@ Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
   if (!call.in_transaction && electing()) {
     waiting_.push_back({call.connection.info().id, call.connection.answer_later(), describe});
   } else {
-    describe(hub_, Topology(hub_), call.reply);
+    describe(hub_, Topology(hub_, &call.connection), call.reply);
   }
   return Outcome::done;
 }

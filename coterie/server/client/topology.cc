@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/host.h"
+#include "coterie/server/client/connection.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/store/state/numbers.h"
 
@@ -17,6 +19,19 @@ int64_t port_in(std::string_view address) {
 std::string host_in(std::string_view address) {
   const std::string_view host = address.substr(0, address.rfind(':'));
   return std::string(host.starts_with('[') ? host.substr(1, host.size() - 2) : host);
+}
+
+std::string announced_host(const node::MemberStatus& member) {
+  std::string host = host_in(member.resp_address);
+  if (!is_wildcard_host(host) || member.peer_address.empty()) return host;
+  return host_in(member.peer_address);
+}
+
+std::string host_reached_by(const Connection* client) {
+  constexpr std::string_view mapped = "::ffff:";  // an IPv4 client of a listener on ::
+  const std::string host = client == nullptr ? "" : host_in(client->socket().local);
+  if (host.empty()) return "127.0.0.1";
+  return host.starts_with(mapped) ? host.substr(mapped.size()) : host;
 }
 
 std::string id_of(const node::NodeStatus& status, NodeId node) {
@@ -38,7 +53,7 @@ std::vector<Endpoint> own_replicas(const Hub& hub) {
 
 }  // namespace
 
-Topology::Topology(const Hub& hub) {
+Topology::Topology(const Hub& hub, const Connection* asker) {
   const node::NodeStatus status = hub.gateway().status();
   shard_id = id_of(status, NodeId(0));
   epoch = static_cast<int64_t>(status.term.value);
@@ -50,13 +65,16 @@ Topology::Topology(const Hub& hub) {
     const Index offset = own                     ? status.applied
                          : member.node == leader ? status.commit
                                                  : member.match;
+    const std::string host = announced_host(member);
+    const bool as_connected = is_wildcard_host(host);
     const Endpoint endpoint{.node = member.node,
                             .id = id_of(status, member.node),
-                            .host = host_in(member.resp_address),
+                            .host = as_connected ? host_reached_by(asker) : host,
                             .port = port_in(member.resp_address),
                             .peer_port = port_in(member.peer_address),
                             .offset = static_cast<int64_t>(offset.value),
-                            .online = member.connected && !member.silent};
+                            .online = member.connected && !member.silent,
+                            .as_connected = as_connected};
     if (own) self = endpoint;
     if (leader ? member.node == leader : own) {
       primary = endpoint;

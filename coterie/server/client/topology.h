@@ -13,6 +13,7 @@
 
 namespace coterie::server {
 
+class Connection;
 class Hub;
 
 struct Endpoint {
@@ -23,13 +24,16 @@ struct Endpoint {
   int64_t peer_port = 0;
   int64_t offset = 0;  // an index of the log; 0: not known here
   bool online = false;
+  bool as_connected = false;  // it has no address to announce: `host` is where the client connected
 
   std::string address() const { return host + ":" + std::to_string(port); }
 };
 
 // As this node sees it now.
 struct Topology {
-  explicit Topology(const Hub& hub);
+  // A node that listens on all addresses and announces none is named by its host in --cluster. If
+  // that does not help either, this node is named as `asker` has reached it.
+  explicit Topology(const Hub& hub, const Connection* asker = nullptr);
 
   Endpoint self;
   Endpoint primary;  // without a leader: this node, and not online
