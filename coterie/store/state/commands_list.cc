@@ -177,24 +177,34 @@ std::optional<PositionOptions> parse_position_options(Execution& x) {
   return options;
 }
 
-// The ranks of the matches that the options ask for, in the order in which they are met.
-std::vector<uint64_t> positions(const ListValue& list, std::string_view element,
+// The ranks of the matches that the options ask for, in the order in which they are met. The search
+// ends with the last of them.
+std::vector<uint64_t> positions(const Execution& x, const ListValue& list, std::string_view element,
                                 const PositionOptions& options) {
   const bool backwards = options.rank < 0;
-  const uint64_t looked_at =
+  const uint64_t most =
       options.looked_at_max == 0 ? list.size() : std::min(options.looked_at_max, list.size());
-  std::vector<uint64_t> matches;
-  uint64_t rank = backwards ? list.size() - looked_at : 0;
-  list.visit(rank, looked_at, [&](const ElementText& candidate) {
-    if (candidate.view() == element) matches.push_back(rank);
-    ++rank;
-  });
-  if (backwards) std::reverse(matches.begin(), matches.end());
   const auto skipped = static_cast<uint64_t>(std::abs(options.rank)) - 1;
+  const uint64_t wanted = options.count == 0u ? UINT64_MAX : skipped + options.count.value_or(1);
+  std::vector<uint64_t> matches;
+  uint64_t looked_at = 0, compared_bytes = 0;
+  // A list can only be walked forwards, so it is searched in stretches of growing length.
+  while (looked_at < most && matches.size() < wanted) {
+    const uint64_t length = std::min(most - looked_at, std::max<uint64_t>(looked_at / 2, 16));
+    const auto found_before = std::ssize(matches);
+    uint64_t rank = backwards ? list.size() - looked_at - length : looked_at;
+    list.visit(rank, length, [&](const ElementText& candidate) {
+      if (candidate.view().size() == element.size()) compared_bytes += element.size();
+      if (candidate.view() == element) matches.push_back(rank);
+      ++rank;
+    });
+    if (backwards) std::reverse(matches.begin() + found_before, matches.end());
+    looked_at += length;
+  }
+  if (x.feature_level() >= 5) x.note_work(looked_at + compared_bytes / 64);
+  if (matches.size() > wanted) matches.resize(wanted);
   matches.erase(matches.begin(), matches.begin() + static_cast<int64_t>(std::min<uint64_t>(
                                                        skipped, matches.size())));
-  const uint64_t wanted = options.count.value_or(1);
-  if (wanted > 0 && matches.size() > wanted) matches.resize(wanted);
   return matches;
 }
 
@@ -204,7 +214,7 @@ void lpos(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::list);
   if (!record) return;
   std::vector<uint64_t> found;
-  if (*record != nullptr) found = positions((*record)->value.list(), x.arg(1), *options);
+  if (*record != nullptr) found = positions(x, (*record)->value.list(), x.arg(1), *options);
   if (options->count) {
     x.reply().array(found.size());
     for (const uint64_t rank : found) x.reply().integer(static_cast<int64_t>(rank));
@@ -221,7 +231,7 @@ void linsert(Execution& x) {
   Edit edit = x.edit(x.arg(0));
   if (refuse_other_type(x, edit, ValueType::list)) return;
   if (!edit) return x.reply().integer(0);
-  const auto pivot = positions(edit.record().value.list(), x.arg(2), {});
+  const auto pivot = positions(x, edit.record().value.list(), x.arg(2), {});
   if (pivot.empty()) return x.reply().integer(-1);
   ListValue& list = edit.change().list();
   list.insert(pivot[0] + (before ? 0 : 1), x.arg(3));
@@ -230,21 +240,11 @@ void linsert(Execution& x) {
 }
 
 // A positive count removes the first so many, a negative one the last so many, zero all.
-std::vector<uint64_t> ranks_to_remove(const ListValue& list, std::string_view element,
-                                      int64_t count) {
-  std::vector<uint64_t> ranks;
-  uint64_t rank = 0;
-  list.visit(0, list.size(), [&](const ElementText& candidate) {
-    if (candidate.view() == element) ranks.push_back(rank);
-    ++rank;
-  });
+std::vector<uint64_t> ranks_to_remove(const Execution& x, const ListValue& list,
+                                      std::string_view element, int64_t count) {
   const uint64_t most = count < 0 ? 0 - static_cast<uint64_t>(count) : static_cast<uint64_t>(count);
-  if (count == 0 || ranks.size() <= most) return ranks;
-  if (count > 0) {
-    ranks.resize(most);
-  } else {
-    ranks.erase(ranks.begin(), ranks.end() - static_cast<int64_t>(most));
-  }
+  auto ranks = positions(x, list, element, {.rank = count < 0 ? -1 : 1, .count = most});
+  if (count < 0) std::reverse(ranks.begin(), ranks.end());
   return ranks;
 }
 
@@ -254,7 +254,7 @@ void lrem(Execution& x) {
   Edit edit = x.edit(x.arg(0));
   if (refuse_other_type(x, edit, ValueType::list)) return;
   if (!edit) return x.reply().integer(0);
-  const auto ranks = ranks_to_remove(edit.record().value.list(), x.arg(2), *count);
+  const auto ranks = ranks_to_remove(x, edit.record().value.list(), x.arg(2), *count);
   x.reply().integer(static_cast<int64_t>(ranks.size()));
   if (ranks.empty()) return;
   ListValue& list = edit.change().list();

@@ -35,12 +35,13 @@ bool contains(const SetValue* set, std::string_view member) {
 }
 
 // At most `limit` members; 0: all.
-Value intersection(std::vector<const SetValue*> sets, uint64_t limit) {
+Value intersection(const Execution& x, std::vector<const SetValue*> sets, uint64_t limit) {
   Value result(ValueType::set);
-  std::sort(sets.begin(), sets.end(), [](const SetValue* a, const SetValue* b) {
+  std::stable_sort(sets.begin(), sets.end(), [](const SetValue* a, const SetValue* b) {
     return (a == nullptr ? 0 : a->size()) < (b == nullptr ? 0 : b->size());
   });
   visit_members(sets[0], [&](std::string_view member) {
+    if (x.feature_level() >= 5) x.note_work(20 * sets.size() * (1 + member.size() / 64));
     const bool common = std::all_of(sets.begin() + 1, sets.end(),
                                     [&](const SetValue* set) { return contains(set, member); });
     if (common) result.set().add(member);
@@ -49,8 +50,8 @@ Value intersection(std::vector<const SetValue*> sets, uint64_t limit) {
   return result;
 }
 
-Value combined(Combination how, const std::vector<const SetValue*>& sets) {
-  if (how == Combination::common) return intersection(sets, 0);
+Value combined(const Execution& x, Combination how, const std::vector<const SetValue*>& sets) {
+  if (how == Combination::common) return intersection(x, sets, 0);
   Value result(ValueType::set);
   if (how == Combination::all) {
     for (const SetValue* set : sets)
@@ -69,7 +70,7 @@ Value combined(Combination how, const std::vector<const SetValue*>& sets) {
 void read_combined(Execution& x, Combination how) {
   const auto sets = find_sets(x, x.args());
   if (!sets) return;
-  const Value result = combined(how, *sets);
+  const Value result = combined(x, how, *sets);
   x.reply().set(result.set().size());
   visit_members(&result.set(),
                 [&](std::string_view member) { return x.reply().bulk(member), true; });
@@ -80,7 +81,7 @@ void sdiff(Execution& x) { read_combined(x, Combination::difference); }
 
 void store_combined(Execution& x, Combination how) {
   const auto sets = find_sets(x, x.args().subspan(1));
-  if (sets) store_result(x, x.arg(0), combined(how, *sets));
+  if (sets) store_result(x, x.arg(0), combined(x, how, *sets));
 }
 void sinterstore(Execution& x) { store_combined(x, Combination::common); }
 void sunionstore(Execution& x) { store_combined(x, Combination::all); }
@@ -98,7 +99,7 @@ void sintercard(Execution& x) {
     limit = static_cast<uint64_t>(*given);
   }
   const auto sets = find_sets(x, *keys);
-  if (sets) x.reply().integer(static_cast<int64_t>(intersection(*sets, limit).set().size()));
+  if (sets) x.reply().integer(static_cast<int64_t>(intersection(x, *sets, limit).set().size()));
 }
 
 constexpr KeySpecification keys_of_sinterstore[] = {

@@ -83,6 +83,7 @@ class Lookups {
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
+    if (x_.feature_level() >= 5) x_.note_work(40 + element.size() / 4);
     if (bytes_ <= WorkLimits::sort_lookups_bytes_max) return found;
     return fail(
         Fault::refused,
@@ -122,10 +123,12 @@ struct Item {
   uint64_t position = 0;
 };
 
-std::vector<Item> items_of(const Value& value, const Range& range, Texts& texts) {
+std::vector<Item> items_of(const Execution& x, const Value& value, const Range& range,
+                           Texts& texts) {
   std::vector<Item> items;
   items.reserve(range.count);
   const auto add = [&](std::string_view element) {
+    if (x.feature_level() >= 5) x.note_work(60 + element.size() / 2);
     items.push_back({element, 0, element, items.size()});
   };
   const auto keep_and_add = [&](const ElementText& element) { add(texts.keep(element)); };
@@ -161,17 +164,19 @@ Result<void> weigh(Item& item, const SortOptions& options, Lookups& lookups) {
 }
 
 // Those that LIMIT asks for, in order.
-Result<std::vector<Item>> ordered_items(const Value& value, const SortOptions& options,
-                                        Lookups& lookups, Texts& texts) {
+Result<std::vector<Item>> ordered_items(const Execution& x, const Value& value,
+                                        const SortOptions& options, Lookups& lookups,
+                                        Texts& texts) {
   const uint64_t size = value.elements();
   const uint64_t first = std::min(static_cast<uint64_t>(options.offset), size);
   const uint64_t count = std::min(static_cast<uint64_t>(options.count), size - first);
   if (options.unsorted && !value.is(ValueType::set)) {
-    auto items = items_of(value, {options.descending ? size - first - count : first, count}, texts);
+    auto items =
+        items_of(x, value, {options.descending ? size - first - count : first, count}, texts);
     if (options.descending) std::reverse(items.begin(), items.end());
     return items;
   }
-  auto items = items_of(value, {0, size}, texts);
+  auto items = items_of(x, value, {0, size}, texts);
   if (!options.unsorted) {  // a set has no order to keep: it gets that of its members' text
     for (Item& item : items) {
       COTERIE_CHECK(weigh(item, options, lookups));
@@ -198,7 +203,7 @@ Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options
   if (!value.is(ValueType::list) && !value.is(ValueType::set) && !value.is(ValueType::sorted_set))
     return fail(Fault::invalid, std::string(errors::wrong_type));
   Lookups lookups(x, texts);
-  COTERIE_TRY(items, ordered_items(value, options, lookups, texts));
+  COTERIE_TRY(items, ordered_items(x, value, options, lookups, texts));
   for (const Item& item : items) {
     if (options.get.empty()) results.emplace_back(item.element);
     for (const std::string_view pattern : options.get) {

@@ -34,17 +34,23 @@ struct Rate {
   std::string_view names;  // each between spaces
   Extent extent = Extent::nothing;
   uint64_t steps_per_unit = 0;
+  // It takes a range or can stop early. From feature level 5 on it is charged only for the work
+  // that it has done, which it tells with Execution::note_work.
+  bool notes_work = false;
 };
 
 constexpr Rate rates[] = {
-    {" linsert lpos lrem ", Extent::values, 1},
-    {" bitcount bitpos bitop copy digest zrangestore ", Extent::values, 4},
+    {" linsert lpos lrem ", Extent::values, 1, true},
+    {" zrangestore ", Extent::values, 4, true},
+    {" bitcount bitpos ", Extent::values, 4},
+    {" bitop copy digest ", Extent::values, 4},
     {" geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro ",
      Extent::keys, 1'000},
     {" sunion sunionstore zunion zunionstore ", Extent::values, 40},
-    {" sinter sintercard sinterstore zinter zintercard zinterstore ", Extent::smallest_value, 20},
+    {" sinter sintercard sinterstore ", Extent::smallest_value, 20, true},
+    {" zinter zintercard zinterstore ", Extent::smallest_value, 20},
     {" sdiff sdiffstore zdiff zdiffstore ", Extent::first_value, 20},
-    {" sort sort_ro ", Extent::value_per_word, 20},
+    {" sort sort_ro ", Extent::value_per_word, 20, true},
     {" lcs ", Extent::product, 1'000},
     {" pfcount pfmerge pfdebug ", Extent::keys, 4'000},
     {" pfadd geoadd geodist ", Extent::words, 200},
@@ -147,7 +153,7 @@ uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& c
                   script::Words words) {
   const uint64_t steps = steps_per_command + steps_per_word * words.size() + bytes_of(words) / 8;
   const Rate& rate = rate_of(command);
-  if (rate.extent == Extent::nothing) return steps;
+  if (rate.extent == Extent::nothing || (rate.notes_work && state.feature_level >= 5)) return steps;
   return steps + rate.steps_per_unit * units_of(rate.extent, state, db, command, words);
 }
 
