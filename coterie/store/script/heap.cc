@@ -31,27 +31,62 @@ constexpr SizeClass size_class(size_t bytes) {
 }
 
 // Only addresses are reserved: a page takes memory when it is first written.
+void* map_near(void* wanted, size_t bytes) {
+  return mmap(wanted, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
+              -1, 0);
+}
+
+// A replica cannot answer with an error where the others go on.
+[[noreturn]] void end_for_lack_of_memory() {
+  assertion_failed("out of memory for a script: raise this node's limits (ulimit -v and -d)",
+                   __FILE__, __LINE__);
+}
+
 // Aligned places are asked for one after the other, since reserving 4 GiB to find one would fail
 // under `ulimit -v`.
-void* map_aligned_range() {
+void* map_aligned_start() {
   constexpr size_t alignment = size_t{1} << 32;
-  for (uintptr_t wanted = alignment;; wanted += alignment) {
-    void* const mapped = mmap(reinterpret_cast<void*>(wanted), range_bytes, PROT_READ | PROT_WRITE,
-                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    COTERIE_ASSERT(mapped != MAP_FAILED && wanted < uintptr_t{1} << 47 &&
-                   "scripts need 256 MiB of addresses: raise ulimit -v");
+  for (uintptr_t wanted = alignment; wanted < uintptr_t{1} << 47; wanted += alignment) {
+    void* const mapped = map_near(reinterpret_cast<void*>(wanted), kept_bytes);
+    if (mapped == MAP_FAILED) break;
     if (Heap::offset_of(mapped) == 0) return mapped;
-    munmap(mapped, range_bytes);
+    munmap(mapped, kept_bytes);
   }
+  end_for_lack_of_memory();
 }
 
 }  // namespace
 
-Heap::Heap() : books_(new (map_aligned_range()) Books) {
+Heap::Heap()
+    : books_(new (map_aligned_start()) Books),
+      reserved_bytes_(kept_bytes),
+      mapped_bytes_(kept_bytes) {
   static_assert(size_class(range_bytes).number < Books().first_free.size());
 }
 
-Heap::~Heap() { munmap(books_, range_bytes); }
+Heap::~Heap() { munmap(books_, mapped_bytes_); }
+
+bool Heap::map_up_to(size_t bytes) {
+  if (bytes <= mapped_bytes_) return true;
+  const size_t more = (bytes - mapped_bytes_ + kept_bytes - 1) / kept_bytes * kept_bytes;
+  void* const mapped = map_near(start() + mapped_bytes_, more);
+  if (mapped == start() + mapped_bytes_) {
+    mapped_bytes_ += more;
+    return true;
+  }
+  if (mapped != MAP_FAILED) munmap(mapped, more);
+  return false;
+}
+
+void Heap::extend_to(size_t bytes) {
+  if (bytes > mapped_bytes_ && !map_up_to(bytes)) end_for_lack_of_memory();
+}
+
+bool Heap::reserve(size_t bytes) {
+  if (!map_up_to(bytes)) return false;
+  reserved_bytes_ = mapped_bytes_;
+  return true;
+}
 
 void* Heap::resize(void* block, size_t old_bytes, size_t new_bytes, size_t bytes_max) {
   if (new_bytes > bytes_max) return nullptr;
@@ -75,6 +110,7 @@ void* Heap::take(size_t bytes, size_t bytes_max) {
     return block;
   }
   if (used_bytes() + size.bytes > bytes_max) return nullptr;
+  extend_to(used_bytes() + size.bytes);
   char* const block = start() + used_bytes();
   books_->used_bytes += static_cast<uint32_t>(size.bytes);
   return std::memset(block, 0, size.bytes);  // it holds what earlier runs have left
@@ -91,12 +127,18 @@ void Heap::make_permanent() {
   books_->first_free = {};
 }
 
-void Heap::restore(const Image& image) { std::memcpy(start(), image.data(), image.size()); }
+void Heap::restore(const Image& image) {
+  extend_to(image.size());
+  std::memcpy(start(), image.data(), image.size());
+}
 
 void Heap::release() {
   if (used_bytes() <= kept_bytes) return;
   madvise(start() + kept_bytes, used_bytes() - kept_bytes, MADV_DONTNEED);
   books_->used_bytes = kept_bytes;
+  if (mapped_bytes_ > reserved_bytes_)
+    munmap(start() + reserved_bytes_, mapped_bytes_ - reserved_bytes_);
+  mapped_bytes_ = reserved_bytes_;
 }
 
 }  // namespace coterie::script

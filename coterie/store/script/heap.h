@@ -22,6 +22,11 @@ class Heap {
   Heap& operator=(const Heap&) = delete;
   ~Heap();
 
+  // Keeps so many bytes of the range mapped from now on. False: the system refuses. Beyond them the
+  // range is mapped while it is used, and the process ends if the system refuses that.
+  // REQUIRES: bytes <= Limits::heap_bytes_max
+  bool reserve(size_t bytes);
+
   // As realloc; a new size of 0 frees. nullptr for another size: more than `bytes_max` would be
   // used. REQUIRES: bytes_max <= Limits::heap_bytes_max
   void* resize(void* block, size_t old_bytes, size_t new_bytes, size_t bytes_max);
@@ -49,10 +54,14 @@ class Heap {
   };
 
   char* start() const { return reinterpret_cast<char*>(books_); }
+  bool map_up_to(size_t bytes);
+  void extend_to(size_t bytes);
   void* take(size_t bytes, size_t bytes_max);
   void give_back(void* block, size_t bytes);
 
   Books* books_;
+  size_t reserved_bytes_;
+  size_t mapped_bytes_;
 };
 
 }  // namespace coterie::script

@@ -15,7 +15,7 @@ namespace coterie::script {
 
 namespace {
 
-constexpr size_t images_bytes_max = 32u << 20;
+constexpr size_t images_bytes_least = 1u << 20, images_bytes_max = 32u << 20;
 
 // The stack in an image.
 enum Place : int {
@@ -157,6 +157,7 @@ struct Program {
   Heap::Image image;
   std::vector<Function> functions;
   uint64_t load_steps = 0;
+  bool of_level_5 = false;  // the image has the libraries of that level
 
   size_t bytes() const { return source.size() + image.size(); }
 };
@@ -170,8 +171,8 @@ class Interpreter {
   }
 
   // Valid until the next call. A program that was kept costs the steps that it cost to make.
-  Result<const Program*> load(bool is_library, std::string_view name, std::string_view source,
-                              uint64_t& steps_left) {
+  Result<Program*> load(bool is_library, std::string_view name, std::string_view source,
+                        uint64_t& steps_left) {
     Programs& programs = is_library ? libraries_ : scripts_;
     auto kept = programs.find(name);
     // The name is not trusted: libraries are replaced, and collisions of SHA-1 can be made.
@@ -190,17 +191,16 @@ class Interpreter {
   }
 
   Outcome run(const Invocation& invocation, Host& host) {
-    uint64_t load_steps = Limits::load_steps_max;
-    const auto program = load(invocation.function.has_value(), invocation.source_name,
-                              invocation.source, load_steps);
+    const auto program = program_for(invocation);
     if (!program) return {Ending::answered, reply_error(program.error().message), 0};
-    Run run(heap_, invocation.steps_max, Limits::heap_bytes_max);
+    Run run(heap_, invocation.steps_max, invocation.bytes_max);
+    run.feature_level = invocation.feature_level;
     run.source_bytes = invocation.source.size();
     run.host = &host;
     run.name = invocation.name;
     run.words = &words_;
     run.random = invocation.seed;
-    ReplyBuilder reply(64, Limits::reply_bytes_max);
+    ReplyBuilder reply(64, invocation.bytes_max);
     perform(run, [&] {
       spend((*program)->image.size() / 64);
       heap_.restore((*program)->image);
@@ -209,6 +209,11 @@ class Interpreter {
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
             invocation.steps_max - run.steps_left};
+  }
+
+  bool reserve(size_t bytes) {
+    images_room_ = std::clamp(bytes / 8, images_bytes_least, images_bytes_max);
+    return heap_.reserve(bytes);
   }
 
   void forget_all() {
@@ -221,6 +226,31 @@ class Interpreter {
 
  private:
   using Programs = std::map<std::string, Program, std::less<>>;
+
+  // A source is always loaded with the libraries of level 4, and what later levels bring is added
+  // afterwards. Otherwise a replica that loads a library from a snapshot could get other functions
+  // from it than those that loaded it from the log, at an earlier level.
+  Result<Program*> program_for(const Invocation& invocation) {
+    uint64_t steps = Limits::load_steps_max;
+    const bool is_library = invocation.function.has_value();
+    COTERIE_TRY(program, load(is_library, invocation.source_name, invocation.source, steps));
+    if (program->of_level_5 == (invocation.feature_level >= 5)) return program;
+    if (program->of_level_5) {  // this thread runs several states
+      Programs& programs = is_library ? libraries_ : scripts_;
+      forget(programs, programs.find(invocation.source_name));
+      return program_for(invocation);
+    }
+    Run run(heap_, UINT64_MAX, Limits::heap_bytes_max);
+    heap_.restore(program->image);
+    perform(run, [&] {
+      raise_cjson_to_level_5(lua_);
+      raise_redis_to_level_5(lua_);
+    });
+    memory.images_bytes += heap_.used_bytes() - program->image.size();
+    program->image = heap_.image();
+    program->of_level_5 = true;
+    return program;
+  }
 
   Result<Program> make(bool is_library, std::string_view source, uint64_t& steps_left) {
     if (source.size() > Limits::source_bytes_max) {
@@ -254,13 +284,12 @@ class Interpreter {
   // Names of scripts are hashes, so the neighbour of a new one is one at random.
   void make_room(size_t bytes, std::string_view name) {
     memory.images_bytes += bytes;
-    while (memory.images_bytes > images_bytes_max) {
+    while (memory.images_bytes > images_room_ && scripts_.size() + libraries_.size() > 0) {
       Programs& programs = scripts_.size() >= libraries_.size() ? scripts_ : libraries_;
       const auto neighbour = programs.lower_bound(name);
       forget(programs, neighbour == programs.end() ? programs.begin() : neighbour);
     }
   }
-  static_assert(Limits::load_bytes_max + Limits::source_bytes_max <= images_bytes_max);
 
   static void forget(Programs& programs, Programs::iterator program) {
     memory.images_bytes -= program->second.bytes();
@@ -276,6 +305,7 @@ class Interpreter {
   lua_State* lua_ = nullptr;  // in the heap
   Heap::Image empty_;         // with the libraries alone
   Programs scripts_, libraries_;
+  size_t images_room_ = images_bytes_max;  // only a single image may be larger
   std::vector<std::string_view> words_;
 };
 
@@ -300,6 +330,16 @@ Result<std::vector<Function>> load_library(std::string_view name, std::string_vi
   COTERIE_TRY(program, interpreter().load(true, name, source, steps_left));
   if (program->functions.empty()) return fail(Fault::invalid, "ERR No functions registered");
   return program->functions;
+}
+
+Result<void> reserve_memory(uint64_t bytes) {
+  bytes = std::clamp(bytes, Limits::load_bytes_max, Limits::heap_bytes_max);
+  if (interpreter().reserve(bytes)) return {};
+  return fail(Fault::refused,
+              fmt::format("out of memory: cannot reserve the {} MiB that scripts may need. Raise "
+                          "this process's limits (ulimit -v and -d; LimitAS= and LimitDATA= under "
+                          "systemd), or free memory if vm.overcommit_memory is 2",
+                          bytes >> 20));
 }
 
 MemoryUse memory_use() { return Interpreter::memory; }

@@ -28,11 +28,13 @@ struct Limits {
   static constexpr uint64_t load_steps_max = 20'000'000;  // to compile, and to run a library's body
   static constexpr uint64_t load_bytes_max = 16u << 20;   // of the heap meanwhile
   static constexpr uint64_t heap_bytes_max = 256u << 20;  // of a run, garbage included
-  static constexpr uint64_t reply_bytes_max = 256u << 20;
   static constexpr int nesting_max = 1'000;  // of replies, JSON, MessagePack and patterns
 };
 
-inline constexpr std::string_view redis_version = "7.2.0";  // as scripts are told
+// As scripts are told.
+constexpr std::string_view redis_version(uint16_t feature_level) {
+  return feature_level >= 5 ? "7.4.0" : "7.2.0";
+}
 
 using Words = std::span<const std::string_view>;
 
@@ -40,8 +42,9 @@ using Words = std::span<const std::string_view>;
 class Host {
  public:
   struct Answer {
-    std::string_view reply;  // canonical (base/reply.h); valid until the next call
-    uint64_t steps = 0;      // above those that were left: the run ends, the reply is not read
+    std::string_view reply;      // canonical (base/reply.h); valid until the next call
+    uint64_t steps = 0;          // above those that were left: the run ends, the reply is not read
+    bool out_of_memory = false;  // the run ends likewise
   };
   virtual ~Host() = default;
   // REQUIRES: words is not empty.
@@ -59,6 +62,9 @@ struct Invocation {
   Words arguments;
   uint64_t seed = 0;  // of math.random
   uint64_t steps_max = 0;
+  // Of the heap, and also of the reply. REQUIRES: at most Limits::heap_bytes_max
+  uint64_t bytes_max = Limits::heap_bytes_max;
+  uint16_t feature_level = 4;
 };
 
 enum class Ending : uint8_t {
@@ -85,6 +91,11 @@ struct Function {
 Result<void> load_script(std::string_view sha1, std::string_view source, uint64_t& steps_left);
 Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
                                            uint64_t& steps_left);
+
+// Reserves the heap for this thread's runs with a `bytes_max` of up to `bytes`, and for loading, and
+// fits the room for images to it. The heap of a larger run is extended when it is needed; if the
+// system refuses that, the process ends with a message. The error says what to do.
+Result<void> reserve_memory(uint64_t bytes);
 
 // What this thread holds between runs. Differs from replica to replica.
 struct MemoryUse {

@@ -21,6 +21,9 @@ void open_cjson(lua_State* lua);
 void open_cmsgpack(lua_State* lua);
 void open_struct(lua_State* lua);
 void open_redis(lua_State* lua);
+// The functions above open the libraries of feature level 4. These add what level 5 brings.
+void raise_cjson_to_level_5(lua_State* lua);
+void raise_redis_to_level_5(lua_State* lua);
 // The table `redis` that the body of a library sees. It puts the callbacks that are registered into
 // the registry, from 1 on.
 void push_redis_for_loading(lua_State* lua);

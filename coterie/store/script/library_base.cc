@@ -1,8 +1,9 @@
 // The basic functions, `coroutine` and `table` (Lua 5.1 Reference Manual, sections 5.1, 5.2 and
 // 5.5): Lua's own, as far as they are listed as harmless, and replacements for some.
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
+
+#include <fmt/format.h>
 
 #include "coterie/store/script/library.h"
 
@@ -130,9 +131,9 @@ void push_as_string(lua_State* lua, int index) {
   } else {
     spend(30);
     char text[32];
-    std::snprintf(text, sizeof text, "%s: 0x%08x", luaL_typename(lua, index),
-                  Heap::offset_of(lua_topointer(lua, index)));
-    push(lua, text);
+    char* const end = fmt::format_to(text, "{}: 0x{:08x}", luaL_typename(lua, index),
+                                     Heap::offset_of(lua_topointer(lua, index)));
+    push(lua, {text, end});
   }
 }
 

@@ -8,8 +8,10 @@
 #include <new>
 
 #include "coterie/base/utf8.h"
+#include "coterie/store/script/c_library.h"
 #include "coterie/store/script/characters.h"
 #include "coterie/store/script/library.h"
+#include "coterie/store/script/replies.h"
 
 namespace coterie::script {
 
@@ -25,10 +27,15 @@ struct Settings {
   int encode_depth = Limits::nesting_max;
   int decode_depth = Limits::nesting_max;
   int digits = 14;
-  int keep_buffer = on;  // without effect
+  int16_t keep_buffer = on;  // without effect
+  int16_t mark_arrays = off;
   int encode_invalid_numbers = off;
   int decode_invalid_numbers = on;
 };
+static_assert(sizeof(Settings) == 36, "scripts can see how much memory is in use");
+
+// From feature level 5 on, a table whose metatable has this field is always encoded as an array.
+constexpr const char* array_mark = "__is_cjson_array";
 
 Settings& settings_of(lua_State* lua) {
   return *static_cast<Settings*>(lua_touserdata(lua, lua_upvalueindex(1)));
@@ -124,11 +131,20 @@ class Encoder {
     return sparse ? 0 : highest;
   }
 
+  bool is_marked_as_array() const {
+    if (current->feature_level < 5 || lua_getmetatable(lua_, -1) == 0) return false;
+    lua_getfield(lua_, -1, array_mark);
+    const bool marked = lua_toboolean(lua_, -1) != 0;
+    lua_pop(lua_, 2);
+    return marked;
+  }
+
   void table(int depth) {
     if (!may_nest(lua_, depth, settings_.encode_depth))
       raise(lua_, "Cannot serialise, excessive nesting (%d)", depth);
-    const int64_t length = array_length();
-    if (length == 0) return object(depth);
+    const bool marked = is_marked_as_array();
+    const int64_t length = marked ? static_cast<int64_t>(lua_objlen(lua_, -1)) : array_length();
+    if (length == 0) return marked ? out_.add("[]") : object(depth);
     for (int64_t i = 1; i <= length; ++i) {
       out_.add(i == 1 ? '[' : ',');
       lua_rawgeti(lua_, -1, static_cast<int>(i));
@@ -197,6 +213,11 @@ class Decoder {
     }
     lua_newtable(lua_);
     const bool is_object = token.kind == '{';
+    if (!is_object && settings_.mark_arrays == on) {
+      lua_pushboolean(lua_, 1);
+      wrap_in_table(lua_, array_mark);
+      lua_setmetatable(lua_, -2);
+    }
     const char closing = is_object ? '}' : ']';
     Token first = next();
     if (first.kind == closing) return;
@@ -254,7 +275,7 @@ class Decoder {
       return {bad, "invalid token", start};
     spend(20);
     char* end = nullptr;
-    lua_pushnumber(lua_, std::strtod(start, &end));
+    lua_pushnumber(lua_, scan_double(start, &end));
     if (refused || end == start) return {bad, "invalid number", start};
     at_ = end;
     return {scalar, "T_NUMBER", start};
@@ -349,10 +370,12 @@ void set_number(lua_State* lua, int index, int& setting, int least, int most) {
   lua_pushnumber(lua, setting);
 }
 
-void set_choice(lua_State* lua, int& setting, Choice last) {
+template <class Setting>
+void set_choice(lua_State* lua, Setting& setting, Choice last) {
   const char* const names[] = {"off", "on", last == as_null ? "null" : nullptr, nullptr};
-  setting = lua_isboolean(lua, 1) ? lua_toboolean(lua, 1)
-                                  : luaL_checkoption(lua, 1, names[setting], names);
+  setting =
+      static_cast<Setting>(lua_isboolean(lua, 1) ? lua_toboolean(lua, 1)
+                                                 : luaL_checkoption(lua, 1, names[setting], names));
   setting == as_null ? push(lua, "null") : lua_pushboolean(lua, setting);
 }
 
@@ -362,7 +385,7 @@ int number_setting(lua_State* lua) {
   return 1;
 }
 
-template <int Settings::*setting, Choice last = on>
+template <auto setting, Choice last = on>
 int choice_setting(lua_State* lua) {
   set_choice(lua, begin_setting(lua, 1).*setting, last);
   return 1;
@@ -374,6 +397,15 @@ int sparse_settings(lua_State* lua) {
   set_number(lua, 2, settings.sparse_ratio, 0, INT32_MAX);
   set_number(lua, 3, settings.sparse_safe, 0, INT32_MAX);
   return 3;
+}
+
+// Into the table at the top.
+void add_functions_of_level_5(lua_State* lua) {
+  lua_getfield(lua, -1, "decode");
+  lua_getupvalue(lua, -1, 1);
+  lua_pushcclosure(lua, choice_setting<&Settings::mark_arrays>, 1);
+  lua_setfield(lua, -3, "decode_array_with_array_mt");
+  lua_pop(lua, 1);
 }
 
 int new_cjson(lua_State* lua) {
@@ -398,6 +430,7 @@ int new_cjson(lua_State* lua) {
   lua_setfield(lua, -2, "_NAME");
   push(lua, "2.1.0");
   lua_setfield(lua, -2, "_VERSION");
+  if (current->feature_level >= 5) add_functions_of_level_5(lua);
   return 1;
 }
 
@@ -406,6 +439,12 @@ int new_cjson(lua_State* lua) {
 void open_cjson(lua_State* lua) {
   new_cjson(lua);
   lua_setglobal(lua, "cjson");
+}
+
+void raise_cjson_to_level_5(lua_State* lua) {
+  lua_getglobal(lua, "cjson");
+  add_functions_of_level_5(lua);
+  lua_pop(lua, 1);
 }
 
 }  // namespace coterie::script

@@ -49,6 +49,7 @@ bool execute(lua_State* lua) {
     return false;
   }
   const Host::Answer answer = current->host->call(*current->words, current->steps_left);
+  if (answer.out_of_memory) stop(Ending::out_of_memory);
   spend(answer.steps);
   lua_settop(lua, 0);
   push_reply(lua, answer.reply);
@@ -241,7 +242,7 @@ void set_common_fields(lua_State* lua) {
                     {"LOG_NOTICE", 2},
                     {"LOG_WARNING", 3},
                     {"REDIS_VERSION_NUM", 0x070200}});
-  push(lua, redis_version);
+  push(lua, redis_version(4));
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 
@@ -266,6 +267,14 @@ void open_redis(lua_State* lua) {
   set_numbers(
       lua,
       {{"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", 3}});
+}
+
+void raise_redis_to_level_5(lua_State* lua) {
+  lua_getglobal(lua, "redis");
+  set_numbers(lua, {{"REDIS_VERSION_NUM", 0x070400}});
+  push(lua, redis_version(5));
+  lua_setfield(lua, -2, "REDIS_VERSION");
+  lua_pop(lua, 1);
 }
 
 void push_redis_for_loading(lua_State* lua) {

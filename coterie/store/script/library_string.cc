@@ -1,9 +1,9 @@
 // `string` (Lua 5.1 Reference Manual, section 5.4) without its patterns. Replaced are the functions
 // that loop without counting, ask the locale, or leave a cast to the processor.
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
 
+#include "coterie/store/script/c_library.h"
 #include "coterie/store/script/characters.h"
 #include "coterie/store/script/library.h"
 
@@ -70,38 +70,33 @@ std::string_view modifiers_at(lua_State* lua, const char* start) {
   return {start, at};
 }
 
-template <class Argument>
-void add_printed(Buffer& out, std::string_view modifiers, char letter, Argument argument) {
-  char form[16] = "%";
-  char* end = std::copy(modifiers.begin(), modifiers.end(), form + 1);
-  if (std::is_integral_v<Argument> && sizeof(Argument) == sizeof(long)) *end++ = 'l';
-  *end = letter;
-  char text[512];  // the longest: 309 digits, and 99 behind the point
-  const auto size = static_cast<size_t>(std::snprintf(text, sizeof text, form, argument));
-  spend(std::is_floating_point_v<Argument> ? 100 + 4 * size : 20 + size / 4);
-  out.add(text);
-}
-
 void add_conversion(lua_State* lua, Buffer& out, int index, std::string_view modifiers,
                     char letter) {
   const auto is_one_of = [&](std::string_view all) { return all.find(letter) != all.npos; };
+  const Conversion conversion(modifiers, letter);
+  char printed[conversion_bytes_max];
+  size_t size = 0;
   if (is_one_of("di")) {
-    add_printed(out, modifiers, letter, to_integer(luaL_checknumber(lua, index)));
+    size = conversion.print_integer(static_cast<uint64_t>(to_integer(luaL_checknumber(lua, index))),
+                                    printed);
   } else if (is_one_of("ouxX")) {
-    add_printed(out, modifiers, letter, to_unsigned(luaL_checknumber(lua, index)));
+    size = conversion.print_integer(to_unsigned(luaL_checknumber(lua, index)), printed);
   } else if (is_one_of("eEfgG")) {
-    add_printed(out, modifiers, letter, with_plain_nan(luaL_checknumber(lua, index)));
+    size = conversion.print_real(with_plain_nan(luaL_checknumber(lua, index)), printed);
   } else if (letter == 'c') {
-    add_printed(out, modifiers, letter, luaL_checkint(lua, index));
+    const auto character = static_cast<char>(luaL_checkint(lua, index));
+    size = conversion.print_text({&character, 1}, printed);
   } else if (letter == 'q') {
-    add_quoted(out, string_argument(lua, index));
+    return add_quoted(out, string_argument(lua, index));
   } else if (letter == 's') {
     const std::string_view text = string_argument(lua, index);
-    const bool whole = text.size() >= 100 && modifiers.find('.') == modifiers.npos;
-    whole ? out.add(text) : add_printed(out, modifiers, letter, text.data());
+    if (text.size() >= 100 && modifiers.find('.') == modifiers.npos) return out.add(text);
+    size = conversion.print_text(text, printed);
   } else {
     raise(lua, "invalid option '%%%c' to 'format'", letter);
   }
+  spend(is_one_of("eEfgG") ? 100 + 4 * size : 20 + size / 4);
+  out.add({printed, strnlen(printed, size)});  // as in Lua, a zero from %c ends it
 }
 
 int format(lua_State* lua) {

@@ -3,16 +3,12 @@
 //   - count the work of one instruction where it has no bound: chains of colliding keys, long
 //     strings, long lists of arguments;
 //   - refuse changes of the libraries' tables, and compiled code;
-//   - replace what depends on the processor or the locale.
+//   - replace what depends on the processor. Calls of the C library go to lua_c_library.cc.
 #include <algorithm>
 #include <bit>
 #include <climits>
-#include <cstdarg>
-#include <cstdlib>
 #include <cstring>
 
-#include "coterie/base/assert.h"
-#include "coterie/base/portable_math.h"
 #include "coterie/store/script/library.h"
 #include "coterie/store/script/lua_layout.h"
 
@@ -244,40 +240,13 @@ const String* __wrap_luaS_newlstr(lua_State* lua, const char* bytes, size_t size
   return string;
 }
 
-int __wrap_strcoll(const char* left, const char* right) {
-  spend(4 + std::strlen(left) / 32);
-  return std::strcmp(left, right);
-}
-
 int __wrap_luaO_str2d(const char* text, double* number) {
   spend(20 + std::strlen(text));
   return luaO_str2d(text, number);
 }
 
-unsigned long __wrap_strtoul(const char* text, char** end, int base) {
-  spend(std::strlen(text));
-  return std::strtoul(text, end, base);
-}
-
-// Of Lua's calls of sprintf, scripts reach only that which turns a number into a string.
-int __wrap___sprintf_chk(char* out, int, size_t, const char* format, ...) {
-  COTERIE_ASSERT(std::strcmp(format, LUA_NUMBER_FMT) == 0);
-  va_list arguments;
-  va_start(arguments, format);
-  const double number = va_arg(arguments, double);
-  va_end(arguments);
-  const size_t size = print_number(number, 14, out);
-  out[size] = '\0';
-  return static_cast<int>(size);
-}
-
 lua_Integer __wrap_lua_tointeger(lua_State* lua, int index) {
   return to_integer(lua_tonumber(lua, index));
-}
-
-double __wrap_pow(double base, double exponent) {
-  spend(transcendental_steps);
-  return portable::pow(base, exponent);
 }
 
 // --- Calls.

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <string>
 
+#include "coterie/store/script/c_library.h"
 #include "coterie/store/script/library.h"
 
 namespace coterie::script {
@@ -107,7 +108,7 @@ class ReplyReader {
       case '#':
         return lua_pushboolean(lua_, line == "t" ? 1 : 0);
       case ',':
-        lua_pushnumber(lua_, std::strtod(line.data(), nullptr));
+        lua_pushnumber(lua_, scan_double(line.data(), nullptr));
         return wrap_in_table(lua_, "double");
       case '=': {
         const std::string_view text = take(number_in<size_t>(line));

@@ -24,8 +24,9 @@ struct Run {
   Heap* heap;
   uint64_t steps_left;
   size_t heap_bytes_max;
-  uint64_t source_bytes = 0;  // of all that was compiled
-  bool sealed = false;        // permanent tables, those of the libraries, cannot be changed
+  uint16_t feature_level = 4;  // a source is loaded as at level 4, whatever the state's level
+  uint64_t source_bytes = 0;   // of all that was compiled
+  bool sealed = false;         // permanent tables, those of the libraries, cannot be changed
   const void* table_being_set = nullptr;
 
   Host* host = nullptr;                            // nullptr while a source is loaded

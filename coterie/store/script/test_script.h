@@ -37,13 +37,15 @@ struct Ran {
 
 // Of a library, which begins with #!, the first function. All sources have the same name.
 inline Ran run_source(std::string_view source, uint64_t steps_max = 3'000'000,
-                      const std::vector<std::string_view>& arguments = {}) {
+                      const std::vector<std::string_view>& arguments = {},
+                      uint16_t feature_level = 4) {
   Invocation invocation;
   invocation.source = source;
   invocation.source_name = invocation.name = "test";
   if (source.starts_with("#!")) invocation.function = 0;
   invocation.arguments = arguments;
   invocation.steps_max = steps_max;
+  invocation.feature_level = feature_level;
   EchoingHost host;
   const Outcome outcome = run(invocation, host);
   const char* budget = outcome.ending == Ending::out_of_steps ? "steps" : "memory";

@@ -27,7 +27,7 @@ constexpr uint8_t rdb_library = 245;  // stands before each source in a payload
 template <class Load>
 auto within_budget(Execution& x, uint64_t steps, const Load& load) {
   ScriptBudget& budget = x.executor()->script_budget();
-  const uint64_t granted = budget.next(steps);
+  const uint64_t granted = budget.next(steps, x.feature_level());
   uint64_t steps_left = granted;
   auto loaded = load(steps_left);
   budget.note(granted - steps_left, !loaded && loaded.error().fault == Fault::timed_out);
@@ -66,9 +66,15 @@ const Script* find_script(const StateData& state, std::string_view sha1) {
   return state.scripts.find(script::lower_case(sha1));
 }
 
+ScriptCache::Rules cache_rules(const StateData& state) {
+  if (state.feature_level < 5) return {};
+  return {.by_recent_use = true,
+          .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
+}
+
 Result<const Script*> add_script(Execution& x, ScriptCache::From from) {
   return within_budget(x, script::Limits::load_steps_max, [&](uint64_t& steps_left) {
-    return x.executor()->scripts().add(x.arg(0), from, steps_left);
+    return x.executor()->scripts().add(x.arg(0), from, cache_rules(x.state()), steps_left);
   });
 }
 
@@ -89,7 +95,9 @@ void evalsha(Execution& x) {
   const auto invocation = invocation_of(x, errors::not_an_integer);
   if (!invocation) return;
   const Script* kept = find_script(x.state(), x.arg(0));
-  kept == nullptr ? x.reply().error(no_script) : run_kept(x, *invocation, *kept);
+  if (kept == nullptr) return x.reply().error(no_script);
+  if (x.executor() != nullptr) kept = x.executor()->scripts().use(*kept, cache_rules(x.state()));
+  run_kept(x, *invocation, *kept);
 }
 
 void script_load(Execution& x) {
@@ -101,6 +109,12 @@ void script_exists(Execution& x) {
   x.reply().array(x.argc());
   for (const std::string_view sha1 : x.args())
     x.reply().integer(find_script(x.state(), sha1) != nullptr ? 1 : 0);
+}
+
+void script_show(Execution& x) {
+  const Script* kept = find_script(x.state(), x.arg(0));
+  if (kept == nullptr) return x.reply().error("NOSCRIPT No matching script.");
+  x.reply().bulk(kept->source.view());
 }
 
 void script_flush(Execution& x) {
@@ -317,6 +331,16 @@ constexpr CommandDefinition script_subcommands[] = {
      .summary = "Keeps a script for EVALSHA, and answers its SHA-1.",
      .arguments = "script",
      .run = script_load},
+    {.number = 1315,
+     .name = "script|show",
+     .arity = 3,
+     .flags = flag_noscript,
+     .kind = CommandClass::read,
+     .feature_level = 5,
+     .group = "scripting",
+     .summary = "The source of a script.",
+     .arguments = "sha1",
+     .run = script_show},
     help_of("script|help"),
 };
 

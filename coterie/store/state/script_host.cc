@@ -63,7 +63,7 @@ class StateHost final : public script::Host {
         may_grow_(may_grow) {}
 
   Answer call(Words words, uint64_t steps_left) override {
-    ReplyBuilder reply(64, script::Limits::reply_bytes_max);
+    ReplyBuilder reply(64, script_bytes_max(state_));
     const CommandDefinition* command = find(words);
     uint64_t steps = 50;
     if (const std::string error = refusal(command, words); !error.empty()) {
@@ -165,7 +165,8 @@ class StateHost final : public script::Host {
       if (wanted) text += fmt::format("{}# {}\r\n", text.empty() ? "" : "\r\n", section);
       return wanted;
     };
-    if (begin("Server")) text += fmt::format("redis_version:{}\r\n", script::redis_version);
+    if (begin("Server"))
+      text += fmt::format("redis_version:{}\r\n", script::redis_version(state_.feature_level));
     if (begin("Memory")) {
       text += fmt::format("maxmemory:{}\r\nmaxmemory_policy:{}\r\n", state_.settings.maxmemory,
                           policy_name(state_.settings.policy()));
@@ -215,6 +216,17 @@ std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t settin
 
 }  // namespace
 
+uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
+  // What follows from the budget grows with it only up to this size, from feature level 5 on.
+  constexpr uint64_t moderate_steps = 50'000'000;
+  const uint64_t base = feature_level >= 5 ? std::min(usual, moderate_steps) : usual;
+  const uint64_t least = base / 1024;
+  if (used_ > std::max(100 * base, 2 * usual)) return least;
+  return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
+}
+
+uint64_t script_bytes_max(const StateData&) { return script::Limits::heap_bytes_max; }
+
 void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
   const bool read_only_command = (x.command().flags & flag_readonly) != 0;
   const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
@@ -227,7 +239,9 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
   ScriptBudget of_read;
   ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
-  invocation.steps_max = budget.next(setting);
+  invocation.steps_max = budget.next(setting, x.feature_level());
+  invocation.bytes_max = script_bytes_max(x.state());
+  invocation.feature_level = x.feature_level();
   invocation.seed = x.chance().value_or(0);
   const Activity* activity = x.state().activity;
   const size_t accesses_before = activity != nullptr ? activity->accesses.size() : 0;

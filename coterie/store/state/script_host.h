@@ -2,7 +2,6 @@
 // the undoing of all when it exceeds a budget.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -11,24 +10,30 @@
 
 namespace coterie::state {
 
-// The steps of the scripts of one entry, which may hold very many. Each that exceeds its budget
-// halves that of the later ones, so a pipeline of endless scripts takes little longer than two.
-// When they have used a hundred budgets together, the rest get the least, a thousandth.
+// What the scripts of one entry, which may hold very many, have used together. Each script that
+// exceeds its budget halves the steps of the later ones, so a pipeline of endless scripts takes
+// little longer than two. When the scripts have used a hundred budgets together (two, if the budget
+// is large), the rest get the least.
 class ScriptBudget {
  public:
-  uint64_t next(uint64_t usual) const {
-    return usual >> (used_ > 100 * usual ? halvings_max : std::min(overruns_, halvings_max));
-  }
+  uint64_t next(uint64_t usual, uint16_t feature_level) const;
   void note(uint64_t used, bool exceeded) {
     used_ += used;
     overruns_ += exceeded ? 1 : 0;
   }
 
+  // Of messages and notices for waiters, which are held until the entry has been applied.
+  uint64_t effects_bytes() const { return effects_bytes_; }
+  void note_effects(uint64_t bytes) { effects_bytes_ += bytes; }
+
  private:
-  static constexpr uint64_t halvings_max = 10;
   uint64_t used_ = 0;
   uint64_t overruns_ = 0;
+  uint64_t effects_bytes_ = 0;
 };
+
+// The memory that a script may use: once for its heap, and once for what it holds outside the heap.
+uint64_t script_bytes_max(const StateData& state);
 
 // Writes the reply of EVAL, FCALL and their variants. Of `invocation` it sets seed and steps.
 // `flags`: script::Flag; none for a script without a shebang.

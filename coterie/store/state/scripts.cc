@@ -9,44 +9,58 @@
 
 namespace coterie::state {
 
-Result<const Script*> ScriptCache::add(std::string_view source, From from, uint64_t& steps_left) {
+Result<const Script*> ScriptCache::add(std::string_view source, From from, const Rules& rules,
+                                       uint64_t& steps_left) {
   const script::Sha1 sha1(source);
+  const bool loaded = from == From::script_load;
   const Script* known = find(sha1.text());
-  if (known != nullptr && (from == From::eval || known->turn == 0)) return known;
+  if (known != nullptr && (!loaded || known->is_loaded())) return use(*known, rules);
   COTERIE_TRY(flags, script::script_flags(source));
   COTERIE_CHECK(script::load_script(sha1.text(), source, steps_left));
-  uint64_t turn = 0;
-  if (from == From::eval) {
-    while (!has_room(from, source.size())) evict(evictable_.at(0)->turn);
-    turn = evictable_.empty() ? 1 : evictable_.at(evictable_.size() - 1)->turn + 1;
-  } else if (!has_room(from, source.size())) {
+  const Kind& own = kind(loaded);
+  const bool evicts = !loaded || rules.by_recent_use;
+  if (!evicts && !own.has_room(source.size(), rules.room_bytes)) {
     return fail(Fault::refused,
                 fmt::format("ERR SCRIPT LOAD keeps at most {} scripts of {} bytes together: pass "
                             "data as arguments, and make room with SCRIPT FLUSH",
                             scripts_max, bytes_max));
-  } else if (known != nullptr) {
-    evict(known->turn);
   }
-  return insert({Bytes(sha1.text()), Bytes(source), flags, turn});
+  if (known != nullptr) take(sha1.text());
+  while (!own.queue.empty() && !own.has_room(source.size(), rules.room_bytes))
+    take(own.queue.at(0)->name.view());
+  return insert({Bytes(sha1.text()), Bytes(source), flags, evicts ? next_turn(loaded) : 0});
 }
 
-bool ScriptCache::has_room(From from, size_t bytes) const {
-  if (from == From::eval)
-    return evictable_.size() < scripts_max && evictable_bytes_ + bytes <= bytes_max;
-  return size() - evictable_.size() < scripts_max && loaded_bytes_ + bytes <= bytes_max;
+const Script* ScriptCache::use(const Script& script, const Rules& rules) {
+  if (!rules.by_recent_use) return &script;
+  // A few scripts that are called all the time are not reordered while eviction is far off.
+  constexpr uint64_t recent_turns = 64;
+  const Kind& own = kind(script.is_loaded());
+  const bool roomy = own.queue.size() < scripts_max / 2 && own.bytes < rules.room_bytes / 2;
+  if (script.turn != 0 && own.last_turn() - script.turn < (roomy ? recent_turns : 1))
+    return &script;
+  Script used = take(script.name.view());
+  used.turn = next_turn(used.is_loaded());
+  return insert(std::move(used));
+}
+
+uint64_t ScriptCache::next_turn(bool loaded) const {
+  return (loaded ? loaded_.last_turn() | Script::loaded_mark : evaluated_.last_turn()) + 1;
 }
 
 const Script* ScriptCache::insert(Script script) {
-  (script.turn == 0 ? loaded_bytes_ : evictable_bytes_) += script.source.size();
-  if (script.turn != 0) evictable_.insert({script.turn, script.name});
+  Kind& own = kind(script.is_loaded());
+  own.bytes += script.source.size();
+  own.queue.insert({script.turn, script.name});
   return scripts_.insert(std::move(script)).first;
 }
 
-void ScriptCache::evict(uint64_t turn) {
-  const Bytes name = evictable_.find(turn)->name;
-  evictable_bytes_ -= find(name.view())->source.size();
-  scripts_.erase(name.view());
-  evictable_.erase(turn);
+Script ScriptCache::take(std::string_view name) {
+  Script script = scripts_.take(name);
+  Kind& own = kind(script.is_loaded());
+  own.bytes -= script.source.size();
+  own.queue.erase(ByTurn::Probe(script.turn, script.name.view()));
+  return script;
 }
 
 void ScriptCache::write(uint64_t rank, snapshot::FrameWriter& frame) const {
@@ -63,11 +77,14 @@ bool ScriptCache::read(snapshot::FrameReader& in) {
   const std::string_view source = in.get_bytes();
   const script::Sha1 sha1(source);
   const auto flags = script::script_flags(source);
-  if (!flags || find(sha1.text()) != nullptr || turn > INT64_MAX ||
-      evictable_.find(turn) != nullptr ||
-      !has_room(turn == 0 ? From::script_load : From::eval, source.size()))
-    return false;
-  insert({Bytes(sha1.text()), Bytes(source), *flags, turn});
+  if (!flags || find(sha1.text()) != nullptr) return false;
+  Script script{Bytes(sha1.text()), Bytes(source), *flags, turn};
+  const Kind& own = kind(script.is_loaded());
+  const uint64_t rank = own.queue.rank_of_place(turn);
+  const bool taken = turn != 0 && rank < own.queue.size() && own.queue.at(rank)->turn == turn;
+  const bool reachable = turn != Script::loaded_mark && (turn & Script::loaded_mark >> 1) == 0;
+  if (taken || !reachable || !own.has_room(source.size(), bytes_max)) return false;
+  insert(std::move(script));
   return true;
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "coterie/base/digest.h"
 #include "coterie/base/result.h"
@@ -30,29 +31,43 @@ struct ByName {
 };
 
 struct Script {
+  // In the `turn` of a script that SCRIPT LOAD has brought at feature level 5 or later.
+  static constexpr uint64_t loaded_mark = uint64_t{1} << 63;
+
   Bytes name;  // its SHA-1, in lower case
   Bytes source;
   std::optional<uint8_t> flags;  // script::Flag; none: it has no shebang
-  uint64_t turn = 0;             // in the order of eviction; 0: from SCRIPT LOAD, never evicted
+  // Its place in the order of eviction, in which the lowest goes first. 0: SCRIPT LOAD has brought
+  // it at feature level 4, and it has not been used since.
+  uint64_t turn = 0;
 
+  bool is_loaded() const { return turn == 0 || turn > loaded_mark; }
   uint64_t digest() const { return hash_of(name.view(), turn); }
 };
 
-// Scripts of SCRIPT LOAD stay until they are flushed. Those that only EVAL has brought make room
-// for others, the oldest first. Both kinds have these limits, each for itself.
+// The scripts of SCRIPT LOAD and those that only EVAL has brought are kept apart, each kind within
+// these limits, so that a flood of one kind does not evict the other. A new script evicts the least
+// recently used ones of its kind. At feature level 4, EVAL evicts the oldest and SCRIPT LOAD fails.
 class ScriptCache {
  public:
   static constexpr uint64_t scripts_max = 10'000;
   static constexpr uint64_t bytes_max = 64u << 20;
   enum class From : uint8_t { eval, script_load };
+  struct Rules {
+    bool by_recent_use = false;       // from feature level 5 on
+    uint64_t room_bytes = bytes_max;  // for each kind. REQUIRES: at most bytes_max
+  };
 
   const Script* find(std::string_view sha1) const { return scripts_.find(sha1); }
-  // Compiles it unless it is there, for which `steps_left` is lowered. The pointer is valid until
-  // the next change.
-  Result<const Script*> add(std::string_view source, From from, uint64_t& steps_left);
+  // Compiles it unless it is there, for which `steps_left` is lowered. It counts as a use. The
+  // pointer is valid until the next change.
+  Result<const Script*> add(std::string_view source, From from, const Rules& rules,
+                            uint64_t& steps_left);
+  // Puts off the eviction of one of its scripts. Returns where that is afterwards.
+  const Script* use(const Script& script, const Rules& rules);
 
   uint64_t size() const { return scripts_.size(); }
-  uint64_t bytes() const { return loaded_bytes_ + evictable_bytes_; }
+  uint64_t bytes() const { return loaded_.bytes + evaluated_.bytes; }
   uint64_t digest() const { return scripts_.digest(); }
 
   // For a snapshot: a frame for each.
@@ -60,28 +75,36 @@ class ScriptCache {
   bool read(snapshot::FrameReader& in);  // false: it cannot be
 
  private:
-  struct Evictable {
+  struct Queued {
     uint64_t turn = 0;
     Bytes name;
   };
   struct ByTurn {
-    using Element = Evictable;
+    using Element = Queued;
     static constexpr bool ordered = true;
     static constexpr unsigned leaf_max = 64;
-    using Probe = uint64_t;
-    static Probe probe(const Evictable& evictable) { return evictable.turn; }
-    static uint64_t place(Probe turn) { return turn; }
-    static uint64_t digest(const Evictable&) { return 0; }  // follows from the scripts
+    using Probe = std::pair<uint64_t, std::string_view>;  // only turn 0 is there more than once
+    static Probe probe(const Queued& queued) { return {queued.turn, queued.name.view()}; }
+    static uint64_t place(const Probe& probe) { return probe.first; }
+    static uint64_t digest(const Queued&) { return 0; }  // follows from the scripts
+  };
+  struct Kind {
+    CowTree<ByTurn> queue;
+    uint64_t bytes = 0;
+
+    bool has_room(uint64_t more_bytes, uint64_t room_bytes) const {
+      return queue.size() < scripts_max && bytes + more_bytes <= room_bytes;
+    }
+    uint64_t last_turn() const { return queue.empty() ? 0 : queue.at(queue.size() - 1)->turn; }
   };
 
-  bool has_room(From from, size_t bytes) const;
+  Kind& kind(bool loaded) { return loaded ? loaded_ : evaluated_; }
+  uint64_t next_turn(bool loaded) const;
   const Script* insert(Script script);
-  void evict(uint64_t turn);
+  Script take(std::string_view name);
 
   CowTree<ByName<Script>> scripts_;
-  CowTree<ByTurn> evictable_;
-  uint64_t loaded_bytes_ = 0;
-  uint64_t evictable_bytes_ = 0;
+  Kind loaded_, evaluated_;
 };
 
 struct Library {

@@ -256,7 +256,7 @@ TEST_F(Scripts, OutOfMemoryTheyMayNotBeginToAddData) {
   EXPECT_EQ(eval("redis.call('del', 'n') " + add), ":1\r\n");
 }
 
-TEST_F(Scripts, TheCacheEvictsTheOldestOfEvalAndKeepsTheLoaded) {
+TEST_F(Scripts, AtLevel4TheCacheEvictsTheOldestOfEvalAndKeepsTheLoaded) {
   using enum ScriptCache::From;
   for (const size_t bytes : {size_t{16}, script::Limits::source_bytes_max}) {
     const uint64_t most = std::min(ScriptCache::scripts_max, ScriptCache::bytes_max / bytes);
@@ -266,12 +266,12 @@ TEST_F(Scripts, TheCacheEvictsTheOldestOfEvalAndKeepsTheLoaded) {
     };
     ScriptCache cache;
     uint64_t steps = UINT64_MAX;
-    for (uint64_t i = 0; i <= most; ++i) ASSERT_TRUE(cache.add(source(i), eval, steps));
+    for (uint64_t i = 0; i <= most; ++i) ASSERT_TRUE(cache.add(source(i), eval, {}, steps));
     EXPECT_EQ(cache.find(sha1_of(source(0))), nullptr);
-    for (uint64_t i = most; i > 0; --i) ASSERT_TRUE(cache.add(source(i), script_load, steps));
-    EXPECT_THAT(cache.add(source(0), script_load, steps).error().message,
+    for (uint64_t i = most; i > 0; --i) ASSERT_TRUE(cache.add(source(i), script_load, {}, steps));
+    EXPECT_THAT(cache.add(source(0), script_load, {}, steps).error().message,
                 HasSubstr("SCRIPT FLUSH"));
-    EXPECT_TRUE(cache.add(source(0), eval, steps));
+    EXPECT_TRUE(cache.add(source(0), eval, {}, steps));
     EXPECT_EQ(cache.bytes(), (most + 1) * bytes);
   }
 }

@@ -1,0 +1,23 @@
+// The fingerprint is part of the format: every build for x86-64 must come to the same one.
+#include "coterie/store/state/fingerprint.h"
+
+#include <gtest/gtest.h>
+
+namespace coterie::state {
+namespace {
+
+TEST(Fingerprint, ThisBuildBehavesAsEveryCorrectOne) {
+  const Result<void> checked = check_behaviour();
+  EXPECT_TRUE(checked) << checked.error().message;
+}
+
+// If it fails after a change, nodes with that change cannot join a cluster of released ones.
+TEST(Fingerprint, IsThatOfReleasedBuilds) {
+#ifndef __x86_64__
+  GTEST_SKIP() << "the fingerprint is known only for x86-64";
+#endif
+  EXPECT_EQ(behaviour_fingerprint(), 15064312054885709487u);
+}
+
+}  // namespace
+}  // namespace coterie::state
