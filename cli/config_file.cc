@@ -45,12 +45,12 @@ std::string place_of(const std::string& path, const toml::source_position& at) {
 }
 
 // What most mistakes in TOML come from: a value without quotes, or with those of a word processor.
-std::string_view hint_for(std::string_view content, size_t line_number) {
-  for (; line_number > 1 && !content.empty(); --line_number)
+std::string_view hint_for(std::string_view content, const toml::source_position& at) {
+  for (size_t line_number = at.line; line_number > 1 && !content.empty(); --line_number)
     content.remove_prefix(std::min(content.find('\n') + 1, content.size()));
   const std::string_view line = content.substr(0, content.find('\n'));
   const size_t equals = line.find('=');
-  if (equals == std::string_view::npos) return "";
+  if (equals == std::string_view::npos || at.column <= equals) return "";
   const std::string_view value = without_blanks(line.substr(equals + 1));
   const bool quoted = value.empty() || value[0] == '"' || value[0] == '\'';
   return quoted ? "" : " (a text stands in straight quotes: listen = \"127.0.0.1:7379\")";
@@ -156,7 +156,7 @@ Result<Settings> parse_config(std::string_view content, const std::string& path)
   } catch (const toml::parse_error& error) {
     const toml::source_position at = error.source().begin;
     return fail(Fault::invalid, fmt::format("{}: {}{}", place_of(path, at), error.description(),
-                                            hint_for(content, at.line)));
+                                            hint_for(content, at)));
   }
   Settings settings;
   for (const auto& [name, node] : table) {

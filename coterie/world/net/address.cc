@@ -20,6 +20,7 @@ Result<HostPort> parse_host_port(std::string_view text) {
         Fault::invalid,
         fmt::format("'{}' is no address: {} (write HOST:PORT, as 127.0.0.1:7379)", text, why));
   };
+  if (text.empty()) return wrong("it is empty");
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos)
     return wrong(fmt::format("it begins with {}", text.substr(0, scheme + 3)));
   const size_t colon = text.rfind(':');
