@@ -76,6 +76,7 @@ struct MemberStatus {
   bool connected = false;  // our link to it is up
   Index match;             // leader only: durable there
   bool silent = false;     // it has said nothing for seconds
+  bool diverged = false;   // its data differ from the majority's, and it serves no clients
 };
 
 // What the node's process takes of the machine's memory. In the simulator there is no process of
@@ -119,6 +120,9 @@ struct NodeStatus {
   bool ready = false;  // linearizable reads can be served now
   std::string not_ready_reason;
   std::optional<uint64_t> state_digest;  // at `applied`; only filled in when it was asked for
+  uint64_t fingerprint = 0;  // of this build's behaviour; see divergence.h for all three
+  Index agreed_at;         // the newest index at which a majority had the same digest as this node
+  std::string divergence;  // which nodes differ, in words; empty: none
   std::vector<MemberStatus> members;
   struct Database {
     uint64_t keys = 0;

@@ -382,6 +382,8 @@ uint64_t CowTree<Traits>::digest() const {
 template <class Traits>
 uint64_t CowTree<Traits>::digest_of(const Node* node) {
   if (node->digest_known) return node->digest;
+  tree::DigestAllowance& allowance = tree::digest_allowance;
+  if (allowance.elements <= 0) return allowance.interrupted = true, 0;
   uint64_t result = 0;
   if (node->height == 0) {
     const Element* all = N::elements(node);
@@ -389,13 +391,16 @@ uint64_t CowTree<Traits>::digest_of(const Node* node) {
       const uint64_t element = Traits::digest(all[i]);
       result = Traits::ordered ? result + element : tree::follow(result, tree::reduce(element), 1);
     }
+    allowance.elements -= node->count;
   } else {
     const Inner& here = N::inner(node);
     for (unsigned i = 0; i < here.count; ++i) {
       const uint64_t child = digest_of(here.children[i]);
+      if (allowance.interrupted) break;
       result = Traits::ordered ? result + child : tree::follow(result, child, here.totals[i]);
     }
   }
+  if (allowance.interrupted) return 0;
   Node* cached = const_cast<Node*>(node);
   cached->digest = result;
   cached->digest_known = true;

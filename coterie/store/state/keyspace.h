@@ -165,6 +165,7 @@ class Keyspace {
   uint64_t slot_digest(uint16_t slot) const;
 
  private:
+  friend class PartialDigest;  // freezes the tables of single slots
   using SlotTable = CowTree<RecordTraits>;
   static constexpr unsigned page_slots = 128;
   static constexpr unsigned pages = slots / page_slots;

@@ -37,6 +37,15 @@ inline uint64_t follow(uint64_t sequence, uint64_t next, uint64_t more) {
   return reduce(multiply(sequence, more == 1 ? base : power_of_base(more)) + next);
 }
 
+// Lets PartialDigest interrupt the digests of large trees: when `elements` are used up, a tree that
+// has more to read sets `interrupted` and returns a meaningless value. Whoever caches a digest that
+// is made of trees must not do so while `interrupted` is set.
+struct DigestAllowance {
+  int64_t elements = INT64_MAX;
+  bool interrupted = false;
+};
+inline constinit thread_local DigestAllowance digest_allowance;
+
 // The digest of a tree, from the number of its elements and their combined digests.
 inline uint64_t whole_digest(uint64_t size, uint64_t combined) {
   Digest digest;
