@@ -40,25 +40,29 @@ void Compaction::installed(Index index) {
   since_snapshot_ = {};
 }
 
-// What a follower lacks stays until the next snapshot; for a silent one, snapshot_log_bytes of it.
-// A follower keeps half of that: it may lead next, and does not know what the others lack.
-Index Compaction::first_needed() const {
+// What a follower lacks stays while it makes progress. Otherwise it stays until the next snapshot,
+// within the bound of catch_up.h; for a silent follower, snapshot_log_bytes of it. A follower keeps
+// half of that: it may lead next, and does not know what the others lack.
+Index Compaction::first_needed(const CatchUp& catch_up) const {
   Index first = raft_.first_index();
   uint64_t bytes = raft_.log_bytes();
   const uint64_t least = raft_.role() == raft::Role::leader
                              ? limits_.keep_log_bytes
                              : std::max(limits_.keep_log_bytes, limits_.snapshot_log_bytes / 2);
   if (bytes <= least) return first;
-  Index end = std::min({applied_, raft_.durable_index(), first + entries_released_a_turn});
+  const Index end = std::min(
+      {applied_, raft_.durable_index(), first + entries_released_a_turn, catch_up.first_needed()});
   Index held_by_all = end;
+  Index held_by_active = end;
   for (const auto& [node, peer] : raft_.progress()) {
     held_by_all = std::min(held_by_all, peer.match);
     // A snapshot that has partly arrived outlasts a broken connection.
     const bool receives = peer.snapshotting && peer.snapshot.acked_bytes > 0;
-    if (peer.recently_active || receives) end = std::min(end, peer.match.next());
+    if (peer.recently_active || receives) held_by_active = std::min(held_by_active, peer.match);
   }
   for (; first < end; first = first.next()) {
     bytes -= raft_.entry_at(first)->bytes.size();
+    if (first > held_by_active && bytes < catch_up.bound_bytes()) break;
     if (bytes < (first <= held_by_all ? least : limits_.snapshot_log_bytes)) break;
   }
   return first;
@@ -85,8 +89,8 @@ bool Compaction::due(uint64_t data_bytes, bool asked, Instant now) const {
   const uint64_t log_bytes = kept_bytes + since_snapshot_.bytes;
   const uint64_t cost = since_snapshot_.bytes + since_snapshot_.entries * entry_overhead_bytes;
   const uint64_t share = data_bytes * limits_.snapshot_log_percent / 100;
-  // A follower that is being sent the present one would have to begin again: it is waited for,
-  // within bounds.
+  // A follower that is being sent the present one would have to begin again. Even one that has
+  // stopped making progress (catch_up.h) is waited for, within bounds.
   if (raft_.sends_snapshot())
     return log_bytes >= 4 * limits_.snapshot_log_bytes && cost >= 2 * share;
   return asked || (log_bytes >= limits_.snapshot_log_bytes && cost >= share);

@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "coterie/base/time.h"
+#include "coterie/node/catch_up.h"
 #include "coterie/protocol/raft/raft.h"
 
 namespace coterie::node {
@@ -29,7 +30,7 @@ class Compaction {
   // The state has come up to `applied`. Returns the bytes of the entries since the last call.
   uint64_t advance(Index applied);
   // The first entry that must stay in memory; a bounded number ahead of the first that is there.
-  Index first_needed() const;
+  Index first_needed(const CatchUp& catch_up) const;
   // The first entry to be kept once there is a snapshot at this index.
   Index first_kept_behind(Index snapshot) const;
 

@@ -47,6 +47,12 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* answer = std::get_if<Answer>(&message))
     return questions_.on_answer(from, std::move(*answer));
   if (!awake()) return;
+  if (auto* busy = std::get_if<Busy>(&message)) {
+    Peer& peer = peers_.at(from);
+    peer.heard_at = world_.now().monotonic;
+    world_.network().peer_is_busy(from);
+    return replica_->on_busy(peer.hello, *busy);
+  }
   if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
   if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));
@@ -58,7 +64,19 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
 }
 
 bool Node::silent(const Peer& peer) const {
-  return !peer.heard || world_.now().monotonic - peer.heard_at >= silent_after;
+  return !peer.heard || world_.now().monotonic - peer.heard_at >= in_proportion(silent_after);
+}
+
+Duration Node::in_proportion(Duration usual) const {
+  return node::in_proportion(usual, options_.replica.raft.election_timeout_min);
+}
+
+// What the peers have said meanwhile is still unread.
+void Node::excuse_own_work() {
+  const Duration time = awake() ? replica_->excuse_own_work() : Duration();
+  if (time.ns == 0) return;
+  const Instant now = world_.now().monotonic;
+  for (auto& [node, peer] : peers_) peer.heard_at = std::min(peer.heard_at + time, now);
 }
 
 // What the directory held may not be durable yet, when the process before was killed: until it is,
@@ -204,6 +222,7 @@ void Node::end_turn() {
     world_.wake_at(world_.now().monotonic + shut_down_interval);
     return deliver_answers();
   }
+  excuse_own_work();
   if (phase_ == Phase::empty) try_bootstrap();
   if (!replica_) early_.tick(world_.now());
   if (awake()) {
@@ -214,6 +233,7 @@ void Node::end_turn() {
   }
   if (introduces_itself() && world_.now().monotonic >= hello_at_) say_hello_to_all();
   deliver_answers();
+  excuse_own_work();  // before the next turn's messages and clients see the clock
   drive_shut_down();
   set_wake();
 }

@@ -122,6 +122,8 @@ class Node : public world::Process, public Gateway {
   bool same_cluster(NodeId from) const;
   void stop_if_misplaced();
   void check_disks();
+  void excuse_own_work();
+  Duration in_proportion(Duration usual) const;
   void deliver_answers();
   Now time_of_requests();
   void drive_shut_down();

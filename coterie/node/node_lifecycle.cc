@@ -221,7 +221,7 @@ void Node::ask_early_requests() {
 
 void Node::shut_down(std::function<void()> done) {
   shut_down_done_ = std::move(done);
-  shut_down_by_ = world_.now().monotonic + shut_down_time;
+  shut_down_by_ = world_.now().monotonic + in_proportion(shut_down_time);
   if (replica_ && options_.named.size() > 1) replica_->transfer_leadership(NodeId(0));
   if (!replica_) early_.give_up();
   world_.want_turn();
@@ -257,7 +257,7 @@ std::string Node::not_ready_reason() const {
   if (!replica_)
     return bootstrap_ ? bootstrap_->waiting_for() : "the data directory is being prepared";
   if (!replica_->raft().leader()) return "no leader is known: a majority may be unreachable";
-  if (world_.now().monotonic - replica_->last_read_granted() > ready_within) {
+  if (world_.now().monotonic - replica_->last_read_granted() > in_proportion(ready_within)) {
     return "the leader has not confirmed a read lately";
   }
   return {};

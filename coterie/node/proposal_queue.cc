@@ -82,10 +82,14 @@ bool ProposalQueue::fill(PayloadBuilder& body, size_t bytes_max, Index index,
     requests_ -= block.requests;
     ++filled_;
   }
-  if (filled_ == blocks_.size()) {
-    blocks_.clear();
+  // While writers are slowed the queue is never empty, so what has left it goes earlier.
+  if (filled_ * 2 >= blocks_.size()) {
+    blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<std::ptrdiff_t>(filled_));
     filled_ = 0;
     for (auto& [session, expected] : expected_) expected.waits = false;
+    for (const Block& block : blocks_) {
+      if (block.session) expected_[block.session].waits = true;
+    }
   }
   return body.size() > start;
 }

@@ -15,8 +15,6 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration retry_interval = milliseconds(20);
-// A round that is not answered by then is asked again
-constexpr Duration round_patience = milliseconds(500);
 constexpr size_t long_read_slice = 20'000;  // elements a turn
 constexpr size_t long_reads_at_once = 4;    // each builds its reply in memory; the others wait
 constexpr size_t reply_bytes_a_turn = 2u << 20;
@@ -211,7 +209,7 @@ void Reads::tick(Now now) {
     });
   };
   for (auto it = rounds_.begin(); it != rounds_.end();) {
-    if (!it->second.index && now.monotonic - it->second.asked >= round_patience) {
+    if (!it->second.index && now.monotonic - it->second.asked >= round_patience_) {
       COTERIE_COVERAGE_MARK("reads: a round without an answer");
       take_back(std::move(it->second));
       it = rounds_.erase(it);
@@ -223,11 +221,25 @@ void Reads::tick(Now now) {
   expire(waiting_);
 }
 
+void Reads::excuse(Duration time, Now now) {
+  const Instant latest = now.monotonic + request_timeout_;
+  const auto postpone = [&](List& reads) {
+    for (Read& read : reads) read.deadline = std::min(read.deadline + time, latest);
+  };
+  postpone(waiting_);
+  postpone(stale_);
+  for (auto& [number, round] : rounds_) {
+    postpone(round.reads);
+    round.asked = std::min(round.asked + time, now.monotonic);
+  }
+  last_granted_ = std::min(last_granted_ + time, now.monotonic);
+}
+
 Instant Reads::next_deadline() const {
   Instant next = Instant::never();
   if (!waiting_.empty()) next = std::min({next, retry_at_, waiting_.front().deadline});
   for (const auto& [number, round] : rounds_) {
-    if (!round.index) next = std::min(next, round.asked + round_patience);
+    if (!round.index) next = std::min(next, round.asked + round_patience_);
     if (!round.reads.empty()) next = std::min(next, round.reads.front().deadline);
   }
   return next;

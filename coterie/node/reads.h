@@ -26,9 +26,13 @@ namespace coterie::node {
 
 class Reads {
  public:
-  // `seed`: for commands that pick at random.
-  explicit Reads(Duration request_timeout, uint64_t seed = 0)
-      : request_timeout_(request_timeout), random_(seed) {}
+  static constexpr Duration usual_round_patience = milliseconds(500);
+
+  // `seed`: for commands that pick at random. A round that is not answered within `round_patience`
+  // is asked again.
+  explicit Reads(Duration request_timeout, uint64_t seed = 0,
+                 Duration round_patience = usual_round_patience)
+      : request_timeout_(request_timeout), round_patience_(round_patience), random_(seed) {}
 
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, bool stale, Now now);
@@ -52,6 +56,8 @@ class Reads {
   bool wants_turn() const { return more_to_serve_ || !long_reads_.empty(); }
 
   void tick(Now now);
+  // So much of the time up to now does not count against any read (long_work.h).
+  void excuse(Duration time, Now now);
   Instant next_deadline() const;
   Instant last_granted() const { return last_granted_; }
   std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
@@ -82,6 +88,7 @@ class Reads {
   static uint64_t bytes_of(const Read& read) { return sizeof(Read) + read.command.size(); }
 
   Duration request_timeout_;
+  Duration round_patience_;
   Random random_;
   List waiting_;  // for the next round
   List stale_;

@@ -23,6 +23,9 @@ constexpr Duration overdue_interval = milliseconds(1);
 // Of this node's writes given to the leader, or on a follower waiting for the link to it. More
 // would only wait there, and could fill what the link may hold.
 constexpr uint64_t writes_given_bytes_max = 4u << 20;
+// After so much work the remaining entries wait for the next turn: replies leave in between, and
+// ReplicaOptions::busy_limit bounds one entry, not a backlog of them.
+constexpr Duration apply_time_a_turn = seconds(1);
 constexpr Duration full_link_look = milliseconds(5);
 
 int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
@@ -75,8 +78,11 @@ Replica::Replica(world::World& world, store::Log& log, raft::Recovered&& recover
       session_({.node = options.raft.node,
                 .replica = options.raft.replica,
                 .nonce = world.entropy() >> 1,
-                .request_timeout = options.request_timeout}),
-      reads_(options.request_timeout, options.raft.seed),
+                .request_timeout = options.request_timeout,
+                .resend_interval = in_proportion(SessionOptions().resend_interval,
+                                                 options.raft.election_timeout_min)}),
+      reads_(options.request_timeout, options.raft.seed,
+             in_proportion(Reads::usual_round_patience, options.raft.election_timeout_min)),
       snapshots_(
           world.disk(), std::move(snapshot), options.snapshot_bytes_max,
           {.made = [this](const raft::SnapshotPoint& point,
@@ -141,6 +147,7 @@ void Replica::on_refused(const ForwardRefused& refused) {
 void Replica::on_hello(const Hello& hello) {
   peer_levels_[hello.node] = hello.feature_level;
   copies_.on_hello(hello);
+  long_work_.on_hello(hello);
   if (hello.feature_level < state_.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
     if (outdated_.insert(hello.node).second) {
@@ -315,7 +322,8 @@ void Replica::propose_eviction() {
 
 // REQUIRES: proposing()
 Instant Replica::batch_closes_at() const {
-  if (proposals_.empty() || evictor_.holds_writes(state_)) return Instant::never();
+  if (proposals_.empty() || evictor_.holds_writes(state_) || catch_up_.room_bytes() == 0)
+    return Instant::never();
   return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
 }
 
@@ -326,18 +334,19 @@ void Replica::propose_batches() {
   const Instant now = world_.now().monotonic;
   if (now < batch_closes_at()) return;
   const uint64_t requests = proposals_.requests();
-  while (!proposals_.empty()) {
-    PayloadBuilder body(entry_header_bytes +
-                        std::min<uint64_t>(proposals_.bytes(), options_.entry_bytes) + 64);
+  while (!proposals_.empty() && catch_up_.room_bytes() > 0) {
+    const uint64_t bytes_max = std::min(options_.entry_bytes, catch_up_.room_bytes());
+    PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
     reserve_entry_header(body);
     std::set<NodeId> from;
-    proposals_.fill(body, options_.entry_bytes, raft_.last_index().next(), from);
+    proposals_.fill(body, bytes_max, raft_.last_index().next(), from);
+    catch_up_.proposed(body.size());
     propose(EntryKind::commands, body);
     for (NodeId node : from) {
       if (node != options_.raft.node) step(raft::EagerCommit{node, raft_.last_index()});
     }
   }
-  group_commit_.closed(raft_.last_index(), requests, now);
+  group_commit_.closed(raft_.last_index(), requests - proposals_.requests(), now);
 }
 
 // A client waits until that node has what is committed: in WAIT, in BLPOP or as a subscriber.
@@ -375,6 +384,7 @@ void Replica::propose_housekeeping() {
   const int64_t now_ms = log_time_.stamp_ms(now);
   if (now_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
   for (SessionId silent : state_.silent_sessions(now_ms)) {
+    if (silence_is_excused(silent, now.monotonic)) continue;
     COTERIE_COVERAGE_MARK("replica: a silent session closed");
     const std::string text = std::to_string(silent.value);
     const std::string_view argument = text;
@@ -410,12 +420,14 @@ void Replica::end_turn() {
   reads_.tick(now);
   lead_or_follow();
   gather_writes();
+  watch_followers(now);
   group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
   propose_batches();
   propose_housekeeping();
   ask_for_reads();
   if (copies_.take_asked()) notify_followers();
   raft_.flush(now, effects_);
+  long_work_.prepare_signs();
   const bool deferred = defers_applying();
   carry_out();
   if (!deferred) apply_committed();
@@ -478,11 +490,14 @@ bool Replica::defers_applying() {
 void Replica::apply_committed() {
   uint64_t bytes = 0;
   bool any = false;
-  while (!to_apply_.empty() && bytes < options_.apply_bytes_a_turn) {
+  const Duration enough_work = world_.long_work() + apply_time_a_turn;
+  while (!to_apply_.empty() && bytes < options_.apply_bytes_a_turn &&
+         world_.long_work() < enough_work) {
     const Entry entry = std::move(to_apply_.front());
     to_apply_.pop_front();
     bytes += entry.bytes.size();
     apply(entry);
+    if (options_.after_apply) options_.after_apply(entry);
     any = true;
   }
   if (any) return session_.advanced(state_, world_.now());

@@ -16,11 +16,13 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/node/catch_up.h"
 #include "coterie/node/compaction.h"
 #include "coterie/node/copies.h"
 #include "coterie/node/gateway.h"
 #include "coterie/node/group_commit.h"
 #include "coterie/node/key_reports.h"
+#include "coterie/node/long_work.h"
 #include "coterie/node/proposal_queue.h"
 #include "coterie/node/reads.h"
 #include "coterie/node/saves.h"
@@ -42,6 +44,9 @@ raft::Options default_raft_options();
 struct ReplicaOptions {
   raft::Options raft = default_raft_options();  // group, node, replica, seed and timing
   Duration request_timeout = seconds(10);
+  Duration busy_limit = seconds(120);  // a leader whose turn takes longer is replaced
+  // The most log in memory for a follower that catches up, unless the data are large (catch_up.h)
+  uint64_t catch_up_log_bytes = 128u << 20;
   // A snapshot is due when the log has this size, and has grown by this share of the last one's.
   uint64_t snapshot_log_bytes = 64u << 20;
   uint64_t snapshot_log_percent = 50;
@@ -54,6 +59,8 @@ struct ReplicaOptions {
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
+  // The simulator lets entries take time in it.
+  std::function<void(const Entry&)> after_apply = {};
 };
 
 class Replica {
@@ -87,6 +94,10 @@ class Replica {
   void on_refused(const ForwardRefused& refused);
   void on_keys_read(const KeysRead& report) { key_reports_.on_report(report, state_); }
   void on_hello(const Hello& hello);
+  void on_busy(const Hello& from, const Busy& busy);
+  // Takes the time that this node has been busy since the last call out of all time limits, and
+  // returns it.
+  Duration excuse_own_work();
   void on_link(NodeId peer, world::LinkChange change);
   void on_durable(uint64_t number);
   void end_turn();
@@ -144,6 +155,9 @@ class Replica {
   void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
   void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);
   bool proposing() const;
+  void excuse_requests(Duration time, Now now);
+  void watch_followers(Now now);
+  bool silence_is_excused(SessionId session, Instant now) const;
 
   world::World& world_;
   store::Log& log_;
@@ -167,6 +181,10 @@ class Replica {
   Instant chunks_from_{0};            // none are taken before
   Compaction compaction_{
       raft_, {options_.snapshot_log_bytes, options_.snapshot_log_percent, options_.keep_log_bytes}};
+  CatchUp catch_up_{raft_, options_.catch_up_log_bytes,
+                    in_proportion(CatchUp::usual_patience, options_.raft.election_timeout_min)};
+  Instant slowed_note_at_{INT64_MIN};
+  LongWork long_work_{world_, raft_, options_.raft, options_.busy_limit, options_.feature_level};
   SnapshotPace snapshot_pace_;
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   clock::LogTime log_time_;

@@ -17,7 +17,7 @@ constexpr size_t chunks_held_max = 8;
 // Returns whether there is more to do at once.
 bool Replica::compact(Now now) {
   // Before advance(): whoever watches the machine between turns sees each committed entry.
-  if (const Index first = compaction_.first_needed(); first > raft_.first_index())
+  if (const Index first = compaction_.first_needed(catch_up_); first > raft_.first_index())
     raft_.step(raft::Release{first}, now, effects_);
   const uint64_t applied_bytes = compaction_.advance(state_.applied());
   // The rest of a snapshot never comes to a leader, or to one that has got there by the log.
@@ -36,7 +36,7 @@ bool Replica::compact(Now now) {
 }
 
 void Replica::snapshot_if_due(Now now) {
-  if (snapshots_.making() || snapshots_.receiving()) return;
+  if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   // The size of the last one, unless the data have shrunk since.
   const auto& last = snapshots_.newest();
   const uint64_t data_bytes = last ? std::min(last->body_bytes, state_.memory_bytes()) : 0;
@@ -58,7 +58,8 @@ void Replica::on_snapshot_made(const raft::SnapshotPoint& point, const Result<vo
   const Index keep_from = compaction_.first_kept_behind(point.index);
   callbacks_.note(world::LogLevel::info,
                   "snapshot at " + std::to_string(point.index.value) + " made");
-  step(raft::Compact{point, keep_from});
+  // Followers are fed from memory, so the disk need not keep what they lack.
+  step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
   log_.compact(keep_from);
 }
 

@@ -423,6 +423,12 @@ void Session::tick(Now now) {
   }
 }
 
+void Session::excuse(Duration time, Now now) {
+  const Instant latest = now.monotonic + options_.request_timeout;
+  for (Request& request : requests_) request.deadline = std::min(request.deadline + time, latest);
+  progress_ = std::min(progress_ + time, now.monotonic);
+}
+
 void Session::answer_unsent(std::string_view error) {
   seal_turn();
   while (requests_.size() > sent_) {

@@ -84,6 +84,8 @@ class Session {
 
   // Answers requests whose time is over and decides to send again.
   void tick(Now now);
+  // So much of the time up to now does not count against any request (long_work.h).
+  void excuse(Duration time, Now now);
   Instant next_deadline(bool leader_known) const;
 
   // Replies for tickets, gathered since the last call.

@@ -91,6 +91,8 @@ void Snapshots::make(state::State frozen, const raft::Membership& membership) {
   making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_);
 }
 
+Index Snapshots::making_at() const { return making_ ? making_->point.index : Index(); }
+
 bool Snapshots::work(size_t bytes_max) {
   if (!making_ || making_->finishing) return false;
   size_t done_bytes = 0;
@@ -100,6 +102,7 @@ bool Snapshots::work(size_t bytes_max) {
     auto piece = making_->source.next(std::min(piece_bytes, bytes_max - done_bytes));
     if (!piece) break;
     done_bytes += piece->size();
+    made_bytes_ += piece->size();
     making_->writer.append(*std::move(piece));
   }
   if (done_bytes >= bytes_max) return true;

@@ -68,6 +68,8 @@ class Snapshots {
   // Begins a snapshot of `frozen` at its applied index. REQUIRES: !making()
   void make(state::State frozen, const raft::Membership& membership);
   bool making() const { return making_ != nullptr; }
+  Index making_at() const;                             // 0: none is being made
+  uint64_t made_bytes() const { return made_bytes_; }  // of all snapshots, finished or not
   bool receiving() const { return receiving_ != nullptr; }
   // Does a piece of the work, about `bytes_max`. True: there is more to do now.
   bool work(size_t bytes_max);
@@ -93,6 +95,7 @@ class Snapshots {
   world::Disk& disk_;
   std::optional<store::SnapshotFile> newest_;
   uint64_t bytes_max_;
+  uint64_t made_bytes_ = 0;
   Callbacks callbacks_;
   std::unique_ptr<Making> making_;
   std::unique_ptr<Receiving> receiving_;

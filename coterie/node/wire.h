@@ -96,8 +96,18 @@ struct KeysRead {
   std::vector<state::KeyUse> uses;
 };
 
+// Busy goes only to nodes whose Hello names this level or a higher one.
+inline constexpr uint16_t feature_level_of_busy = 5;
+
+// The sender is alive, but keeps others waiting. See long_work.h.
+struct Busy {
+  Term term;
+  bool leads = false;
+  Index commit;  // if it leads; the world fills it in as the last eight bytes of the frame
+};
+
 using NodeMessage = std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress,
-                                 ProgressWanted, KeysRead>;
+                                 ProgressWanted, KeysRead, Busy>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

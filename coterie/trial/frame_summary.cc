@@ -118,6 +118,9 @@ struct NodeWords {
   MessageName operator()(const node::KeysRead& read) const {
     return {"keys read", fmt::format("{} keys read", read.uses.size()), false};
   }
+  MessageName operator()(const node::Busy& busy) const {
+    return {"busy", fmt::format("busy t{}", busy.term), true};
+  }
 };
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "coterie/base/payload.h"
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/world/busy_watch.h"
 
 namespace coterie::world {
 
@@ -87,6 +88,8 @@ class Network {
   virtual bool connected(NodeId to) const = 0;
   // Bytes handed over and not yet given to the peer's connection: for flow control.
   virtual uint64_t queued_bytes(NodeId to) const = 0;
+  // The peer has said that it is busy: its link is not to be given up because it reads nothing.
+  virtual void peer_is_busy(NodeId /*peer*/) {}
 };
 
 inline constexpr size_t frame_bytes_max = 64u << 20;
@@ -111,6 +114,15 @@ class World {
   // The node cannot go on (a failed sync, a broken promise of the disk): the process ends with this
   // message after the turn; in the simulator the node crashes.
   virtual void stop(std::string_view reason) = 0;
+
+  // Long work (busy_watch.h). A world in which turns take no time needs none of these.
+  // Replaces the earlier signs, and sets the mark to 0.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): worlds that send signs keep them
+  virtual void set_busy_signs(BusySigns /*signs*/) {}
+  virtual void set_busy_mark(uint64_t /*mark*/) {}  // cheap enough for every turn
+  // All the time that the process has been found busy since the first set_busy_signs(), the present
+  // turn included. Cheap enough for every turn.
+  virtual Duration long_work() const { return {}; }
 };
 
 // The process that runs in a world.

@@ -23,7 +23,7 @@ target_link_libraries(raft_with_bugs PUBLIC coterie_raft_cluster)
 coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc USES raft_with_bugs)
 
 # The same for whole clusters.
-library_with_bugs(node_with_bugs store/log store/state node server/client)
+library_with_bugs(node_with_bugs world store/log store/state node server/client)
 target_sources(node_with_bugs PRIVATE hunt.cc)
 target_link_libraries(node_with_bugs PUBLIC coterie_trial)
 set(all_bugs raft_with_bugs node_with_bugs)

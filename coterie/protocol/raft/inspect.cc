@@ -116,6 +116,8 @@ void add(Digest& digest, const Progress& peer) {
   digest.add(peer.snapshot.total_bytes);
   add(digest, peer.snapshot.reading);
   add(digest, peer.snapshot.moved_at);
+  add(digest, peer.snapshot.acked_at);
+  digest.add(static_cast<uint64_t>(peer.snapshot.patience.ns));
 }
 
 }  // namespace

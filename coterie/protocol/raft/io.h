@@ -132,13 +132,27 @@ struct EagerCommit {
   Index up_to;
 };
 
+// That node is alive, but reads and answers nothing while it works; see long_work.cc.
+struct PeerBusy {
+  NodeId node;
+  ReplicaId replica;
+  Term term;
+  bool leads = false;
+  Index commit;  // if it leads
+};
+
+// This node has spent so much time on work, without reading messages.
+struct WasBusy {
+  Duration time;
+};
+
 struct ReceivedMessage {
   Message message;
 };
 
 using Input = std::variant<Tick, Durable, Propose, ReadIndex, PeerDown, PeerUp, PeerReplica,
                            TransferLeadership, Compact, SnapshotData, SnapshotInstalled,
-                           EagerCommit, ReceivedMessage, Release>;
+                           EagerCommit, ReceivedMessage, Release, PeerBusy, WasBusy>;
 
 // Effects ------------------------------------------------------------------------------------
 

@@ -34,6 +34,8 @@ struct Progress {
     uint64_t total_bytes = 0;     // 0: not known yet
     bool reading = false;         // a SnapshotRead is out
     Instant moved_at;             // of the last answer, or the start
+    Instant acked_at;             // when acked_bytes last rose, or the start
+    Duration patience;            // until chunks are sent again, where the usual time is too short
   };
   Member member;
   uint64_t incarnation = 0;  // of its last reply; 0: none yet

@@ -218,6 +218,10 @@ class Raft {
   void advance_commit();
   bool wants_notice(Progress& peer, Turn& turn) const;
 
+  // long_work.cc
+  void on(PeerBusy&& input, Turn& turn);
+  void on(WasBusy&& input, Turn& turn);
+
   // pacing.cc
   bool in_fastest_majority(const Progress& peer) const;
   Instant paced_until(const Progress& peer, Instant now) const;

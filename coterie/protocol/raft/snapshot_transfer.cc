@@ -39,7 +39,7 @@ void Raft::start_snapshot(Progress& peer, Turn& turn) {
   start_probing(peer, peer.next);
   peer.snapshotting = true;
   peer.snapshot = Progress::Snapshot();
-  peer.snapshot.moved_at = turn.now.monotonic;
+  peer.snapshot.moved_at = peer.snapshot.acked_at = turn.now.monotonic;
   if (snapshot_.index < log_.base()) {
     COTERIE_COVERAGE_MARK("follower waits for a newer snapshot");
     return probe_first_entry(peer, turn);
@@ -93,7 +93,9 @@ void Raft::on(SnapshotData&& input, Turn& turn) {
 void Raft::retry_snapshot(Progress& peer, Turn& turn) {
   Progress::Snapshot& sending = peer.snapshot;
   if (!sending.point.index) return probe_first_entry(peer, turn);
-  if (turn.now.monotonic - sending.moved_at < options_.heartbeat_interval * 2) return;
+  const Duration patience = std::clamp(sending.patience, options_.heartbeat_interval * 2,
+                                       options_.election_timeout_max * 4);
+  if (turn.now.monotonic - sending.moved_at < patience) return;
   sending.moved_at = turn.now.monotonic;
   if (sending.total_bytes > 0 && sending.reported_bytes == sending.total_bytes) {
     send(peer.member, term(),
@@ -102,6 +104,7 @@ void Raft::retry_snapshot(Progress& peer, Turn& turn) {
   }
   if (sending.reading) return;
   // Nothing moves: go on from where it says it is, be that behind what it once had.
+  sending.patience = patience * 2;
   sending.acked_bytes = sending.reported_bytes;
   sending.sent_bytes = sending.reported_bytes;
 }
@@ -128,7 +131,9 @@ void Raft::handle(const Message& message, SnapshotReply& reply, Turn& turn) {
   if (reply.next_offset_bytes > sending.acked_bytes) {
     sending.acked_bytes = reply.next_offset_bytes;
     sending.sent_bytes = std::max(sending.sent_bytes, sending.acked_bytes);
-    sending.moved_at = turn.now.monotonic;
+    // On a slow link, chunks that are sent again too early would crowd out the new ones.
+    sending.patience = (turn.now.monotonic - sending.acked_at) * 2;
+    sending.moved_at = sending.acked_at = turn.now.monotonic;
   }
 }
 

@@ -13,6 +13,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
+#include "coterie/world/net/loop_watcher.h"
 #include "coterie/world/net/net_disk.h"
 #include "coterie/world/net/peer_network.h"
 #include "coterie/world/net/signal_events.h"
@@ -84,6 +85,8 @@ struct NetWorld::Impl {
   NetDisk disk;
   PeerNetwork peers;
   SignalEvents signals;
+  // After `peers`, so that its thread has ended before they go.
+  LoopWatcher watcher{[this](NodeId to, std::string_view sign) { peers.send_sign(to, sign); }};
 
   Process* process = nullptr;
   Instant wake = Instant::never();
@@ -149,6 +152,7 @@ void NetWorld::Impl::run_handlers(Duration sleep_most) {
                            : std::min(sleep_most, next_deadline() - monotonic_now()));
   turn_wanted = false;
   turn_began = monotonic_now();
+  watcher.computes_in(counts.turns + 1);
   while (!ended && poller.dispatch_one()) ++counts.handlers;
 }
 
@@ -185,6 +189,7 @@ bool NetWorld::turn(Duration sleep_most) {
   for (const auto& [id, hooks] : world.hooks) {
     if (hooks.after_process) hooks.after_process();
   }
+  world.watcher.computes_in(0);
   world.disk.work();
   const Duration took = monotonic_now() - world.turn_began;
   if (took >= noted_turn)
@@ -204,6 +209,7 @@ void NetWorld::finish(int exit_code) {
 void NetWorld::stop(std::string_view reason) { impl_->end(stopped_exit_code, reason); }
 
 void NetWorld::Impl::end(int exit_code, std::string_view reason) {
+  watcher.computes_in(0);
   log_sink->write(LogLevel::error, fmt::format("stopping: {}", reason));
   if (ended && !ended->reason.empty()) return;
   ended = End{.exit_code = exit_code, .reason = std::string(reason.empty() ? "stopped" : reason)};
@@ -266,6 +272,19 @@ Network& NetWorld::network() { return impl_->peers; }
 void NetWorld::wake_at(Instant when) { impl_->wake = when; }
 
 void NetWorld::want_turn() { impl_->turn_wanted = true; }
+
+void NetWorld::set_busy_signs(BusySigns signs) {
+  if (const auto set = impl_->watcher.set_signs(std::move(signs)); !set) {
+    log(LogLevel::warning,
+        fmt::format("no thread can be started to tell the peers when this node is busy ({}): long "
+                    "commands may cause elections. Raise the limit on threads or memory",
+                    set.error().message));
+  }
+}
+
+void NetWorld::set_busy_mark(uint64_t mark) { impl_->watcher.set_mark(mark); }
+
+Duration NetWorld::long_work() const { return impl_->watcher.long_work(); }
 
 void NetWorld::log(LogLevel level, std::string_view line) { impl_->log_sink->write(level, line); }
 

@@ -98,6 +98,10 @@ class NetWorld final : public World {
   void log(LogLevel level, std::string_view line) override;
   // Ends the loop with exit code 70 (EX_SOFTWARE) before anything more is sent or written.
   void stop(std::string_view reason) override;
+  // Phases 1 to 4 count as work, the disk's phase does not.
+  void set_busy_signs(BusySigns signs) override;
+  void set_busy_mark(uint64_t mark) override;
+  Duration long_work() const override;
 
  private:
   struct Impl;

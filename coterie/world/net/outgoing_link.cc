@@ -162,6 +162,7 @@ void OutgoingLink::on_answer() {
   }
   loop_.timers.cancel(std::exchange(timer_, 0));
   state_ = State::up;
+  wire_.open(socket_.fd());
   up_since_ = loop_.now();
   attempts_failed_ = 0;
   writable_ = true;
@@ -182,19 +183,19 @@ void OutgoingLink::send(std::vector<Payload> parts) {
   size_t bytes = frame_header_bytes;
   for (const Payload& part : parts) bytes += part.size();
   COTERIE_ASSERT(bytes <= frame_bytes_max + frame_header_bytes);
-  if (queue_.bytes() + bytes > options_.peers.queue_bytes_max) {
+  if (wire_.bytes() + bytes > options_.peers.queue_bytes_max) {
     COTERIE_COVERAGE_MARK("peer's queue is full");
-    break_reason_ = fmt::format("{} bytes wait for it", queue_.bytes());
+    break_reason_ = fmt::format("{} bytes wait for it", wire_.bytes());
     return;
   }
-  queue_.push(frame_header(parts));
-  for (Payload& part : parts) queue_.push(std::move(part));
+  wire_.push(frame_header(parts));
+  for (Payload& part : parts) wire_.push(std::move(part));
 }
 
 void OutgoingLink::flush() {
   if (break_reason_) return give_up(*std::exchange(break_reason_, std::nullopt));
-  if (state_ != State::up || !writable_ || queue_.empty()) return;
-  const SendQueue::Sent sent = queue_.send(socket_.fd());
+  if (state_ != State::up || wire_.bytes() == 0) return;
+  const SendQueue::Sent sent = wire_.flush(writable_);
   if (sent == SendQueue::Sent::broken) return give_up(std::strerror(errno));
   writable_ = sent == SendQueue::Sent::all;
   socket_.await({.read = true, .write = !writable_});
@@ -207,8 +208,8 @@ void OutgoingLink::break_off(std::string reason) {
 void OutgoingLink::give_up(const std::string& reason) {
   taken_ = false;
   loop_.timers.cancel(std::exchange(timer_, 0));
+  wire_.close();
   socket_.close();
-  queue_.clear();
   break_reason_.reset();
   const bool was_up = state_ == State::up;
   if (!was_up) ++attempts_failed_;

@@ -12,8 +12,8 @@
 #include "coterie/world/net/backoff.h"
 #include "coterie/world/net/name_lookup.h"
 #include "coterie/world/net/peer_network.h"
+#include "coterie/world/net/peer_wire.h"
 #include "coterie/world/net/preamble.h"
-#include "coterie/world/net/send_queue.h"
 
 namespace coterie::world {
 
@@ -31,7 +31,8 @@ class OutgoingLink {
   bool up() const { return state_ == State::up; }
   // The last attempt was refused because another process has this node's id.
   bool taken() const { return taken_; }
-  uint64_t queued_bytes() const { return queue_.bytes(); }
+  uint64_t queued_bytes() const { return wire_.bytes(); }
+  PeerWire& wire() { return wire_; }
   // Closes the connection; it is dialled again later. Nothing when it is not up.
   void break_off(std::string reason);
 
@@ -70,7 +71,7 @@ class OutgoingLink {
   std::array<char, preamble_bytes> preamble_{};
   std::array<char, answer_bytes> answer_{};
   size_t answered_bytes_ = 0;
-  SendQueue queue_;
+  PeerWire wire_{options_.peers.silent_timeout};
   bool writable_ = true;                     // false: wait until the socket is
   std::optional<std::string> break_reason_;  // break at the end of the turn
   bool taken_ = false;

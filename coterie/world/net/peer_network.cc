@@ -72,6 +72,19 @@ void PeerNetwork::send(NodeId to, std::vector<Payload> parts) {
   if (found != outgoing_.end()) found->second->send(std::move(parts));
 }
 
+void PeerNetwork::send_sign(NodeId to, std::string_view sign) {
+  const auto found = outgoing_.find(to);
+  if (found == outgoing_.end()) return;
+  // The peer may be busy too, and the loop cannot hear of that now.
+  found->second->wire().be_patient();
+  found->second->wire().send_sign(sign);
+}
+
+void PeerNetwork::peer_is_busy(NodeId peer) {
+  const auto found = outgoing_.find(peer);
+  if (found != outgoing_.end()) found->second->wire().be_patient();
+}
+
 bool PeerNetwork::connected(NodeId to) const {
   const auto found = outgoing_.find(to);
   return found != outgoing_.end() && found->second->up();

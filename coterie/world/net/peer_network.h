@@ -47,10 +47,13 @@ class PeerNetwork final : public Network {
   uint16_t port() const;
   void set_address(NodeId peer, std::string address);
   void break_link(NodeId peer);
+  // For the thread that watches the loop; see PeerWire::send_sign().
+  void send_sign(NodeId to, std::string_view sign);
 
   void send(NodeId to, std::vector<Payload> parts) override;
   bool connected(NodeId to) const override;
   uint64_t queued_bytes(NodeId to) const override;
+  void peer_is_busy(NodeId peer) override;
 
  private:
   void end_if_taken();

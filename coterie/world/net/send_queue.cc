@@ -102,6 +102,19 @@ SendQueue::Sent SendQueue::send(int fd) {
   return Sent::all;
 }
 
+SendQueue::Sent SendQueue::send_and_keep(int fd) {
+  while (bytes_ > 0) {
+    const Attempt attempt = send_once(fd, bytes_);
+    if (attempt.broken) return Sent::broken;
+    bytes_ -= attempt.sent_bytes;
+    offset_ += attempt.sent_bytes;
+    while (head_ < parts_.size() && offset_ >= parts_[head_].size())
+      offset_ -= parts_[head_++].size();
+    if (attempt.full) return Sent::some;
+  }
+  return Sent::all;
+}
+
 void SendQueue::drop(size_t sent_bytes) {
   bytes_ -= sent_bytes;
   while (sent_bytes > 0) {

@@ -27,6 +27,9 @@ class SendQueue {
   // Gives the socket as much as it takes, without waiting. REQUIRES: fd is a connected stream
   // socket
   Sent send(int fd);
+  // The same for another thread, while the queue's own leaves it alone: the parts that were sent
+  // are not released until the queue's own thread sends again.
+  Sent send_and_keep(int fd);
   // One system call, for at most `bytes_max` from the front. The queue stays as it is, so another
   // thread may make it; drop() follows in the queue's own. REQUIRES: !empty(), bytes_max > 0
   Attempt send_once(int fd, size_t bytes_max) const;

@@ -90,6 +90,10 @@ void SimNode::end_process(const CrashOptions& options, std::string_view why) {
   completions_.clear();
   outbox_.clear();
   submitted_.clear();
+  working_.reset();
+  signs_due_.clear();
+  busy_signs_ = {};
+  long_work_ = {};
   doomed_.reset();
   paused_ = false;
   turn_scheduled_ = false;

@@ -54,6 +54,15 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   // before. May be empty. False, and nothing happens, when the node is not running.
   bool poke(std::function<void()> call);
 
+  // Within a turn: the process takes so much longer at this point. Its clock moves on at once; what
+  // the turn sends and writes leaves when the time has passed, and no other turn comes before.
+  enum class Work : uint8_t {
+    computing,  // busy signs are sent meanwhile, as in the real world
+    blocked,    // a deadlock, or a system call that hangs
+  };
+  void work(Duration time, Work kind = Work::computing);
+  bool is_working() const { return working_.has_value(); }
+
   SimDisk& sim_disk() { return disk_; }
   void stall_disk() { disk_.stall(); }  // until resume_disk() or a crash
   void resume_disk();
@@ -68,7 +77,7 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   void on_clock(uint64_t chain);
 
   // World.
-  Now now() const override { return clock_.at(kernel_.now()); }
+  Now now() const override { return clock_.at(kernel_.now() + turn_work_); }
   uint64_t entropy() override { return entropy_random_.next(); }
   world::Disk& disk() override { return disk_; }
   world::Network& network() override { return *this; }
@@ -76,6 +85,9 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   void want_turn() override;
   void log(world::LogLevel level, std::string_view line) override;
   void stop(std::string_view reason) override;
+  void set_busy_signs(world::BusySigns signs) override;
+  void set_busy_mark(uint64_t mark) override { busy_mark_ = mark; }
+  Duration long_work() const override { return long_work_; }
 
   // Network.
   void send(NodeId to, std::vector<Payload> parts) override;
@@ -114,6 +126,14 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
     Link* incoming = nullptr;
     uint64_t outbox_bytes = 0;
   };
+  struct Working {
+    Duration length;
+    Duration done;  // when the next event of it comes
+  };
+  struct SignDue {
+    Duration at;  // since the turn began
+    uint64_t mark = 0;
+  };
 
   const Peer* find(NodeId peer) const;
   void submitted(const Submission& submission);
@@ -123,6 +143,10 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
   void take_arrivals();
   void take_completions();
   void take(Item& item);
+  void finish_turn();
+  void begin_working();
+  void schedule_work();
+  bool go_on_working();
   void carry_out(Instant at);
   void end_process(const CrashOptions& options, std::string_view why);
   Duration stretched(Duration duration) const;
@@ -169,6 +193,15 @@ class SimNode final : public world::World, public world::Network, public LinkEnd
 
   uint32_t items_taken_ = 0;  // in this turn
   uint64_t bytes_moved_ = 0;
+
+  Duration turn_work_;              // declared by work() in this turn so far
+  std::optional<Working> working_;  // the turn is over for the process, but not for the world
+  std::deque<SignDue> signs_due_;
+  world::BusySigns busy_signs_;
+  uint64_t busy_mark_ = 0;
+  world::BusyWatch busy_watch_;
+  Duration processor_time_;
+  Duration long_work_;
 };
 
 }  // namespace coterie::sim

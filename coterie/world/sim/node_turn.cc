@@ -84,6 +84,10 @@ void SimNode::on_turn(uint64_t incarnation) {
   if (incarnation != incarnation_ || !turn_scheduled_) return;
   turn_scheduled_ = false;
   if (paused_ || !running()) return;
+  if (working_) {
+    if (go_on_working()) finish_turn();
+    return;
+  }
   if (doomed_) return end_process(CrashOptions(*doomed_), std::string(doomed_why_));
   turns_ += 1;
   kernel_.touch(id_);
@@ -101,6 +105,11 @@ void SimNode::on_turn(uint64_t incarnation) {
   process_->end_turn();
   in_turn_ = false;
   kernel_.trace(TraceKind::turn, id_, {}, items_taken_);
+  if (turn_work_.ns > 0) return begin_working();
+  finish_turn();
+}
+
+void SimNode::finish_turn() {
   for (const Outgoing& out : outbox_) {
     for (const Payload& part : out.parts) bytes_moved_ += part.size();
   }
