@@ -82,6 +82,15 @@ void ReplyBuilder::bulk(std::string_view bytes) {
   put(place + bytes.size(), line_end);
 }
 
+void ReplyBuilder::bulk_of_pieces(std::span<const std::string_view> pieces) {
+  size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  if (!has_room(size)) return;
+  char* place = append_line(out_, "$", size, size + line_end.size());
+  for (const std::string_view piece : pieces) place = put(place, piece);
+  put(place, line_end);
+}
+
 void ReplyBuilder::copy_deferred(size_t bytes_max) {
   auto& [offset, bytes] = deferred_.back();
   const std::string_view piece = bytes.substr(0, bytes_max);

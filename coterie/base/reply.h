@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -30,8 +31,9 @@ class ReplyBuilder {
   void error(std::string_view code_and_text);  // -ERR ...   line breaks become spaces
   void integer(int64_t value);
   void bulk(std::string_view bytes);
-  void null();        // RESP2 $-1, RESP3 _
-  void null_array();  // RESP2 *-1, RESP3 _
+  void bulk_of_pieces(std::span<const std::string_view> pieces);  // one string; never deferred
+  void null();                                                    // RESP2 $-1, RESP3 _
+  void null_array();                                              // RESP2 *-1, RESP3 _
   void array(size_t elements);
   void map(size_t pairs);      // RESP2: an array of 2 * pairs
   void set(size_t members);    // RESP2: an array
@@ -54,6 +56,11 @@ class ReplyBuilder {
   void defer_strings_above(size_t bytes) { copied_bytes_max_ = bytes; }
   bool has_deferred() const { return !deferred_.empty(); }
   void copy_deferred(size_t bytes_max);  // REQUIRES: has_deferred()
+
+  // Lowers `bytes_max`.
+  void limit_to(size_t bytes) { bytes_max_ = bytes < bytes_max_ ? bytes : bytes_max_; }
+  size_t bytes_max() const { return bytes_max_; }
+  size_t room() const { return size() < bytes_max_ ? bytes_max_ - size() : 0; }
 
   Reply take() {
     dropped_ = 0;

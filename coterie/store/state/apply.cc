@@ -15,6 +15,7 @@
 #include "coterie/store/state/activity.h"
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/executor.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/state_data.h"
@@ -71,6 +72,7 @@ class Application {
     session_->heard_ms = state_.now_ms;
     session_->acknowledge(header.acknowledged);
     stopped_ = false;
+    window_bytes_ = session_window_bytes(state_);
     CommandView group[State::prefetch_commands_max];
     size_t count = 0;
     block.each([&](uint64_t number, const CommandView& command) {
@@ -109,7 +111,7 @@ class Application {
       stopped_ = !COTERIE_MUTANT("gap-applied");
       if (stopped_) return;
     }
-    if (session_->window_is_full()) {
+    if (session_->window_is_full(window_bytes_)) {
       COTERIE_COVERAGE_MARK("apply: a session's window is full");
       stopped_ = true;
       return;
@@ -117,6 +119,7 @@ class Application {
     if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
     if (Observer* observer = state_.observer)
       observer->set_origin({session_->node, number, session_id_ == observer->own_session});
+    if (effects_.current_command != nullptr) *effects_.current_command = command.command();
     const Reply& reply = session_->applied(executor_.execute(session_id_, number, command));
     if (!reply.empty() && effects_.wants_replies_of(session_id_))
       effects_.replies.push_back({session_id_, number, reply});
@@ -142,9 +145,18 @@ class Application {
       case number::evict:
       case number::out_of_memory:
         return apply_eviction(state_, command, effects_);
+      case number::memory_ceiling:
+        return set_ceiling(command);
       default:
         COTERIE_COVERAGE_MARK("apply: a command that needs a session has none");
     }
+  }
+
+  void set_ceiling(const CommandView& command) {
+    uint64_t bytes = 0;
+    if (state_.feature_level >= feature_level_of_memory_limits && command.argc() == 1 &&
+        parse(command.arg(0), bytes) && bytes <= INT64_MAX)
+      state_.settings.memory_ceiling = bytes;
   }
 
   void open(const CommandView& command) {
@@ -185,6 +197,7 @@ class Application {
   Executor executor_;
   SessionId session_id_;
   Session* session_ = nullptr;
+  uint64_t window_bytes_ = 0;
   bool stopped_ = false;
 };
 

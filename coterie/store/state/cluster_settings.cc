@@ -15,6 +15,8 @@ constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "
                                              "volatile-ttl",   "allkeys-lru",  "allkeys-lfu",
                                              "allkeys-random", "noeviction"};
 
+constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
+
 constexpr ClusterSetting table[] = {
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
@@ -115,7 +117,9 @@ std::string ClusterSettings::encode() const {
   }
   PayloadBuilder bytes;
   snapshot::FrameWriter out(bytes);
-  out.put(static_cast<uint8_t>(out_of_memory));
+  out.put(static_cast<uint8_t>((out_of_memory ? bit_out_of_memory : 0) |
+                               (memory_ceiling > 0 ? bit_has_ceiling : 0)));
+  if (memory_ceiling > 0) out.put(memory_ceiling);
   for (const auto& [node, values] : all) {
     for (const auto& [name, text] : values) {
       out.put(uint64_t{node.value});
@@ -129,7 +133,9 @@ std::string ClusterSettings::encode() const {
 Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes) {
   ClusterSettings settings;
   snapshot::FrameReader in(bytes);
-  settings.out_of_memory = in.get<uint8_t>() != 0;
+  const auto bits = in.get<uint8_t>();
+  settings.out_of_memory = (bits & bit_out_of_memory) != 0;
+  if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
   bool valid = true;
   while (valid && !in.at_end()) {
     const NodeId node(in.get<uint64_t>());

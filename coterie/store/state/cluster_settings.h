@@ -54,6 +54,9 @@ struct ClusterSettings {
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;
+  // What the data may take on the smallest voter, as the leader has found it; 0: not known. From
+  // feature level 5 on (memory_limits.h).
+  uint64_t memory_ceiling = 0;
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;
 

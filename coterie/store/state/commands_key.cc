@@ -47,8 +47,14 @@ void move_key(Execution& x, std::string_view from, std::string_view to) {
   if (!string) x.pushed(to);
 }
 
+// A longer name takes memory, although Redis does not count these commands among those that do.
+bool may_rename(Execution& x) {
+  return x.arg(1).size() <= x.arg(0).size() || x.may_grow(x.arg(1).size() - x.arg(0).size());
+}
+
 void rename(Execution& x) {
   if (x.find(x.arg(0)) == nullptr) return x.reply().error(errors::no_such_key);
+  if (!may_rename(x)) return;
   if (x.arg(0) != x.arg(1)) move_key(x, x.arg(0), x.arg(1));
   x.reply().simple("OK");
 }
@@ -56,6 +62,7 @@ void rename(Execution& x) {
 void renamenx(Execution& x) {
   if (x.find(x.arg(0)) == nullptr) return x.reply().error(errors::no_such_key);
   if (x.find(x.arg(1)) != nullptr) return x.reply().integer(0);  // itself too
+  if (!may_rename(x)) return;
   move_key(x, x.arg(0), x.arg(1));
   x.reply().integer(1);
 }
@@ -116,6 +123,7 @@ void copy(Execution& x) {
   if (options->db == x.db() && x.arg(0) == x.arg(1))
     return x.reply().error("ERR source and destination objects are the same");
   const Record* record = x.find(x.arg(0));
+  if (record != nullptr && !x.may_grow(Keyspace::record_bytes(*record))) return;
   x.reply().integer(record != nullptr && put_copy(x, *record, *options, x.arg(1)) ? 1 : 0);
 }
 

@@ -141,6 +141,7 @@ void smove(Execution& x) {
   if (*source == nullptr) return x.reply().integer(0);
   if (!find_typed(x, to, ValueType::set)) return;
   const bool there = (*source)->value.set().contains(member);
+  if (there && !x.may_grow(to.size())) return;
   x.reply().integer(there ? 1 : 0);
   if (!there || from == to) return;
   x.notify(EventClass::set, "srem", from);

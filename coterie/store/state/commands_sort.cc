@@ -10,6 +10,7 @@
 
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/numbers.h"
 #include "coterie/store/state/work_limits.h"
 
@@ -84,12 +85,12 @@ class Lookups {
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
     if (x_.feature_level() >= 5) x_.note_work(40 + element.size() / 4);
-    if (bytes_ <= WorkLimits::sort_lookups_bytes_max) return found;
+    if (bytes_ <= bytes_max_) return found;
     return fail(
         Fault::refused,
         fmt::format(
             "ERR BY and GET would look up more than {} MiB: sort fewer elements, or use LIMIT",
-            WorkLimits::sort_lookups_bytes_max >> 20));
+            bytes_max_ >> 20));
   }
 
  private:
@@ -111,6 +112,8 @@ class Lookups {
 
   const Execution& x_;
   Texts& texts_;
+  const uint64_t bytes_max_ =
+      std::min(WorkLimits::sort_lookups_bytes_max, working_bytes(x_.state()));
   std::string key_;
   uint64_t bytes_ = 0;
 };

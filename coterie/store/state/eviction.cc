@@ -10,6 +10,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/key_events.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/nesting.h"
 #include "coterie/store/state/state_data.h"
 
@@ -17,7 +18,6 @@ namespace coterie::state {
 
 namespace {
 
-constexpr uint64_t empty_state_bytes = 1'024;
 // Keys are chosen so many at a time from one larger sample, which finds better ones than a small
 // sample for each.
 constexpr uint64_t keys_per_sample = 16;
@@ -30,12 +30,6 @@ uint64_t evictable_in(const StateData& state, uint8_t db) {
   const EvictionPolicy policy = state.settings.policy();
   if (policy == EvictionPolicy::noeviction) return 0;
   return only_volatile(policy) ? state.keyspace.deadlines(db).size() : state.keyspace.records(db);
-}
-
-uint64_t evictable(const StateData& state) {
-  uint64_t count = 0;
-  for (uint8_t db = 0; db < databases; ++db) count += evictable_in(state, db);
-  return count;
 }
 
 // The lowest goes first.
@@ -59,7 +53,7 @@ struct Candidate {
   const Record* record;
 };
 
-// REQUIRES: rank < evictable(state)
+// REQUIRES: rank < evictable_keys(state)
 Candidate candidate_at(const StateData& state, uint64_t rank, Random& random) {
   uint8_t db = 0;
   for (; rank >= evictable_in(state, db); ++db) rank -= evictable_in(state, db);
@@ -80,7 +74,7 @@ struct Choice {
 };
 
 Choice choose(const StateData& state, uint64_t bytes, Random& random) {
-  const uint64_t all = evictable(state);
+  const uint64_t all = evictable_keys(state);
   const auto per_key = static_cast<uint64_t>(state.settings.maxmemory_samples);
   const uint64_t draws = std::min(all, keys_per_sample * per_key);
   Choice choice;
@@ -107,26 +101,30 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
 
 }  // namespace
 
-uint64_t counted_bytes(const State& state) { return empty_state_bytes + state.memory_bytes(); }
+uint64_t evictable_keys(const StateData& state) {
+  uint64_t count = 0;
+  for (uint8_t db = 0; db < databases; ++db) count += evictable_in(state, db);
+  return count;
+}
 
 bool exceeds_maxmemory(const State& state) {
   const auto limit = static_cast<uint64_t>(state.settings().maxmemory);
-  return limit > 0 && counted_bytes(state) > limit;
+  return limit > 0 && counted_bytes(state.data()) > limit;
 }
 
 bool Evictor::due(const State& state) const {
   if (state.applied() < decided_at_) return false;
   if (!exceeds_maxmemory(state)) return state.settings().out_of_memory;
-  return !state.settings().out_of_memory || evictable(state.data()) > 0;
+  return !state.settings().out_of_memory || evictable_keys(state.data()) > 0;
 }
 
 void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
-  const uint64_t counted = counted_bytes(state);
+  const uint64_t counted = counted_bytes(state.data());
   const uint64_t excess =
       counted - std::min(counted, static_cast<uint64_t>(state.settings().maxmemory));
   const Choice choice = excess > 0 ? choose(state.data(), excess, random_) : Choice{};
   const bool too_little = choice.freed_bytes < excess;
-  const bool out_of_memory = too_little && choice.records.size() == evictable(state.data());
+  const bool out_of_memory = too_little && choice.records.size() == evictable_keys(state.data());
   const bool behind = too_little && !out_of_memory;
   losing_ = behind && counted >= behind_at_bytes_;
   behind_at_bytes_ = behind ? std::min(behind_at_bytes_, counted) : UINT64_MAX;

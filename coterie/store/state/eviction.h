@@ -1,6 +1,5 @@
-// Keeps the data below maxmemory. The leader measures, chooses keys, and writes its decision into
-// the log; replicas only carry it out. So neither the estimate of memory nor the usage of keys has
-// to be the same everywhere (docs/decisions/0018-settings-and-eviction.md).
+// Keeps the data below maxmemory. The leader chooses keys and writes its decision into the log;
+// replicas only carry it out. So the usage of keys does not have to be the same everywhere (docs/decisions/0018-settings-and-eviction.md).
 //
 // Keys are chosen from random samples: Psounis & Prabhakar 2001, "A Randomized Web-Cache
 // Replacement Scheme".
@@ -15,9 +14,8 @@
 
 namespace coterie::state {
 
-// What is compared with maxmemory: keys and values, and what an empty state takes.
-uint64_t counted_bytes(const State& state);
 bool exceeds_maxmemory(const State& state);
+uint64_t evictable_keys(const StateData& state);  // those that the policy may take
 
 // The leader's part.
 class Evictor {

@@ -5,6 +5,7 @@
 
 #include "coterie/store/state/activity.h"
 #include "coterie/store/state/log_driver.h"
+#include "coterie/store/state/memory_limits.h"
 
 namespace coterie::state {
 namespace {
@@ -60,9 +61,9 @@ TEST_F(Eviction, EachPolicyKeepsWhatItValues) {
     for (int i = 0; i < 3; ++i) each("get", "often", 100);
     each("get", "lately", 100);
     activity.counters = {};
-    const uint64_t limit = counted_bytes(log.state) * 6 / 10;
+    const uint64_t limit = counted_bytes(log.state.data()) * 6 / 10;
     limit_to(limit);
-    EXPECT_THAT(counted_bytes(log.state),
+    EXPECT_THAT(counted_bytes(log.state.data()),
                 testing::AllOf(testing::Le(limit), testing::Gt(limit - 200)));
     EXPECT_EQ(activity.counters.evicted, 400 - log.state.keys());
     EXPECT_EQ(each("exists", "lasting", 100) == 100, name.starts_with("volatile"));

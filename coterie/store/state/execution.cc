@@ -1,9 +1,13 @@
 // See execution.h.
 #include "coterie/store/state/execution.h"
 
+#include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "coterie/store/state/activity.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/undo.h"
 
 namespace coterie::state {
@@ -64,6 +68,49 @@ Edit::~Edit() {
   } else if (!record_->fits_value()) {
     keyspace.reallocate(execution_->db_, place_);
   }
+}
+
+bool Execution::may_grow(uint64_t bytes) {
+  if (context_.state == nullptr || has_room_for(state(), bytes)) return true;
+  reply_.error(out_of_memory_error(state()));
+  return false;
+}
+
+bool Execution::may_use(uint64_t bytes) {
+  if (feature_level() < feature_level_of_memory_limits || context_.state == nullptr) return true;
+  if (bytes <= working_bytes(state())) return true;
+  reply_.error(
+      fmt::format("OOM the command needs {} bytes of working memory, and the smallest node allows "
+                  "{}: let it do less at a time",
+                  bytes, working_bytes(state())));
+  return false;
+}
+
+bool Execution::may_reply(uint64_t bytes) {
+  if (feature_level() < feature_level_of_memory_limits || bytes <= reply_.room()) return true;
+  reply_.error(reply_refused_error(reply_.bytes_max()));
+  return false;
+}
+
+bool Execution::may_overflow_reply(const LargeReply& large) const {
+  constexpr uint64_t framing_bytes = 32;
+  if (feature_level() < feature_level_of_memory_limits) return false;
+  const LargeReply::Cost cost = large.cost();
+  return cost.elements > reply_.room() / framing_bytes || cost.bytes > reply_.room() / 2;
+}
+
+bool Execution::fits_reply(LargeReply&& large) {
+  const LargeReply::Cost cost = large.cost();
+  const uint64_t element_bytes = 1 + cost.bytes / std::max<uint64_t>(cost.elements, 1);
+  const uint64_t elements = std::clamp<uint64_t>(LargeReply::slice_bytes / element_bytes, 1, 1'024);
+  const uint64_t room = reply_.room();
+  uint64_t bytes = 0;
+  for (bool complete = false; !complete && bytes <= room;) {
+    ReplyBuilder slice(0, room);
+    complete = large.write(elements, slice);
+    bytes += slice.size();
+  }
+  return may_reply(bytes);
 }
 
 KeyPlace Execution::place(std::string_view key) const {

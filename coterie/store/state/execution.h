@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -116,10 +117,16 @@ class Execution {
     Large large(std::forward<Arguments>(arguments)...);
     if (context_.large != nullptr) {
       context_.large->cost = large.cost();
-    } else {
-      while (!large.write(UINT64_MAX, reply_)) continue;
+      return;
     }
+    if constexpr (std::is_copy_constructible_v<Large>) {
+      if (may_overflow_reply(large) && !fits_reply(Large(large))) return;
+    }
+    while (!large.write(UINT64_MAX, reply_)) continue;
   }
+  // False: a reply of so many bytes is too large, and that has been answered. Always true below
+  // feature level 5.
+  bool may_reply(uint64_t bytes);
   // What a command does and answers is that of this level (base/entry.h): a change belongs to a new
   // one.
   uint16_t feature_level() const { return context_.feature_level; }
@@ -135,6 +142,12 @@ class Execution {
   const Record* peek(
       std::string_view key) const;          // the same, but no use that puts off its eviction
   const ClusterSettings& settings() const;  // cluster_settings.h
+
+  // For a command that can take much more memory than its arguments do, before it allocates. False:
+  // the data may not grow by so many bytes, and OOM has been answered (memory_limits.h).
+  bool may_grow(uint64_t bytes);
+  // The same for a temporary result that is not part of the data.
+  bool may_use(uint64_t bytes);
 
   // Changing. REQUIRES: the command's class is write or blocking (asserted).
   Edit edit(std::string_view key);  // an existing key; false when there is none
@@ -209,6 +222,9 @@ class Execution {
     COTERIE_ASSERT(context_.writable != nullptr);
     return *context_.writable;
   }
+  bool may_overflow_reply(const LargeReply& large) const;
+  // Measures a reply in slices that it does not keep. False: as may_reply().
+  bool fits_reply(LargeReply&& large);
   KeyPlace place(std::string_view key) const;
   const Record* peek(const KeyPlace& place) const;
   // One of these comes before every change, so that it can be undone.

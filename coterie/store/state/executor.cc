@@ -13,6 +13,7 @@
 #include "coterie/store/state/commands_publish.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/eviction.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/transaction.h"
 
@@ -61,6 +62,35 @@ bool needs_streams(const Waiter& waiter) {
   return (command_by_number(number)->flags & flag_needs_streams) != 0;
 }
 
+// Whether the keys of a command hold so much that its reply might not take it all.
+bool may_take_too_much(const StateData& state, Execution& x) {
+  const uint64_t safe_bytes = x.reply().room() / 4;  // a reply adds framing, and prints scores
+  if (x.command().keys.empty() || state.keyspace.memory_bytes() <= safe_bytes) return false;
+  std::vector<std::string_view> words(x.command().name_words);
+  words.insert(words.end(), x.args().begin(), x.args().end());
+  uint64_t bytes = 0;
+  for (const size_t place : find_keys(x.command().keys, words).value_or(std::vector<size_t>{})) {
+    if (const Record* record = state.keyspace.find(x.db(), KeyPlace(words[place]), state.now_ms))
+      bytes += record->value.content_bytes();
+  }
+  return bytes > safe_bytes;
+}
+
+// One write can wake thousands of readers, and the state keeps a reply for each of them.
+uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
+  constexpr uint64_t bytes_least = 1'024;
+  const uint64_t most = working_bytes(state);
+  if (state.feature_level < feature_level_of_memory_limits) return most;
+  const uint64_t kept = state.sessions.find(session)->kept_bytes;
+  const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
+  return std::max(most - std::min(most, beyond_window), bytes_least);
+}
+
+bool answers_with_data(const CommandDefinition& command) {
+  const auto is_read = [](const KeySpecification& keys) { return (keys.flags & key_access) != 0; };
+  return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
+}
+
 }  // namespace
 
 Execution::Context reading_context(const StateData& state) {
@@ -97,6 +127,7 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     return reply.error(
         fmt::format("ERR '{}' can be used when all nodes run this version", command.name));
   }
+  reply.limit_to(working_bytes(state));
   Execution execution(blank_context, command, db, args, reply);
   Execution::Context& context = execution.context();
   fill_for_reading(context, state);
@@ -144,7 +175,7 @@ std::optional<uint64_t> Executor::next_chance() {
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
   request.args(args_);
-  ReplyBuilder reply;
+  ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
   if (command == nullptr) {
     COTERIE_COVERAGE_MARK("apply: a command this version does not know");
@@ -155,18 +186,18 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
     count_subscribers(state_, session, args_, reply);
   } else if (command->number == number::drop_subscribers) {
     drop_subscribers(state_, args_, reply);
-  } else if (state_.settings.out_of_memory && command->number != number::once &&
-             needs_memory(*command, args_)) {
-    reply.error(errors::out_of_memory);
+  } else if ((command->flags & flag_denyoom) != 0 && command->number != number::once &&
+             is_out_of_memory(state_) && needs_memory(*command, args_)) {
+    reply.error(out_of_memory_error(state_));
     if (state_.observer != nullptr && state_.observer->interested())
-      state_.observer->refused(*command, errors::out_of_memory);
+      state_.observer->refused(*command, out_of_memory_error(state_));
   } else if (command->kind == CommandClass::blocking &&
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
     with_leave.may_block = true;
     Execution execution(with_leave, *command, request.db(), args_, reply);
-    run_function(execution);
+    run_write(execution);
     if (execution.block_request()) {
       wait(session, number, request, *execution.block_request());
       return {};
@@ -207,7 +238,38 @@ void Executor::run_data(const CommandDefinition& command, uint8_t db,
   }
   Execution execution(blank_context, command, db, args, reply);
   fill_context(execution.context(), command);
-  run_function(execution);
+  run_write(execution);
+}
+
+void Executor::run_write(Execution& x) {
+  // Scripts have an Undo of their own.
+  const CommandDefinition& command = x.command();
+  const bool guarded = state_.feature_level >= feature_level_of_memory_limits &&
+                       (command.flags & flag_denyoom) == 0 && answers_with_data(command) &&
+                       command.group != "scripting" && x.reply().size() == 0 &&
+                       may_take_too_much(state_, x);
+  if (!guarded) return run_function(x);
+  Undo undo(state_, effects_, pushed_);
+  x.context().undo = &undo;
+  run_function(x);
+  x.context().undo = nullptr;
+  if (!x.reply().too_large()) return;
+  undo.roll_back();
+  x.reply().take();
+  x.reply().error(reply_refused_error(x.reply().bytes_max()));
+}
+
+bool Executor::has_published_too_much() {
+  constexpr uint64_t bytes_of_any_message = 128;
+  if (state_.feature_level < feature_level_of_memory_limits) return false;
+  const auto messages = std::span(effects_.published).subspan(published_before_);
+  if (published_sums_.size() > messages.size()) published_sums_.resize(messages.size());  // undone
+  uint64_t bytes = published_sums_.empty() ? 0 : published_sums_.back();
+  for (const Published& one : messages.subspan(published_sums_.size())) {
+    bytes += bytes_of_any_message + one.channel.size() + one.message.size();
+    published_sums_.push_back(bytes);
+  }
+  return bytes > working_bytes(state_);
 }
 
 void Executor::wait(SessionId session, uint64_t number, const CommandView& command,
@@ -295,12 +357,12 @@ void Executor::ask_again(Waiter waiter, std::string_view key) {
   COTERIE_ASSERT(definition != nullptr);
   std::vector<std::string_view> args;
   command->args(args);
-  ReplyBuilder reply;
+  ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
   if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
   Execution::Context serving = context(*definition);
   serving.serving_key = key;
   Execution execution(serving, *definition, waiter.db, args, reply);
-  run_function(execution);
+  run_write(execution);
   if (execution.would_block()) {
     COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
     return;

@@ -44,6 +44,9 @@ class Executor {
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
   ScriptBudget& script_budget() { return script_budget_; }
+  // Whether the messages and notifications of this entry take more than working_bytes(). They are
+  // kept until the entry is applied, and a script can make any number of them.
+  bool has_published_too_much();
 
  private:
   // nullptr: unknown, or of a higher feature level than the state's.
@@ -53,12 +56,17 @@ class Executor {
            ReplyBuilder& reply);
   void run_data(const CommandDefinition& command, uint8_t db,
                 std::span<const std::string_view> args, ReplyBuilder& reply);
+  // As run_function(), for a command that may change the state. From feature level 5 on, one that
+  // takes data out of a key is undone if they do not fit into its reply, so that they are not lost.
+  void run_write(Execution& execution);
   void run_transaction(const CommandDefinition& transaction, std::span<const std::string_view> args,
                        ReplyBuilder& reply);
   void run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
                           size_t count, ReplyBuilder& reply);
+  // Of a transaction that began when `counted_before` bytes were counted.
   void run_queued(const CommandDefinition& transaction, const CommandView& queued,
-                  std::span<const std::string_view> args, ReplyBuilder& reply);
+                  std::span<const std::string_view> args, uint64_t counted_before,
+                  ReplyBuilder& reply);
   void run_once(const CommandDefinition& once, uint8_t db, std::span<const std::string_view> args,
                 ReplyBuilder& reply);
   void run_fence(const CommandDefinition& fence, uint8_t db, std::span<const std::string_view> args,
@@ -87,6 +95,8 @@ class Executor {
   uint64_t entry_seed_;
   uint64_t chances_ = 0;  // given out
   ScriptBudget script_budget_;
+  const size_t published_before_ = effects_.published.size();  // by earlier entries
+  std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
 };
 
 // What every command gets. One that changes the state gets more, from Executor::context().

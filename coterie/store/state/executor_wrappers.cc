@@ -1,5 +1,6 @@
 // The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others,
 // and cancel_request.
+#include <algorithm>
 #include <charconv>
 #include <tuple>
 
@@ -12,6 +13,7 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/keywords.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/nesting.h"
 #include "coterie/store/state/transaction.h"
 
@@ -36,6 +38,14 @@ bool begins_with_rollback(std::string_view commands) {
   const auto first = CommandView::check(commands);
   return first && first->command() == number::onerror && first->argc() == 1 &&
          same_word(first->arg(0), "rollback");
+}
+
+// What one command of a transaction may answer, so that the `others` behind it can still answer
+// with an error.
+size_t share_of(const ReplyBuilder& whole, size_t others) {
+  constexpr size_t error_bytes = 256;
+  const size_t reserved = std::min(whole.room(), (others + 1) * error_bytes);
+  return std::max(whole.room() - reserved, error_bytes);
 }
 
 }  // namespace
@@ -76,6 +86,7 @@ bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const 
 
 void Executor::run_transaction(const CommandDefinition& transaction,
                                std::span<const std::string_view> args, ReplyBuilder& reply) {
+  const bool out_of_memory = is_out_of_memory(state_);
   size_t count = 0;
   for (std::string_view rest = args[1]; !rest.empty(); ++count) {
     const auto queued = CommandView::check(rest);
@@ -83,9 +94,9 @@ void Executor::run_transaction(const CommandDefinition& transaction,
       COTERIE_COVERAGE_MARK("apply: a transaction with malformed commands");
       return reply.error("ERR malformed transaction");
     }
-    if (state_.settings.out_of_memory && needs_memory(*queued)) {
-      return reply.error(
-          fmt::format("EXECABORT Transaction discarded because of: {}", errors::out_of_memory));
+    if (out_of_memory && needs_memory(*queued)) {
+      return reply.error(fmt::format("EXECABORT Transaction discarded because of: {}",
+                                     out_of_memory_error(state_)));
     }
     rest.remove_prefix(queued->size_bytes());
   }
@@ -93,12 +104,20 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   if (known(number::onerror) != nullptr && begins_with_rollback(args[1]))
     return run_all_or_nothing(transaction, args[1], count, reply);
   reply.array(count);
+  const uint64_t counted_before = counted_bytes(state_);
   std::vector<std::string_view> queued_args;
   for (std::string_view rest = args[1]; !rest.empty();) {
     const auto queued = CommandView::check(rest);
-    queued->args(queued_args);
-    run_queued(transaction, *queued, queued_args, reply);
     rest.remove_prefix(queued->size_bytes());
+    queued->args(queued_args);
+    if (state_.feature_level < feature_level_of_memory_limits) {
+      run_queued(transaction, *queued, queued_args, counted_before, reply);
+      continue;
+    }
+    // A reply that is too large costs only its own place in the array.
+    ReplyBuilder own(64, share_of(reply, --count));
+    run_queued(transaction, *queued, queued_args, counted_before, own);
+    reply.raw(own.view());
   }
 }
 
@@ -110,7 +129,9 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
   auto tables =
       std::tie(state_.once, state_.fences, state_.scripts, state_.libraries, state_.settings);
   auto tables_before = std::apply([](const auto&... all) { return std::tuple(all...); }, tables);
-  ReplyBuilder replies;
+  const bool bounded = state_.feature_level >= feature_level_of_memory_limits;
+  const uint64_t counted_before = counted_bytes(state_);
+  ReplyBuilder replies(64, reply.bytes_max());
   replies.array(count);
   replies.simple("OK");
   commands.remove_prefix(CommandView::check(commands)->size_bytes());
@@ -119,8 +140,12 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
     const auto queued = CommandView::check(commands);
     commands.remove_prefix(queued->size_bytes());
     queued->args(args);
-    ReplyBuilder own;
-    run_queued(transaction, *queued, args, own);
+    ReplyBuilder own(64, bounded ? share_of(replies, 0) : reply_bytes_max);
+    run_queued(transaction, *queued, args, counted_before, own);
+    if (bounded && (own.too_large() || own.size() > replies.room())) {
+      own.take();
+      own.error(reply_refused_error(replies.bytes_max()));
+    }
     if (own.view().starts_with('-') && !own.too_large()) {
       undo.roll_back();
       tables = std::move(tables_before);
@@ -134,7 +159,8 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
 }
 
 void Executor::run_queued(const CommandDefinition& transaction, const CommandView& queued,
-                          std::span<const std::string_view> args, ReplyBuilder& reply) {
+                          std::span<const std::string_view> args, uint64_t counted_before,
+                          ReplyBuilder& reply) {
   const CommandDefinition* command = known(queued.command());
   if (command == nullptr)
     return reply.error(fmt::format("ERR unknown command number {}", queued.command()));
@@ -142,6 +168,9 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
     const std::string error = nesting_error(transaction, *command);
     if (!error.empty()) return reply.error(error);
   }
+  if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before) &&
+      needs_memory(*command, args) && !COTERIE_MUTANT("transaction-grows-without-bound"))
+    return reply.error(out_of_memory_error(state_));
   run(*command, queued.db(), args, reply);
 }
 
@@ -170,9 +199,9 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
       break;
   }
   // Not kept as the reply of this number: it can be sent again when there is room.
-  if (state_.settings.out_of_memory && needs_memory(once, args))
-    return reply.error(errors::out_of_memory);
-  ReplyBuilder own;
+  if (is_out_of_memory(state_) && needs_memory(once, args))
+    return reply.error(out_of_memory_error(state_));
+  ReplyBuilder own(64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), own);
   Reply kept = own.take();
   reply.raw(kept.view());
@@ -324,6 +353,15 @@ constexpr CommandDefinition definitions[] = {
      .group = "internal",
      .summary = "Begins or ends the refusal of commands that need memory.",
      .arguments = "1 | 0"},
+    {.number = number::memory_ceiling,
+     .name = "memory-ceiling",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 5,
+     .group = "internal",
+     .summary = "Sets what the data may take on the smallest voter.",
+     .arguments = "bytes"},
 };
 
 }  // namespace

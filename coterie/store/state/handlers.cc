@@ -144,6 +144,12 @@ std::optional<PickOptions> parse_pick_options(Execution& x, std::string_view wit
 
 void reply_picked(Execution& x, const Record* record, const PickOptions& options,
                   WriteElement write) {
+  // With repetitions the count alone can show that the reply is too large.
+  constexpr uint64_t element_bytes_least = 6;
+  if (record != nullptr && options.count.value_or(0) < 0) {
+    const uint64_t count = std::min<uint64_t>(static_cast<uint64_t>(-*options.count), UINT32_MAX);
+    if (!x.may_reply(count * element_bytes_least)) return;
+  }
   const Value none(ValueType::list);
   const Value& value = record == nullptr ? none : record->value;
   x.reply_large<PickedReply>(value, live_ranks(value, x.now_ms()), options, x.chance().value(),
@@ -168,6 +174,10 @@ void store_result(Execution& x, std::string_view key, Value result, std::string_
   if (elements == 0) {
     x.delete_key(key);
   } else {
+    const Record* old = x.peek(key);
+    const uint64_t bytes = result.content_bytes();
+    const uint64_t freed_bytes = old == nullptr ? 0 : old->value.content_bytes();
+    if (!x.may_grow(bytes - std::min(bytes, freed_bytes))) return;
     const EventClass event_class = event_class_of(result.type());
     x.put(key, std::move(result));
     x.notify(event_class, event.empty() ? x.command().name : event, key);

@@ -55,8 +55,9 @@ void LongRead::Impl::reserve_if_large() {
   const bool is_large = reply->size() > slice_bytes / 2 || (defers && cost.bytes > slice_bytes);
   if (!is_large || cost.bytes == 0 || reply->too_large() || std::exchange(reserved, true)) return;
   const Reply written = reply->take();
+  const size_t bytes_max = reply->bytes_max();
   const uint64_t expected_bytes = cost.bytes + cost.elements * framing_bytes;
-  reply.emplace(static_cast<size_t>(std::min<uint64_t>(expected_bytes, reply_bytes_max)));
+  reply.emplace(static_cast<size_t>(std::min<uint64_t>(expected_bytes, bytes_max)), bytes_max);
   reply->raw(written.view());
   if (defers) reply->defer_strings_above(slice_bytes);
 }

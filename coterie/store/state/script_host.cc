@@ -13,6 +13,7 @@
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/keywords.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/numbers.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/undo.h"
@@ -24,6 +25,8 @@ namespace {
 using script::Words;
 
 constexpr std::string_view not_allowed = "ERR This Redis command is not allowed from script";
+constexpr std::string_view too_many_messages =
+    "OOM too many messages and notifications at once: publish less at a time";
 
 // Commands about a node or a connection that the table of the state does not name.
 bool is_about_node(std::string_view name) {
@@ -70,10 +73,15 @@ class StateHost final : public script::Host {
       reply.error(error);
       if (command != nullptr && state_.observer != nullptr)
         state_.observer->refused(*command, error);
+    } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
+      return stop_with(out_of_memory_error(state_));
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left)
         steps += execute(*command, words.subspan(command->name_words), reply);
+      // A command that finds no room must not leave the script half done.
+      if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
+      if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
     if (reply.too_large()) return {{}, UINT64_MAX};
     reply_ = reply.take();
@@ -90,11 +98,22 @@ class StateHost final : public script::Host {
       state_.observer->logged(text);
   }
 
+  // Why the script was stopped for the sake of the cluster's memory; empty: it was not.
+  const std::string& memory_error() const { return memory_error_; }
+
   void roll_back() {
     if (undo_) undo_->roll_back();
   }
 
  private:
+  static std::string_view error_text(std::string_view reply) {
+    return reply.substr(1, reply.size() - 3);
+  }
+  Answer stop_with(std::string_view error) {
+    memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
+    return {.reply = {}, .out_of_memory = true};
+  }
+
   const CommandDefinition* find(Words words) const {
     const CommandDefinition* command = command_table().find(words);
     if (command == nullptr || !is_known_at(*command, state_.feature_level)) return nullptr;
@@ -113,8 +132,8 @@ class StateHost final : public script::Host {
                          command->name);
     if (changes_state(*command) && executor_ == nullptr)
       return "ERR Write commands are not allowed from read-only scripts.";
-    if ((command->flags & flag_denyoom) != 0 && state_.settings.out_of_memory && !may_grow_)
-      return std::string(errors::out_of_memory);
+    if ((command->flags & flag_denyoom) != 0 && !may_grow_ && is_out_of_memory(state_))
+      return std::string(out_of_memory_error(state_));
     return {};
   }
 
@@ -186,6 +205,8 @@ class StateHost final : public script::Host {
   Executor* executor_;  // nullptr: it may only read
   uint8_t db_;
   uint64_t chance_;
+  uint64_t counted_before_ = counted_bytes(state_);
+  std::string memory_error_;
   uint64_t calls_ = 0;
   int lines_ = 0;  // of redis.log
   bool may_grow_;
@@ -200,7 +221,9 @@ void track_declared_keys(Activity& activity, size_t first_access, Words keys) {
   for (std::string_view key : keys) activity.list(KeyAccess::Kind::read, key);
 }
 
-std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t setting) {
+std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
+                          uint64_t setting) {
+  const uint64_t steps = invocation.steps_max;
   const auto error = [](uint64_t budget, std::string_view rest) {
     return fmt::format(
         "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
@@ -208,7 +231,7 @@ std::string overrun_error(script::Ending ending, uint64_t steps, uint64_t settin
         budget, rest);
   };
   if (ending == script::Ending::out_of_memory)
-    return error(script::Limits::heap_bytes_max, "bytes of memory. Let it do less at a time");
+    return error(invocation.bytes_max, "bytes of memory. Let it do less at a time");
   if (steps < setting)
     return error(steps, "steps, which was lowered after other long scripts. Send it again");
   return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
@@ -225,7 +248,9 @@ uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
   return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
 }
 
-uint64_t script_bytes_max(const StateData&) { return script::Limits::heap_bytes_max; }
+uint64_t script_bytes_max(const StateData& state) {
+  return std::min(script::Limits::heap_bytes_max, working_bytes(state));
+}
 
 void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
   const bool read_only_command = (x.command().flags & flag_readonly) != 0;
@@ -234,7 +259,8 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   if (flags && !no_writes) {
     if (read_only_command)
       return x.reply().error("ERR Can not execute a script with write flag using *_ro command.");
-    if (x.settings().out_of_memory && !allow_oom) return x.reply().error(errors::out_of_memory);
+    if (!allow_oom && is_out_of_memory(x.state()))
+      return x.reply().error(out_of_memory_error(x.state()));
   }
   const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
   ScriptBudget of_read;
@@ -253,7 +279,8 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   budget.note(outcome.steps, exceeded);
   if (!exceeded) return x.reply().raw(outcome.reply.view());
   if (!COTERIE_MUTANT("script-not-undone")) host.roll_back();
-  x.reply().error(overrun_error(outcome.ending, invocation.steps_max, setting));
+  if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
+  x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }
 
 }  // namespace coterie::state

@@ -53,8 +53,8 @@ struct Session {
 
   // More must be acknowledged before more is applied. The node keeps the window by what it has sent
   // and received; what it has told of that may lag behind by as much again.
-  bool window_is_full() const {
-    return kept.size() >= 2 * Limits::session_window || kept_bytes > Limits::session_window_bytes;
+  bool window_is_full(uint64_t bytes_max) const {
+    return kept.size() >= 2 * Limits::session_window || kept_bytes > bytes_max;
   }
   void acknowledge(uint64_t number);
   // The request last_applied + 1 was applied. An empty reply: it waits. Returns the kept one.

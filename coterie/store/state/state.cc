@@ -5,6 +5,7 @@
 
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/executor.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/state_data.h"
 
@@ -101,8 +102,13 @@ State::SlotKeys State::keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) co
 std::optional<SessionView> State::session(SessionId id) const {
   const Session* session = impl_->sessions.find(id);
   if (session == nullptr) return std::nullopt;
-  return SessionView{session->node,         session->replica,  session->last_applied,
-                     session->acknowledged, session->heard_ms, session->kept_bytes};
+  return SessionView{session->node,
+                     session->replica,
+                     session->last_applied,
+                     session->acknowledged,
+                     session->heard_ms,
+                     session->kept_bytes,
+                     session->kept_bytes > session_window_bytes(*impl_)};
 }
 
 std::vector<SessionId> State::sessions_of(NodeId node) const {

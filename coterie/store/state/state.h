@@ -84,6 +84,9 @@ struct ApplyEffects {
   std::vector<NodeId> unblocked;  // the node of each waiter that was answered
   // Set by the caller, and not cleared: the one session whose replies it wants. None: of all.
   std::optional<SessionId> replies_of;
+  // Likewise: gets the number of each request's command before it is executed, so that the caller
+  // can tell which one its process died of. nullptr: nobody asks.
+  volatile uint16_t* current_command = nullptr;
 
   bool wants_replies_of(SessionId session) const { return !replies_of || *replies_of == session; }
   void clear();
@@ -98,6 +101,7 @@ struct SessionView {
   uint64_t acknowledged = 0;
   int64_t heard_ms = 0;  // log time of its last block
   uint64_t kept_bytes = 0;
+  bool replies_full = false;  // so much is kept that nothing is applied until it is acknowledged
 };
 
 class State {

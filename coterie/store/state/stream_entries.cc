@@ -145,7 +145,8 @@ uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, 
 }
 
 uint64_t StreamEntries::content_bytes() const {
-  return packed_bytes_ + blocks_.size() * (sizeof(StreamBlock) + 2 * sizeof(uint64_t));
+  constexpr uint64_t block_allowance = 80;
+  return packed_bytes_ + blocks_.size() * block_allowance;
 }
 
 bool StreamEntries::restore(StreamBlock block) {

@@ -105,9 +105,9 @@ uint64_t StreamProducers::count_producers(int64_t now_ms) const {
 }
 
 uint64_t StreamProducers::content_bytes() const {
-  constexpr uint64_t place_bytes = sizeof(uint64_t);
-  return names_bytes_ + producers_.size() * (sizeof(Producer) + place_bytes) +
-         messages_.size() * (sizeof(Message) + sizeof(Sent) + sizeof(Arrival) + 2 * place_bytes);
+  constexpr uint64_t producer_allowance = 40, message_allowance = 128;
+  return names_bytes_ + producers_.size() * producer_allowance +
+         messages_.size() * message_allowance;
 }
 
 void StreamProducers::add_to(Digest& digest) const {

@@ -126,12 +126,12 @@ void SortedSetValue::erase_range(uint64_t first, uint64_t count) {
 
 // By the form that a set of these sizes would have, since the real one depends on its history.
 uint64_t SortedSetValue::content_bytes() const {
-  constexpr uint64_t packed_allowance = 8;
+  constexpr uint64_t small_allowance = 8;
+  constexpr uint64_t small_members_max = 128, small_member_bytes_max = 64;
   constexpr uint64_t tree_allowance = 64;
   const uint64_t bytes = is_packed() ? form_.packed().member_bytes() : trees().member_bytes;
-  const bool small =
-      size() <= PackedMembers::members_max && bytes <= size() * PackedMembers::member_bytes_max;
-  return bytes + size() * (small ? packed_allowance : tree_allowance);
+  const bool small = size() <= small_members_max && bytes <= size() * small_member_bytes_max;
+  return bytes + size() * (small ? small_allowance : tree_allowance);
 }
 
 uint64_t SortedSetValue::digest() const {

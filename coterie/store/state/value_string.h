@@ -24,7 +24,8 @@ class StringValue : public Bytes {
 
   // Also for strings that are embedded in their Value.
   static uint64_t content_bytes_of(std::string_view string) {
-    return string.size() <= inline_bytes_max ? 0 : string.size() + sizeof(uint64_t);
+    constexpr uint64_t short_bytes_max = 15, allowance = 8;
+    return string.size() <= short_bytes_max ? 0 : string.size() + allowance;
   }
   static uint64_t digest_of(std::string_view string) { return hash_of(string, 3); }
 
