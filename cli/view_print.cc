@@ -32,6 +32,7 @@ json::object json_of(const client::NodeView& node) {
   out["applied"] = node.applied;
   out["last"] = node.last;
   out["keys"] = node.keys;
+  if (!node.divergence.empty()) out["divergence"] = node.divergence;
   return out;
 }
 
@@ -63,6 +64,10 @@ std::string view_table(const client::ClusterView& view, bool colour) {
                     node.term, node.commit, node.applied, node.keys, node.pid, node.resp);
     out += node.ready ? style.green("yes") : style.red("no: " + node.not_ready_reason);
     out += "\n";
+  }
+  for (const client::NodeView& node : view.nodes) {
+    if (!node.divergence.empty())
+      out += style.red(fmt::format("node {} reports: {}\n", node.id, node.divergence));
   }
   if (!view.leader) out += style.red("no leader: a majority of the nodes does not agree on one\n");
   return out;

@@ -36,5 +36,14 @@ TEST(ViewPrint, AsATable) {
   EXPECT_THAT(view_table(view, true), HasSubstr("\033[31m"));
 }
 
+TEST(ViewPrint, NodesThatDifferAreShownAndDegradeTheCluster) {
+  ClusterView view{{node_for_test(1, 1), node_for_test(2, 1)}, 1};
+  EXPECT_FALSE(view.degraded());
+  view.nodes[0].divergence = "node 2 differs from node 1 at index 9";
+  EXPECT_TRUE(view.degraded());
+  EXPECT_THAT(view_table(view, false), HasSubstr("node 1 reports: node 2 differs from node 1"));
+  EXPECT_THAT(view_json(view), HasSubstr(R"("divergence":"node 2 differs)"));
+}
+
 }  // namespace
 }  // namespace coterie::cli

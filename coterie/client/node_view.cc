@@ -48,6 +48,7 @@ NodeView view_from(const json::object& object) {
   view.ready = flag(object, "ready");
   view.voter = flag(object, "voter");
   view.not_ready_reason = text(object, "not_ready_reason");
+  view.divergence = text(object, "divergence");
   view.state_digest = text(object, "state_digest");
   return view;
 }
@@ -55,8 +56,9 @@ NodeView view_from(const json::object& object) {
 }  // namespace
 
 bool ClusterView::degraded() const {
-  return !leader || std::any_of(nodes.begin(), nodes.end(),
-                                [](const NodeView& node) { return !node.alive || !node.ready; });
+  return !leader || std::any_of(nodes.begin(), nodes.end(), [](const NodeView& node) {
+    return !node.alive || !node.ready || !node.divergence.empty();
+  });
 }
 
 const NodeView* ClusterView::find(uint64_t id) const {

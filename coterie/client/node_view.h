@@ -27,13 +27,14 @@ struct NodeView {
   std::string state_digest;  // at `applied`; empty: not asked for
   // The nodes it knows, itself too: id, addresses and voter alone are filled in.
   std::vector<NodeView> members;
+  std::string divergence;  // which nodes differ in their data or their builds; empty: none
 };
 
 struct ClusterView {
   std::vector<NodeView> nodes;  // ordered by id
   std::optional<uint64_t> leader;
 
-  // Somebody is missing or not ready, or no majority agrees on a leader.
+  // Somebody is missing or not ready, nodes differ, or no majority agrees on a leader.
   bool degraded() const;
   const NodeView* find(uint64_t id) const;
 };

@@ -13,6 +13,7 @@ namespace {
 constexpr Duration silent_after = seconds(3);
 
 constexpr Duration shut_down_interval = milliseconds(20);  // between looks at what it waits for
+constexpr Duration hand_over_interval = seconds(1);        // between attempts of a diverged leader
 
 std::string name(NodeId node) { return "node " + std::to_string(node.value); }
 }  // namespace
@@ -129,6 +130,7 @@ void Node::on_hello(NodeId from, const Hello& hello) {
   peer.heard_at = now;
   peer.warned = false;
   questions_.on_hello(hello);
+  divergence_.on_hello(hello);
   if (bootstrap_) bootstrap_->heard(hello);
   if (replica_) replica_->on_hello(hello);
 }
@@ -178,6 +180,7 @@ Hello Node::own_hello() const {
   hello.feature_level = options_.replica.feature_level;
   hello.given_up = phase_ == Phase::given_up;
   hello.former = former_;
+  divergence_.add_to(hello);
   return hello;
 }
 
@@ -215,6 +218,25 @@ void Node::check_disks() {
   replica_->disks_full(full, full_nodes >= replica_->raft().membership().majority());
 }
 
+void Node::compare_replicas() {
+  const Instant now = world_.now().monotonic;
+  for (const StateDigest& digest : replica_->state_checks().work(now))
+    divergence_.on_own_digest(digest);
+  if (divergence_.refusal().empty()) return;
+  COTERIE_COVERAGE_MARK("node: its replica has diverged");
+  replica_->distrust_state();
+  if (now < hand_over_at_ || !transfer_leadership(NodeId(0))) return;
+  hand_over_at_ = now + hand_over_interval;
+  world_.want_turn();
+}
+
+Ticket Node::refuse_diverged() {
+  refused_.emplace_back(next_ticket_,
+                        reply_error("CLUSTERDOWN not executed: " + divergence_.refusal()));
+  world_.want_turn();
+  return next_ticket_++;
+}
+
 void Node::end_turn() {
   if (phase_ == Phase::closing) {
     log_->flush(world_.now());
@@ -228,6 +250,7 @@ void Node::end_turn() {
   if (awake()) {
     check_disks();
     replica_->end_turn();
+    compare_replicas();
   } else {
     log_->flush(world_.now());
   }
@@ -248,13 +271,21 @@ void Node::deliver_answers() {
     answers.insert(answers.end(), std::make_move_iterator(more.begin()),
                    std::make_move_iterator(more.end()));
   }
+  if (!divergence_.refusal().empty()) {
+    // These were asked before the divergence was known, and answered from the wrong data.
+    for (auto& [ticket, reply] : answers)
+      reply =
+          reply_error("UNKNOWN the outcome of this command is not known: " + divergence_.refusal());
+  }
+  for (auto& refusal : std::exchange(refused_, {})) answers.push_back(std::move(refusal));
   if (!answers.empty()) sink_.on_replies(answers);
   first_request_at_.reset();  // last, since an answer may lead to a request
 }
 
 void Node::set_wake() {
   Instant next = std::min(hello_at_, questions_.next_deadline());
-  if (awake()) next = std::min(next, replica_->next_deadline());
+  if (awake())
+    next = std::min({next, replica_->next_deadline(), replica_->state_checks().next_deadline()});
   if (shut_down_done_) next = std::min(next, world_.now().monotonic + shut_down_interval);
   if (!replica_) next = std::min(next, early_.next_deadline());
   world_.wake_at(next);
@@ -268,6 +299,7 @@ Now Node::time_of_requests() {
 
 Ticket Node::write(const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args) {
+  if (!divergence_.refusal().empty()) return refuse_diverged();
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->write(ticket, definition, db, args, time_of_requests());
@@ -279,6 +311,7 @@ Ticket Node::write(const state::CommandDefinition& definition, uint8_t db,
 
 Ticket Node::read(const state::CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, bool stale) {
+  if (!divergence_.refusal().empty()) return refuse_diverged();
   const Ticket ticket = next_ticket_++;
   if (replica_) {
     replica_->read(ticket, definition, db, args, stale, time_of_requests());
@@ -293,6 +326,7 @@ void Node::cancel(Ticket ticket) { replica_ ? replica_->cancel(ticket) : early_.
 
 std::optional<Ticket> Node::save() {
   if (!replica_) return {};
+  if (!divergence_.refusal().empty()) return refuse_diverged();
   replica_->save(next_ticket_);
   return next_ticket_++;
 }

@@ -15,6 +15,7 @@
 
 #include "coterie/node/bootstrap.h"
 #include "coterie/node/disk_full_log.h"
+#include "coterie/node/divergence.h"
 #include "coterie/node/early_requests.h"
 #include "coterie/node/gateway.h"
 #include "coterie/node/questions.h"
@@ -35,6 +36,7 @@ struct NodeOptions {
   store::LogOptions log;
   ReplicaOptions replica;  // its raft.group, node, replica and seed are filled in here
   Duration hello_interval = seconds(1);
+  uint64_t fingerprint = 0;  // state::behaviour_fingerprint(); 0: none is compared
 };
 
 class Node : public world::Process, public Gateway {
@@ -124,6 +126,8 @@ class Node : public world::Process, public Gateway {
   void check_disks();
   void excuse_own_work();
   Duration in_proportion(Duration usual) const;
+  void compare_replicas();
+  Ticket refuse_diverged();
   void deliver_answers();
   Now time_of_requests();
   void drive_shut_down();
@@ -145,6 +149,13 @@ class Node : public world::Process, public Gateway {
   std::optional<Now> first_request_at_;  // of this turn
   EarlyRequests early_;                  // what is asked before there is a replica
   Questions questions_{world_, sink_};
+  Divergence divergence_{world_,
+                         {.node = options_.node,
+                          .nodes = options_.named.size(),
+                          .feature_level = options_.replica.feature_level,
+                          .fingerprint = options_.fingerprint}};
+  std::vector<std::pair<Ticket, Reply>> refused_;  // because of it, in this turn
+  Instant hand_over_at_{0};                        // the next attempt of a diverged leader
   Instant hello_at_{0};
   bool disk_full_ = false;
   DiskFullLog disk_full_log_;

@@ -199,6 +199,7 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
            },
        .note = [this](world::LogLevel level, std::string text) { world_.log(level, text); }});
   replica_->observe_by(sink_.observer());
+  divergence_.set_replica(identity_.replica);
   phase_ = Phase::running;
   for (const auto& [node, peer] : peers_) {
     if (peer.heard && same_cluster(node)) replica_->on_hello(peer.hello);
@@ -256,6 +257,7 @@ std::string Node::role_text() const {
 std::string Node::not_ready_reason() const {
   if (!replica_)
     return bootstrap_ ? bootstrap_->waiting_for() : "the data directory is being prepared";
+  if (!divergence_.refusal().empty()) return divergence_.refusal();
   if (!replica_->raft().leader()) return "no leader is known: a majority may be unreachable";
   if (world_.now().monotonic - replica_->last_read_granted() > in_proportion(ready_within)) {
     return "the leader has not confirmed a read lately";
@@ -325,6 +327,7 @@ NodeStatus Node::status() const {
     }
     status.members.push_back(std::move(member));
   }
+  divergence_.add_to(status);
   return status;
 }
 

@@ -466,6 +466,7 @@ void Replica::carry_out() {
       reads_.refused(grant.number, world_.now());
     }
   }
+  if (distrusted_) effects.snapshot_reads.clear();
   for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
   for (raft::SnapshotWrite& chunk : effects.snapshot_writes) snapshots_.write(std::move(chunk));
   for (raft::Note& note : effects.notes) {
@@ -511,7 +512,9 @@ void Replica::apply(const Entry& entry) {
   applied_.replies_of = session_.id();
   if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
   key_reports_.before_apply();
+  const int64_t before_ms = state_.now_ms();
   state_.apply(entry, applied_);
+  state_checks_.applied(state_, before_ms);
   key_reports_.after_apply(session_);
   if (entry.kind == EntryKind::membership) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))

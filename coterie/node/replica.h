@@ -28,6 +28,7 @@
 #include "coterie/node/saves.h"
 #include "coterie/node/session.h"
 #include "coterie/node/snapshots.h"
+#include "coterie/node/state_checks.h"
 #include "coterie/node/wire.h"
 #include "coterie/protocol/clock/log_time.h"
 #include "coterie/protocol/raft/raft.h"
@@ -110,6 +111,10 @@ class Replica {
   // The disk of this node, or of a majority, has no room: see the rule "Log".
   void disks_full(bool own, bool majority);
 
+  // Its state is wrong (divergence.h): it sends no snapshots from now on.
+  void distrust_state() { distrusted_ = true; }
+
+  StateChecks& state_checks() { return state_checks_; }
   Copies& copies() { return copies_; }
   Copies::Committed last_applied() const;
   // At least. In a new cluster it is higher than that of the state for a moment.
@@ -172,6 +177,7 @@ class Replica {
   Session session_;
   Reads reads_;
   Copies copies_{world_, log_};
+  StateChecks state_checks_;
   ProposalQueue proposals_;
   GroupCommit group_commit_;
   unsigned turns_deferred_ = 0;  // in a row, without applying
@@ -204,6 +210,7 @@ class Replica {
   bool own_disk_full_ = false;
   bool majority_full_ = false;
   bool retired_ = false;
+  bool distrusted_ = false;
 };
 
 }  // namespace coterie::node

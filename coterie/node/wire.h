@@ -30,6 +30,20 @@ struct BootstrapRecord {
   uint16_t feature_level = 0;  // that all of them knew then; 0: not recorded
 };
 
+// The digest of some parts of the state after the entry `index`. See state_checks.h.
+struct StateDigest {
+  Index index;
+  uint64_t parts = 0;  // a hash of which parts they are
+  uint64_t value = 0;
+};
+
+// A replica whose digest at `index` differed from the majority's. See divergence.h.
+struct DivergedReplica {
+  NodeId node;
+  ReplicaId replica;
+  Index index;
+};
+
 // Sent first on every new connection and again when something in it has changed.
 struct Hello {
   uint32_t version = wire_version;
@@ -43,8 +57,11 @@ struct Hello {
   WallTime wall;
   bool disk_full = false;
   uint16_t feature_level = 0;
-  bool given_up = false;  // not empty: it still holds the data of a replica that was given up
-  ClusterId former;       // whose data those are; zero: that is lost too
+  bool given_up = false;     // not empty: it still holds the data of a replica that was given up
+  ClusterId former;          // whose data those are; zero: that is lost too
+  uint64_t fingerprint = 0;  // of the build's behaviour; 0: not known
+  std::vector<StateDigest> digests;       // its newest
+  std::vector<DivergedReplica> diverged;  // all that it knows of
 
   // Whose data it holds.
   ClusterId belongs_to() const { return cluster ? cluster : former; }

@@ -54,6 +54,9 @@ std::string status_json(const node::NodeStatus& status) {
       {"disk_full", status.disk_full},
       {"ready", status.ready},
       {"not_ready_reason", status.not_ready_reason},
+      {"fingerprint", fmt::format("{:016x}", status.fingerprint)},
+      {"agreed_at", status.agreed_at.value},
+      {"divergence", status.divergence},
       {"members", std::move(members)},
   };
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);

@@ -73,7 +73,7 @@ Topology::Topology(const Hub& hub, const Connection* asker) {
                             .port = port_in(member.resp_address),
                             .peer_port = port_in(member.peer_address),
                             .offset = static_cast<int64_t>(offset.value),
-                            .online = member.connected && !member.silent,
+                            .online = member.connected && !member.silent && !member.diverged,
                             .as_connected = as_connected};
     if (own) self = endpoint;
     if (leader ? member.node == leader : own) {
