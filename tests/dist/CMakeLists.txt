@@ -6,4 +6,5 @@ endif()
 if(NOT COTERIE_SANITIZE)
   add_test(NAME dist.runtime_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/runtime_packages_test.sh ${CMAKE_SOURCE_DIR}/docs/install.md
            $<TARGET_FILE:coterie> $<TARGET_FILE:coterie-tools>)
+  set_tests_properties(dist.runtime_packages PROPERTIES SKIP_RETURN_CODE 77)
 endif()
