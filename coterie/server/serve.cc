@@ -217,6 +217,7 @@ class Server {
   void begin_end() {
     if (std::exchange(ending_, true)) {
       hurried_ = true;
+      hub_->failovers().stop_notifying_all();
       return node_->hurry();
     }
     world_->log(world::LogLevel::info, "stopping: handing over and draining");
@@ -232,7 +233,11 @@ class Server {
       world_->call_at(now + milliseconds(50), [this, give_up] { await_moving_clients(give_up); });
       return;
     }
-    node_->shut_down([this] { await_last_replies(world_->now().monotonic + end_patience); });
+    hub_->subscription_reports().withdraw();
+    node_->shut_down([this] {
+      hub_->failovers().stop_notifying_all();
+      await_last_replies(world_->now().monotonic + end_patience);
+    });
     if (hurried_) node_->hurry();
   }
 

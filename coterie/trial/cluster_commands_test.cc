@@ -1,5 +1,5 @@
 // Commands that need several nodes for their reply, on three whole nodes in a simulated world:
-// PUBSUB, CLIENT LIST, WAIT, CLUSTER, SENTINEL and FAILOVER.
+// PUBLISH, PUBSUB, CLIENT LIST, REDIRECT, WAIT, CLUSTER, SENTINEL and FAILOVER.
 #include <deque>
 #include <list>
 
@@ -9,6 +9,7 @@
 
 #include "coterie/server/client/test_client.h"
 #include "coterie/trial/served_node.h"
+#include "coterie/trial/subscribers.h"
 #include "coterie/world/sim/simulation.h"
 
 namespace coterie::trial {
@@ -145,24 +146,149 @@ TEST_F(ThreeNodes, TransactionsCountAllNodesToo) {
   for (size_t i = 1; i < server::questions_per_transaction_max; ++i)
     many += fmt::format("PUBSUB NUMSUB {}\n", i);
   EXPECT_THAT(call(client, many + "PUBSUB NUMSUB c\nPUBSUB CHANNELS\nEXEC"),
-              testing::EndsWith("[c, 1], []]"));
+              testing::ContainsRegex("c, 1], .error. ERR a transaction can ask"));
 }
 
-TEST_F(ThreeNodes, ANodeThatHangsDelaysOneAnswerAndCountsAgainAfterwards) {
+TEST_F(ThreeNodes, TheSubscribersOfABusyNodeAreCounted) {
   start();
-  for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
+  for (uint64_t id : {2, 3}) call(connect(id), fmt::format("SUBSCRIBE c\nPSUBSCRIBE p{}", id));
   Client& client = connect(1);
   simulation.pause(NodeId(3));
-  EXPECT_EQ(call(client, "PUBLISH c m"), "1");
-  EXPECT_LT(took, milliseconds(100));
+  EXPECT_EQ(call(client, "PUBLISH c m"), "2");
+  EXPECT_LT(took, milliseconds(40));
   for (const Duration bound : {milliseconds(1'100), milliseconds(20)}) {
-    EXPECT_EQ(call(client, "PUBSUB NUMSUB c"), "[c, 1]");
+    EXPECT_EQ(call(client, "PUBSUB NUMSUB c"), "[c, 2]");
     EXPECT_LT(took, bound);
   }
-  simulation.unpause(NodeId(3));
+  simulation.pause(NodeId(2));
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(call(client, "PUBSUB NUMPAT"), "2");
+  EXPECT_EQ(call(client, "PUBSUB CHANNELS"), "[c]");
+  for (uint64_t id : {2, 3}) simulation.unpause(NodeId(id));
   simulation.run_for(milliseconds(50));
   EXPECT_EQ(call(client, "PUBSUB NUMSUB c"), "[c, 2]");
   EXPECT_EQ(call(client, "PUBLISH c m"), "2");
+}
+
+constexpr const char* publishing_script = "EVAL \"return redis.call('publish', 'c', 'm')\" 0";
+
+TEST_F(ThreeNodes, AScriptIsToldTheReceiversOfAllNodes) {
+  start();
+  call(connect(2), "SUBSCRIBE c");
+  call(connect(3), "PSUBSCRIBE *");
+  EXPECT_EQ(call(connect(1), publishing_script), "2");
+  EXPECT_EQ(call(connect(2), "ONCE me 1 PUBLISH c m"), "2");
+}
+
+TEST_F(ThreeNodes, BelowLevel5PublishAsksTheNodesAndTheUpgradeCountsWhoIsThere) {
+  level_of_third = 4;
+  start();
+  call(connect(2), "SUBSCRIBE c");
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
+  EXPECT_EQ(call(connect(1), "MULTI\nPUBLISH c m\nEXEC"), "[1]");
+  EXPECT_EQ(call(connect(1), publishing_script), "0");
+  EXPECT_THAT(call(connect(1), "CLIENT TRACKING ON REDIRECT 2"), HasSubstr("to another node"));
+  simulation.crash(NodeId(3));
+  level_of_third = 5;
+  simulation.start(NodeId(3));
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(connect(1), publishing_script), "1");
+}
+
+TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
+  start();
+  call(connect(3), "SUBSCRIBE c\nPSUBSCRIBE *");
+  Client& publisher = connect(1);
+  simulation.crash(NodeId(3));
+  simulation.start(NodeId(3));
+  ASSERT_TRUE(simulation.run_until(
+      [&] { return simulation.process(NodeId(3)) && at(NodeId(3)).node()->replica(); },
+      seconds(1)));
+  call(connect(3), "SUBSCRIBE c");
+  EXPECT_EQ(call(publisher, "PUBLISH c m"), "1");
+}
+
+TEST_F(ThreeNodes, SubscribersOfANodeThatDiesOrStopsCountNoLonger) {
+  start();
+  for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
+  simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
+  simulation.poke(NodeId(2), [&] { at(NodeId(2)).hub().subscription_reports().withdraw(); });
+  simulation.run_for(milliseconds(100));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "0");
+}
+
+TEST_F(ThreeNodes, ANodeThatIsCutOffTakesSubscriptionsAndReportsThemInItsNextSession) {
+  start();
+  Client& subscriber = connect(3);
+  call(subscriber, "SUBSCRIBE c");
+  simulation.partition({NodeId(3)});
+  EXPECT_EQ(call(subscriber, "PSUBSCRIBE *"), "[psubscribe, *, 2]");
+  simulation.run_for(seconds(35));
+  EXPECT_EQ(call(connect(3), "SUBSCRIBE c"), "[subscribe, c, 1]");
+  EXPECT_LT(took, milliseconds(20));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "0");
+  EXPECT_TRUE(miscounted_subscribers(simulation, {NodeId(3)}));
+  simulation.heal();
+  simulation.run_for(seconds(10));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "3");
+  EXPECT_EQ(miscounted_subscribers(simulation, {NodeId(3)}), std::nullopt);
+}
+
+TEST_F(ThreeNodes, InvalidationsReachATargetOnAnotherNode) {
+  start();
+  Client &target = connect(3), &reader = connect(2), &writer = connect(1);
+  const std::string id = call(target, "CLIENT ID");
+  call(target, "SUBSCRIBE __redis__:invalidate");
+  EXPECT_THAT(call(reader, "CLIENT TRACKING ON REDIRECT 3000"), HasSubstr("does not exist"));
+  EXPECT_EQ(call(reader, "HELLO 3\nCLIENT TRACKING ON REDIRECT " + id + "\nCLIENT GETREDIR"), id);
+  call(reader, "MGET a b c");
+  call(writer, "MSET a 1 b 1");
+  EXPECT_EQ(next(target), "[message, __redis__:invalidate, [a]]");
+  EXPECT_EQ(next(target), "[message, __redis__:invalidate, [b]]");
+  // A connection that has the same id after a restart is another one.
+  simulation.crash(NodeId(3));
+  simulation.start(NodeId(3));
+  simulation.run_for(seconds(2));
+  Client& stranger = connect(3);
+  ASSERT_EQ(call(stranger, "HELLO 3\nCLIENT ID"), id);
+  call(writer, "SET c 1");
+  EXPECT_EQ(next(reader), "push[tracking-redir-broken, " + id + "]");
+  EXPECT_TRUE(stranger.replies.empty());
+}
+
+TEST_F(ThreeNodes, AnInvalidationThatIsNotConfirmedEmptiesTheCacheOrClosesTheReader) {
+  start();
+  Client &target = connect(3), &reader = connect(2), &writer = connect(1);
+  const std::string redirect = "CLIENT TRACKING ON REDIRECT " + call(target, "HELLO 3\nCLIENT ID");
+  call(reader, redirect + "\nMGET a b");
+  simulation.partition({NodeId(3)});
+  call(writer, "SET a 1");
+  simulation.run_for(milliseconds(1'200));
+  simulation.heal();
+  simulation.run_for(seconds(4));
+  ASSERT_FALSE(target.replies.empty());
+  EXPECT_EQ(target.replies.back(), "push[invalidate, nil]");
+  EXPECT_FALSE(reader.closed);
+  simulation.partition({NodeId(3)});
+  call(writer, "SET b 1");
+  EXPECT_TRUE(simulation.run_until([&] { return reader.closed; }, seconds(15)));
+  EXPECT_THAT(call(connect(2), redirect), HasSubstr("another node, which does not answer"));
+}
+
+TEST_F(ThreeNodes, InfoCountsTheKeysThatThisNodesClientsWaitFor) {
+  start();
+  call(connect(2), "XGROUP CREATE s g $ MKSTREAM\nWATCH a b");
+  call(connect(2), "WATCH b c");
+  for (const char* waits :
+       {"BLPOP a b 0", "BLPOP b 100", "XREADGROUP GROUP g c BLOCK 0 STREAMS s >"})
+    send(connect(2), waits);
+  send(connect(3), "BLPOP elsewhere 100");
+  simulation.run_for(milliseconds(100));
+  EXPECT_THAT(
+      call(connect(2), "INFO clients"),
+      AllOf(HasSubstr("clients_in_timeout_table:1"), HasSubstr("total_watched_keys:3"),
+            HasSubstr("total_blocking_keys:3"), HasSubstr("total_blocking_keys_on_nokey:1")));
 }
 
 TEST_F(ThreeNodes, AClientMayLeaveWhileItsQuestionIsOpen) {
@@ -170,7 +296,7 @@ TEST_F(ThreeNodes, AClientMayLeaveWhileItsQuestionIsOpen) {
   Client &leaves = connect(1), &stays = connect(1);
   const std::string id = call(leaves, "CLIENT ID");
   simulation.pause(NodeId(3));
-  send(leaves, "PUBLISH c m\nCLIENT LIST");
+  send(leaves, "PUBSUB CHANNELS\nCLIENT LIST");
   simulation.run_for(milliseconds(20));
   EXPECT_EQ(call(stays, "CLIENT KILL ID " + id), "1");
   EXPECT_EQ(call(stays, "PUBSUB NUMPAT"), "0");

@@ -33,6 +33,7 @@ class ServedNode final : public world::Process {
 
   const node::Node* node() const { return node_.get(); }
   node::Node* node() { return node_.get(); }
+  server::Hub& hub() { return hub_; }
 
   void on_frame(NodeId from, Payload frame) override;
   void on_link(NodeId peer, world::LinkChange change) override;

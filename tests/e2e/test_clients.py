@@ -23,7 +23,7 @@ class Clients(ClusterTest):
         for node in cluster.nodes:
             self.assertEqual(self.cli(node, "GET", "greeting"), "hello")
             self.assertEqual(self.cli(node, "GET", "greeting", more=["-3"]), "hello")
-            self.assertIn("redis_version:7.2.0", self.cli(node, "INFO"))
+            self.assertIn("redis_version:7.4.0", self.cli(node, "INFO"))
             self.assertIn("raft_role", self.cli(node, "INFO", "coterie"))
             self.assertTrue(self.cli(node, "ROLE").startswith("master"))
 

@@ -118,6 +118,23 @@ TEST_F(Administration, OnlyIdleClientsTimeOut) {
   EXPECT_FALSE(client.closed() || subscriber.closed());
 }
 
+TEST_F(Administration, KillsByAge) {
+  turn_at(seconds(10));
+  TestClient young(node.hub);
+  turn_at(seconds(15));
+  EXPECT_EQ(run(admin, "CLIENT KILL MAXAGE 16"), ":0\r\n");
+  EXPECT_EQ(run(admin, "CLIENT KILL MAXAGE 15"), ":1\r\n");
+  EXPECT_TRUE(client.closed() && !young.closed() && !admin.closed());
+}
+
+TEST_F(Administration, ReportsAnotherVersionOnRequest) {
+  for (const std::string wrong : {"8", "8.0", "8.0.0.0", "8..0", "8.0.", "8.x.0", "8.256.0"})
+    EXPECT_TRUE(run(admin, "CONFIG SET reported-redis-version " + wrong).starts_with("-ERR"));
+  EXPECT_EQ(run(admin, "CONFIG SET reported-redis-version 8.2.1"), "+OK\r\n");
+  for (const char* command : {"HELLO", "INFO server", "LOLWUT"})
+    EXPECT_NE(run(client, command).find("8.2.1"), std::string::npos) << command;
+}
+
 TEST_F(Administration, NoEvictIsClosedLast) {
   run(admin, "CLIENT NO-EVICT ON\nCONFIG SET maxmemory-clients 1000");
   const auto leave_unread = [&](TestClient& who, size_t bytes) {

@@ -104,7 +104,7 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
   ASSERT_NE(redis, nullptr);
   FakeNode node;
   TestClient client(node.hub);
-  const std::set<std::string> of_redis_7_2 = {"client|no-touch", "client|setinfo",
+  const std::set<std::string> of_redis_7_2 = {"client|no-touch", "client|setinfo", "client|capa",
                                               "client|maint_notifications", "cluster|myshardid"};
   for (const CommandDefinition* command : command_table().all()) {
     if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;

@@ -52,21 +52,23 @@ std::string buffers_of(const Connection& connection) {
       connection.replies_waiting(), connection.output_bytes(), connection.total_bytes());
 }
 
+int64_t seconds_since(const Hub& hub, Instant then) {
+  return (hub.now().monotonic - then).ns / 1'000'000'000;
+}
+
 std::string describe(const Hub& hub, const Connection& connection) {
   const ClientInfo& info = connection.info();
-  const Instant now = hub.now().monotonic;
   const Transaction& transaction = connection.transaction();
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
-      "multi={} {} events={}{} cmd={} user=default "
+      "multi={} watch={} {} events={}{} cmd={} user=default "
       "redir={} resp={} lib-name={} lib-ver={}",
       info.id, info.remote, local_address(hub, connection), connection.socket().descriptor,
-      info.name, (now - info.created).ns / 1'000'000'000,
-      (now - info.last_active).ns / 1'000'000'000, flags_of(hub, connection), info.db,
-      connection.channels().size(), connection.patterns().size(),
-      connection.shard_channels().size(),
+      info.name, seconds_since(hub, info.created), seconds_since(hub, info.last_active),
+      flags_of(hub, connection), info.db, connection.channels().size(),
+      connection.patterns().size(), connection.shard_channels().size(),
       transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
-      buffers_of(connection), connection.wants_input() ? "r" : "",
+      connection.watched().size(), buffers_of(connection), connection.wants_input() ? "r" : "",
       connection.output_bytes() > connection.gathered_output_bytes() ? "w" : "", info.last_command,
       redirection(hub.tracking().find(info.id)), static_cast<int>(info.protocol),
       info.client_library, info.client_library_version);
@@ -182,6 +184,10 @@ Outcome run_client_no_touch(LocalCall& call) {
   return switch_flag(call, call.connection.info().no_touch);
 }
 
+// Valkey's only capability, `redirect`, lets a replica refer a client to the primary. Every node
+// here serves every command, so there is nothing to remember. Unknown ones are ignored there, too.
+Outcome run_client_capa(LocalCall& call) { return call.ok(); }
+
 Outcome run_client_reply(LocalCall& call) {
   ClientInfo& info = call.connection.info();
   if (same_word(call.words[2], "on")) {
@@ -201,12 +207,14 @@ struct KillFilter {
   std::optional<ClientId> id;
   std::optional<std::string_view> remote, listen;
   std::string_view type, user;
+  int64_t age_seconds_min = 0;
   bool skip_me = true;
 
   bool matches(const Hub& hub, const Connection& client) const {
     return (!id || client.info().id == *id) && (!remote || client.info().remote == remote) &&
            (!listen || local_address(hub, client) == listen) &&
-           (type.empty() || is_type(client, type)) && (user.empty() || user == "default");
+           (type.empty() || is_type(client, type)) && (user.empty() || user == "default") &&
+           seconds_since(hub, client.info().created) >= age_seconds_min;
   }
 };
 
@@ -219,6 +227,11 @@ std::string parse_kill(Words words, KillFilter& filter) {
       const auto id = state::parse_integer(value);
       if (!id || *id < 1) return "ERR client-id should be greater than 0";
       filter.id = static_cast<ClientId>(*id);
+    } else if (same_word(option, "maxage")) {
+      const auto age = state::parse_integer(value);
+      if (!age) return "ERR maxage is not an integer or out of range";
+      if (*age < 1) return "ERR maxage should be greater than 0";
+      filter.age_seconds_min = *age;
     } else if (same_word(option, "type")) {
       if (!known_type(value)) return fmt::format("ERR Unknown client type '{}'", value);
       filter.type = value;
@@ -253,10 +266,10 @@ Outcome run_client_kill(LocalCall& call) {
     if (client->cut_off() || !filter.matches(call.hub, *client)) continue;
     if (client == &call.connection) {
       if (filter.skip_me) continue;
+      call.hub.failovers().stop_notifying(*client);
       client->close_after_replies();
     } else {
-      client->close_at_once();
-      client->touch();
+      call.hub.failovers().close(*client);
     }
     ++killed;
   }
@@ -320,6 +333,12 @@ constexpr CommandDefinition client_subcommands[] = {
      .summary = "Track the keys of the next command, or do not.",
      .arguments = "(YES|NO)",
      .run_locally = run_client_caching},
+    {.name = "client|capa",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "Accepted; no client is ever redirected.",
+     .arguments = "<capability> [<capability> ...]",
+     .run_locally = run_client_capa},
     {.name = "client|getredir",
      .arity = 2,
      .flags = flag_noscript | flag_loading | flag_stale,
@@ -343,7 +362,8 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|kill",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
-     .summary = "Close connections: ADDR, ID, LADDR, SKIPME (yes|no), TYPE (normal|pubsub), USER.",
+     .summary =
+         "Close connections: ADDR, ID, LADDR, MAXAGE, SKIPME (yes|no), TYPE (normal|pubsub), USER.",
      .arguments = "<address> | <option> <value> [<option> <value> ...]",
      .run_locally = run_client_kill},
     {.name = "client|list",

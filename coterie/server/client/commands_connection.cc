@@ -77,6 +77,7 @@ Outcome run_echo(LocalCall& call) {
 }
 
 Outcome run_quit(LocalCall& call) {
+  call.hub.failovers().stop_notifying(call.connection);
   call.reply.simple("OK");
   call.connection.close_after_replies();
   return Outcome::done;
@@ -84,11 +85,12 @@ Outcome run_quit(LocalCall& call) {
 
 Outcome run_reset(LocalCall& call) {
   Connection& connection = call.connection;
+  if (connection.subscriptions() > 0 && connection.waiting()) return Outcome::held;
   connection.transaction().end();
   connection.unwatch();
   connection.unsubscribe_all();
   call.hub.tracking().stop(connection);
-  call.hub.failovers().forget(connection.info().id);
+  call.hub.failovers().stop_notifying(connection);
   ClientInfo& info = connection.info();
   info.db = 0;
   info.protocol = resp::Protocol::resp2;
@@ -149,7 +151,7 @@ void reply_hello(LocalCall& call) {
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk("7.2.0");
+  reply.bulk(call.hub.settings().redis_version);
   reply.bulk("proto");
   reply.integer(static_cast<int64_t>(info.protocol));
   reply.bulk("id");

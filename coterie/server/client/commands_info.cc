@@ -3,7 +3,9 @@
 //
 // Names and meanings are those of Redis. A field that Coterie has no true value for is left out.
 #include <algorithm>
+#include <set>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -13,6 +15,7 @@
 #include "coterie/server/client/parameters.h"
 #include "coterie/server/client/recorder.h"
 #include "coterie/server/client/tracking.h"
+#include "coterie/store/state/blocking_counts.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/script_info.h"
@@ -61,10 +64,10 @@ std::string server_section(const Facts& facts) {
   const Hub& hub = facts.hub;
   const int64_t uptime = whole_seconds(hub.now().monotonic - hub.started());
   Fields out("Server");
-  out.add("redis_version", "7.2.0");
+  out.add("redis_version", hub.settings().redis_version);
   out.add("redis_git_sha1", "00000000");  // as in a Redis that was not built from its repository
   out.add("redis_git_dirty", 0);
-  out.add("redis_mode", mode_name(hub));
+  out.add("redis_mode", facts.asked_as_sentinel ? "sentinel" : mode_name(hub));
   out.add("coterie_version", hub.settings().version);
   out.add("os", facts.process.system);
   out.add("arch_bits", sizeof(void*) * 8);
@@ -80,6 +83,14 @@ std::string server_section(const Facts& facts) {
   return out.text;
 }
 
+size_t watched_keys(const Hub& hub) {
+  std::set<std::pair<uint8_t, std::string_view>> keys;
+  for (const auto& [id, client] : hub.connections()) {
+    for (const auto& [key, seen] : client->watched()) keys.emplace(key.first, key.second);
+  }
+  return keys.size();
+}
+
 // A client is blocked from when its command has its place in the line, not from when it was sent.
 std::string clients_section(const Facts& facts) {
   Fields out("Clients");
@@ -92,6 +103,13 @@ std::string clients_section(const Facts& facts) {
   out.add("pubsub_clients", facts.subscribers);
   out.add("watching_clients", facts.watching_clients);
   out.add("tracking_clients", facts.hub.tracking().clients());
+  const state::State* state = facts.hub.gateway().local_state();
+  const auto blocking =
+      state == nullptr ? state::BlockingCounts{} : state::blocking_counts(*state, facts.hub.node());
+  out.add("clients_in_timeout_table", blocking.with_timeout);
+  out.add("total_watched_keys", watched_keys(facts.hub));
+  out.add("total_blocking_keys", blocking.keys);
+  out.add("total_blocking_keys_on_nokey", blocking.keys_of_groups);
   static constexpr std::string_view paused[] = {"none", "write", "all"};
   out.add("paused_actions", paused[static_cast<size_t>(facts.hub.pause().mode())]);
   return out.text;
@@ -206,6 +224,7 @@ std::string stats_section(const Facts& facts) {
   out.add("migrate_cached_sockets", 0);  // there is no MIGRATE
   out.add("total_error_replies", counters.error_replies);
   out.add("acl_access_denied_auth", counters.passwords_refused);
+  out.add("client_query_buffer_limit_disconnections", counters.input_limit_closed);
   out.add("client_output_buffer_limit_disconnections", counters.output_limit_closed);
   out.add("protocol_errors", counters.protocol_errors);
   out.add("messages_delivered", counters.messages_delivered);
@@ -330,7 +349,9 @@ Outcome run_info(LocalCall& call) {
   };
   const bool all = named("all") || named("everything");
   const bool defaults = call.words.size() == 1 || named("default");
-  const Facts facts(call.hub);
+  Facts facts(call.hub);
+  facts.asked_as_sentinel = call.hub.settings().personality == Personality::sentinel &&
+                            call.connection.info().use == ClientInfo::Use::sentinel;
   std::string text;
   for (const Section& section : sections) {
     if (!all && !(defaults && section.by_default) && !named(section.name)) continue;

@@ -14,6 +14,9 @@ namespace {
 using enum state::CommandFlag;
 using state::CommandDefinition;
 
+static_assert(ConnectionLimits{}.subscribed_names_bytes_max <=
+              state::SessionSubscribers::bytes_max);
+
 // One kind of subscription: to channels, patterns or shard channels.
 struct Kind {
   std::string_view subscribed, unsubscribed;
@@ -53,9 +56,19 @@ Outcome subscribe(LocalCall& call, const Kind& kind) {
             subscription_overhead, limits.subscription_bytes_max)));
         return Outcome::done;
       }
+      if (call.hub.subscriptions().subscribers(name, kind.table) == nullptr &&
+          call.hub.subscriptions().bytes() + Subscriptions::bytes_of(name) >
+              limits.subscribed_names_bytes_max) {
+        connection.answer(reply_error(fmt::format(
+            "ERR too many subscriptions on this node: the different names, and {} bytes for each, "
+            "take at most {} bytes",
+            Subscriptions::bytes_of({}), limits.subscribed_names_bytes_max)));
+        return Outcome::done;
+      }
       names.emplace(name);
       connection.subscription_bytes += bytes;
       call.hub.subscriptions().add(kind.table, name, connection.info().id);
+      call.hub.subscription_reports().changed(kind.table, name, &connection);
     }
     confirm(connection, kind, kind.subscribed, &name);
   }
@@ -70,6 +83,7 @@ Outcome unsubscribe(LocalCall& call, const Kind& kind) {
     if (const auto found = names.find(name); found != names.end()) {
       connection.subscription_bytes -= name.size() + subscription_overhead;
       call.hub.subscriptions().remove(kind.table, name, connection.info().id);
+      call.hub.subscription_reports().changed(kind.table, name, &connection);
       names.erase(found);
     }
     confirm(connection, kind, kind.unsubscribed, &name);

@@ -177,8 +177,8 @@ Outcome run_lolwut(LocalCall& call) {
     picture += member.node == status.leader ? fmt::format("[{}]", member.node.value)
                                             : fmt::format("({})", member.node.value);
   }
-  return call.text(fmt::format("{}\nCoterie {}, speaking Redis ver. 7.2.0\n", picture,
-                               call.hub.settings().version));
+  return call.text(fmt::format("{}\nCoterie {}, speaking Redis ver. {}\n", picture,
+                               call.hub.settings().version, call.hub.settings().redis_version));
 }
 
 Outcome run_module_list(LocalCall& call) {

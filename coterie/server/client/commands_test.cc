@@ -101,7 +101,7 @@ TEST(Hello, ChoosesTheProtocol) {
   const resp::Value three = ask(client, {"HELLO", "3"});
   EXPECT_EQ(three.kind, resp::Value::Kind::map);
   EXPECT_EQ(three.find("server")->text, "redis");
-  EXPECT_EQ(three.find("version")->text, "7.2.0");
+  EXPECT_EQ(three.find("version")->text, "7.4.0");
   EXPECT_EQ(three.find("proto")->integer, 3);
   EXPECT_EQ(three.find("id")->integer, 1);
   EXPECT_EQ(three.find("mode")->text, "standalone");
@@ -213,7 +213,7 @@ TEST(Client, ListsTheConnections) {
   const std::string list = ask(c, {"CLIENT", "LIST"}).text;
   EXPECT_THAT(list, StartsWith("id=1 addr=127.0.0.1:1000 laddr=127.0.0.1:7379 fd=-1 name=alice "
                                "age=5 idle=5 flags=x db=4 "
-                               "sub=0 psub=0 ssub=0 multi=1 "));
+                               "sub=0 psub=0 ssub=0 multi=1 watch=0 "));
   EXPECT_THAT(list, HasSubstr("\nid=2 addr=127.0.0.1:2000 "));
   EXPECT_THAT(list, HasSubstr("flags=P db=0 sub=2 psub=0"));
   EXPECT_THAT(list, HasSubstr("cmd=client|list user=default"));

@@ -7,6 +7,7 @@
 
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
+#include "coterie/server/client/redirects.h"
 #include "coterie/server/client/tracking.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/numbers.h"
@@ -36,8 +37,8 @@ Result<Request> parse_request(const Hub& hub, Words words) {
       const auto id = state::parse_integer(words[++i]);
       if (!id) return refusal(state::errors::not_an_integer);
       request.redirect = static_cast<ClientId>(*id);
-      if (hub.find(request.redirect) == nullptr)
-        return refusal("ERR The client ID you want redirect to does not exist");
+      if (*id <= 0 || (hub.gives_out(request.redirect) && hub.find(request.redirect) == nullptr))
+        return refusal(no_redirect_target_error);
     } else if (same_word(words[i], "prefix") && has_value) {
       request.prefixes.push_back(words[++i]);
     } else if (same_word(words[i], "bcast")) {
@@ -112,28 +113,45 @@ const Tracking::Client* tracking_of(const LocalCall& call) {
   return call.hub.tracking().find(call.connection.info().id);
 }
 
-Result<void> switch_tracking(LocalCall& call) {
-  COTERIE_TRY(request, parse_request(call.hub, call.words.subspan(3)));
-  if (same_word(call.words[2], "off")) {
-    call.hub.tracking().stop(call.connection);
-    return {};
-  }
-  if (!same_word(call.words[2], "on")) return refusal(state::errors::syntax);
-  const Tracking::Client* before = tracking_of(call);
+// The options that CLIENT TRACKING ON asks for.
+Result<TrackingOptions> options_of(const Request& request, const Tracking::Client* before) {
   COTERIE_TRY(mode, mode_of(request, before));
-  TrackingOptions options{mode, request.no_loop, request.redirect, {}};
+  TrackingOptions options{mode, request.no_loop, {request.redirect}, {}};
   if (before != nullptr) options.prefixes = before->options.prefixes;
   if (request.broadcast) COTERIE_CHECK(add_prefixes(request.prefixes, options.prefixes));
-  call.hub.tracking().start(call.connection, std::move(options));
-  return {};
+  return options;
+}
+
+Outcome start_tracking(LocalCall& call, TrackingOptions options) {
+  Tracking& tracking = call.hub.tracking();
+  const ClientId redirect = options.redirect.id;
+  if (redirect == 0 || call.hub.gives_out(redirect)) {
+    if (redirect != 0) tracking.make_target(*call.hub.find(redirect));
+    tracking.start(call.connection, std::move(options));
+    return call.ok();
+  }
+  const auto start = [&tracking, options](Connection& client, RedirectTarget target) mutable {
+    options.redirect = target;
+    tracking.start(client, std::move(options));
+    return reply_ok();
+  };
+  call.hub.redirects().look_up(call.connection, redirect, start);
+  return Outcome::done;
 }
 
 }  // namespace
 
 Outcome run_client_tracking(LocalCall& call) {
   if (call.connection.waiting()) return Outcome::held;  // earlier reads go by the earlier options
-  const Result<void> done = switch_tracking(call);
-  return done ? call.ok() : call.refuse(done.error().message);
+  const Result<Request> request = parse_request(call.hub, call.words.subspan(3));
+  if (!request) return call.refuse(request.error().message);
+  if (same_word(call.words[2], "off")) {
+    call.hub.tracking().stop(call.connection);
+    return call.ok();
+  }
+  if (!same_word(call.words[2], "on")) return call.refuse(state::errors::syntax);
+  Result<TrackingOptions> options = options_of(*request, tracking_of(call));
+  return options ? start_tracking(call, *std::move(options)) : call.refuse(options.error().message);
 }
 
 Outcome run_client_caching(LocalCall& call) {
@@ -194,7 +212,7 @@ std::string tracking_flags(const Tracking::Client* client) {
 }
 
 int64_t redirection(const Tracking::Client* client) {
-  return client == nullptr ? -1 : static_cast<int64_t>(client->options.redirect);
+  return client == nullptr ? -1 : static_cast<int64_t>(client->options.redirect.id);
 }
 
 }  // namespace coterie::server

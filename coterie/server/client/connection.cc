@@ -35,6 +35,7 @@ void Connection::on_bytes(std::string_view bytes) {
   const size_t bound = hub_.limits().blocked_input_bytes_max;
   if (blocking_ && parser_.waiting_bytes() > bound) {
     COTERIE_COVERAGE_MARK("a client sends too much behind a command that waits");
+    ++hub_.counters().input_limit_closed;
     close_for(fmt::format("it has sent {} bytes behind a command that waits; the limit is {} bytes",
                           parser_.waiting_bytes(), bound));
   }
@@ -113,6 +114,7 @@ void Connection::give_up_request() {
       fmt::format("client {} closed: the rest of its request did not come in time, while the "
                   "incomplete requests of all clients take {} bytes; the limit is {} bytes",
                   info_.remote, hub_.input().total_bytes(), hub_.limits().input.total_bytes_max));
+  ++hub_.counters().input_limit_closed;
   answer(reply_error(request_late_error));
   ending_ = true;
   account_input();
@@ -159,7 +161,8 @@ void Connection::process() {
   account_input();
   if (end_of_input_ && (!input_waits_ || paused_)) ending_ = true;
   // What is held back has somebody who will take it up.
-  COTERIE_ASSERT(!input_waits_ || !replies_.empty() || hub_.overloaded() || scheduled || paused_);
+  COTERIE_ASSERT(!input_waits_ || !replies_.empty() || hub_.overloaded() || scheduled || paused_ ||
+                 withheld_until_ != 0);
   hub_.check_load();
   flush();
   finish();
@@ -245,7 +248,7 @@ void Connection::flush() {
 }
 
 void Connection::finish() {
-  if (ending_ && replies_.empty()) closed_ = true;
+  if (ending_ && replies_.empty() && withheld_until_ == 0) closed_ = true;
 }
 
 size_t Connection::memory_bytes() const {
@@ -284,26 +287,56 @@ void Connection::close_for(const std::string& reason) {
 
 void Connection::close_at_once() {
   output_.clear();
+  withheld_.clear();
+  withheld_bytes_ = 0;
   ending_ = closed_ = cut_off_ = true;
   account_memory();
+}
+
+void Connection::close_when_sent() {
+  ending_ = true;
+  finish();
+  host_.touch();
 }
 
 void Connection::on_sent() { account_memory(); }
 
 void Connection::deliver(const Payload& message) {
   if (closed_) return;
-  output_.add_bytes(message);
+  withheld_until_ != 0 ? withhold(message) : output_.add_bytes(message);
   check_output();
   host_.touch();
 }
 
 void Connection::send(const Reply& reply) {
-  if (!silent() && !closed_) output_.add(reply, info_.protocol);
+  if (!silent()) push(reply);
 }
 
 void Connection::push(const Reply& message) {
   COTERIE_ASSERT(replies_.empty());
-  if (!closed_) output_.add(message, info_.protocol);
+  if (closed_) return;
+  if (withheld_until_ != 0) return withhold(resp::convert(message, info_.protocol));
+  output_.add(message, info_.protocol);
+}
+
+void Connection::withhold(Payload bytes) {
+  withheld_bytes_ += bytes.size();
+  withheld_.emplace_back(withheld_until_, std::move(bytes));
+}
+
+bool Connection::release_output(uint64_t up_to) {
+  auto next = withheld_.begin();
+  for (; next != withheld_.end() && next->first <= up_to; ++next) {
+    withheld_bytes_ -= next->second.size();
+    output_.add_bytes(next->second);
+  }
+  withheld_.erase(withheld_.begin(), next);
+  if (withheld_until_ <= up_to) {
+    withheld_until_ = 0;
+    withheld_.shrink_to_fit();
+  }
+  end_answers();
+  return withheld_until_ == 0;
 }
 
 void Connection::answer(Reply reply) {
@@ -337,15 +370,15 @@ void Connection::unwatch() {
 }
 
 void Connection::unsubscribe_all() {
-  for (const std::string& channel : channels_)
-    hub_.subscriptions().remove(Subscription::channel, channel, info_.id);
-  for (const std::string& pattern : patterns_)
-    hub_.subscriptions().remove(Subscription::pattern, pattern, info_.id);
-  for (const std::string& channel : shard_channels_)
-    hub_.subscriptions().remove(Subscription::shard_channel, channel, info_.id);
-  shard_channels_.clear();
-  channels_.clear();
-  patterns_.clear();
+  const auto leave = [this](Subscription kind, Names& names) {
+    for (const std::string& name : std::exchange(names, {})) {
+      hub_.subscriptions().remove(kind, name, info_.id);
+      hub_.subscription_reports().changed(kind, name, disconnected_ ? nullptr : this);
+    }
+  };
+  leave(Subscription::channel, channels_);
+  leave(Subscription::pattern, patterns_);
+  leave(Subscription::shard_channel, shard_channels_);
   subscription_bytes = 0;
 }
 

@@ -15,6 +15,8 @@
 //   5. WATCH, and SUBSCRIBE and its kin, are held back until all earlier commands are answered: a
 //      revision must not be older than what the client has already seen, and a RESP2 client could
 //      not tell a message from a reply.
+//   6. Their confirmations, and all output behind them, are withheld until the cluster has counted
+//      the change (subscription_reports.h). Meanwhile only more of their kind are started.
 // What is held back stays unparsed in the input buffer. It is taken up in a later turn (Hub::turn),
 // never from within a call of the gateway; so the gateway is never called from within its own
 // calls.
@@ -80,6 +82,10 @@ struct ClientInfo {
   bool monitor = false;        // Recorder::set_monitor
   bool upper_case = false;     // it wrote the name of its last command so
   enum class Replies : uint8_t { on, off, skip_next, skip_this } replies = Replies::on;
+  // A connection that uses only the commands of a Sentinel, SENTINEL among them, is told by INFO that
+  // it has reached one.
+  enum class Use : uint8_t { unknown, sentinel, server } use = Use::unknown;
+  int64_t redirect_token = 0;  // Tracking::make_target; 0: it gets no other client's invalidations
   std::string_view last_command = "NULL";  // "client|list"
 };
 
@@ -128,6 +134,10 @@ class Connection {
   void end_answers();
   // A push message, already in the connection's protocol.
   void deliver(const Payload& message);
+  // Rule 6: further output waits until release_output() is called with this number or a higher one.
+  // The numbers rise. REQUIRES: !waiting()
+  void withhold_output(uint64_t until) { withheld_until_ = until; }
+  bool release_output(uint64_t up_to);  // true: nothing is withheld any more
   // Takes up what was held back.
   void resume();
   // Its request has not become complete in its time: it is told so and closed.
@@ -180,6 +190,8 @@ class Connection {
   void hold_what_follows() { barrier_ = true; }
   void close_after_replies() { ending_ = true; }
   void close_at_once();
+  // The same as close_after_replies(), for another connection than the one whose command runs.
+  void close_when_sent();
 
   // Watched keys with what was seen of them (store/state/transaction.h).
   using Watched = std::map<std::pair<uint8_t, std::string>, uint64_t>;
@@ -199,13 +211,13 @@ class Connection {
     return channels_.size() + patterns_.size() + shard_channels_.size();
   }
   size_t subscription_bytes = 0;
-  void unsubscribe_all();
+  void unsubscribe_all();  // REQUIRES: !waiting(), if it has subscriptions
 
   // For CLIENT LIST.
   size_t input_bytes() const { return parser_.waiting_bytes(); }
   size_t input_buffer_bytes() const { return parser_.buffer_bytes(); }
   size_t output_bytes() const {
-    return replies_.ready_bytes() + output_.size_bytes() + host_.unsent_bytes();
+    return replies_.ready_bytes() + withheld_bytes_ + output_.size_bytes() + host_.unsent_bytes();
   }
   uint64_t output_bytes_total() const { return output_.total_bytes(); }
   size_t replies_waiting() const { return replies_.size(); }
@@ -227,6 +239,7 @@ class Connection {
   void flush();
   void finish();
   void send(const Reply& reply);
+  void withhold(Payload bytes);
   void answer_when_complete(Reply own);
   void check_output();
   void account_input();
@@ -253,6 +266,9 @@ class Connection {
   size_t accounted_memory_ = 0;  // of memory_bytes(), in the hub's sum
   ReplyQueue replies_;
   Output output_;
+  std::vector<std::pair<uint64_t, Payload>> withheld_;  // each with the number that it waits for
+  size_t withheld_bytes_ = 0;
+  uint64_t withheld_until_ = 0;  // 0: nothing is withheld
   Transaction transaction_;
   Watched watched_;
   size_t watched_bytes_ = 0;

@@ -1,5 +1,6 @@
 // Executes one request: it is checked as Redis checks it, in the same order, and goes to the node
 // or to a function of this module. The rules about order are in connection.h.
+#include <algorithm>
 #include <charconv>
 #include <memory>
 
@@ -96,6 +97,25 @@ bool is_paused(Hub& hub, const Connection& connection, const CommandDefinition& 
   return false;
 }
 
+bool changes_subscriptions(const CommandDefinition* command) {
+  return command != nullptr && command->group == "pubsub" &&
+         (command->flags & state::flag_runs_subscribed) != 0;
+}
+
+// Below feature level 5 the state answers PUBLISH with 0, and the nodes are asked for the number.
+bool counts_receivers_here(Hub& hub, const CommandDefinition& command) {
+  return publishes(command) && !hub.subscription_reports().in_use();
+}
+
+// REQUIRES: `use` is not yet that of a server
+ClientInfo::Use use_after(ClientInfo::Use use, const CommandDefinition& command) {
+  static constexpr std::string_view of_both[] = {"auth", "hello", "ping", "info", "role"};
+  if (command.name.starts_with("sentinel|")) return ClientInfo::Use::sentinel;
+  const bool undecided = changes_subscriptions(&command) ||
+                         std::ranges::find(of_both, command.name) != std::end(of_both);
+  return undecided ? use : ClientInfo::Use::server;
+}
+
 // Not if room has been made, and the leader is about to say so.
 bool is_out_of_memory(Hub& hub) {
   return hub.cluster_settings().out_of_memory &&
@@ -127,6 +147,7 @@ Outcome Connection::reject(const CommandDefinition& command, std::string_view er
 
 Outcome Connection::execute(Words words) {
   const CommandDefinition* command = command_table().find(words[0]);
+  if (withheld_until_ != 0 && !changes_subscriptions(command)) return Outcome::held;
   if (command == nullptr) return refuse_unknown(words);
   if (!state::arity_fits(*command, words.size()))
     return reject(*command, wrong_arity_error(command->name));
@@ -143,6 +164,7 @@ Outcome Connection::execute(Words words) {
       return reject(*command, wrong_arity_error(command->name));
   }
   info_.last_command = command->name;
+  if (info_.use != ClientInfo::Use::server) info_.use = use_after(info_.use, *command);
   info_.upper_case = words[0][0] < 'a';
   if (!info_.authenticated && (command->flags & state::flag_no_auth) == 0)
     return reject(*command, not_authenticated_error);
@@ -183,8 +205,8 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
     transaction_.queue_local(words);
   } else {
     if (const std::string error = check_nested(command, args); !error.empty()) return refuse(error);
-    publishes(command) ? transaction_.queue_publish(command, args)
-                       : transaction_.queue_state(command, args);
+    counts_receivers_here(hub_, command) ? transaction_.queue_publish(command, args)
+                                         : transaction_.queue_state(command, args);
   }
   const ConnectionLimits& limits = hub_.limits();
   if (transaction_.encoded().size() > limits.transaction_bytes_max ||
@@ -238,7 +260,7 @@ Outcome Connection::write(const CommandDefinition& command, Words args) {
   if (replies_.reads_under_way() > 0) return Outcome::held;
   if (class_of_request(command, args) != CommandClass::blocking) {
     std::unique_ptr<ReplyPlan> plan;
-    if (publishes(command))
+    if (counts_receivers_here(hub_, command))
       plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0]), published_to(command)});
     ask_log(command, info_.db, args, std::move(plan));
     return Outcome::done;

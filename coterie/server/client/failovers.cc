@@ -21,12 +21,29 @@ bool takes_pushes(const Connection& connection) {
   return connection.info().protocol == resp::Protocol::resp3;
 }
 
+// Libraries keep their cache when they move, but the new node would not know what is in it.
+bool keeps_a_cache_valid(const ClientInfo& client) {
+  return client.tracking || client.redirect_token != 0;
+}
+
 // Libraries move by swapping the socket for a new one: what the old one has set up since its
 // handshake would be lost unnoticed. A closed connection they notice.
-bool can_move(const Connection& connection, uint8_t first_db) {
+bool can_move(const Connection& connection) {
+  const ClientInfo& client = connection.info();
   return takes_pushes(connection) && connection.subscriptions() == 0 && !connection.blocked() &&
          !connection.transaction().active() && connection.watched().empty() &&
-         connection.info().db == first_db;
+         !keeps_a_cache_valid(client) && !client.monitor &&
+         client.replies == ClientInfo::Replies::on;
+}
+
+Payload failover_message(bool begins, int64_t number) {
+  ReplyBuilder out;
+  out.push(begins ? 4 : 3);
+  out.bulk(begins ? "FAILING_OVER" : "FAILED_OVER");
+  out.integer(number);
+  if (begins) out.integer(election_patience.ns / seconds(1).ns);
+  out.bulk(the_only_shard);
+  return out.take();
 }
 
 }  // namespace
@@ -60,6 +77,10 @@ bool Failovers::electing() const {
          (!lost_at_ || hub_.now().monotonic - *lost_at_ < election_patience);
 }
 
+bool Failovers::majority_lost() const {
+  return lost_at_ && hub_.now().monotonic - *lost_at_ >= election_patience;
+}
+
 Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
   if (!call.in_transaction && electing()) {
     waiting_.push_back({call.connection.info().id, call.connection.answer_later(), describe});
@@ -69,20 +90,42 @@ Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
   return Outcome::done;
 }
 
-// Libraries count the two messages, so each listener gets both or none.
+// Libraries count the two messages, so each listener gets both or none. One that moves might leave
+// between the two.
 void Failovers::push_failover(bool begins) {
-  ReplyBuilder out;
-  out.push(begins ? 4 : 3);
-  out.bulk(begins ? "FAILING_OVER" : "FAILED_OVER");
-  out.integer(++last_number_);
-  if (begins) out.integer(election_patience.ns / seconds(1).ns);
-  out.bulk(the_only_shard);
-  const Payload message = out.take();
+  const Payload message = failover_message(begins, ++last_number_);
   for (auto& [client, listener] : listeners_) {
     Connection& connection = *hub_.find(client);
-    if (takes_pushes(connection) && std::exchange(listener.failing_over, begins) != begins)
+    if (takes_pushes(connection) && !listener.moving &&
+        std::exchange(listener.failing_over, begins) != begins)
       connection.deliver(message);
   }
+}
+
+void Failovers::end_failover(Connection& connection, Listener& listener) {
+  if (std::exchange(listener.failing_over, false) && takes_pushes(connection))
+    connection.deliver(failover_message(false, ++last_number_));
+}
+
+void Failovers::stop_notifying(Connection& connection) {
+  if (auto listener = listeners_.extract(connection.info().id))
+    end_failover(connection, listener.mapped());
+}
+
+void Failovers::stop_notifying_all() {
+  while (!listeners_.empty()) stop_notifying(*hub_.find(listeners_.begin()->first));
+}
+
+// A client that waits for replies, or does not read them, must not be able to put off its end.
+void Failovers::close(Connection& connection) {
+  const auto listener = listeners_.find(connection.info().id);
+  if (listener != listeners_.end() && listener->second.failing_over && !connection.waiting() &&
+      connection.output_bytes() == 0) {
+    stop_notifying(connection);
+    return connection.close_when_sent();
+  }
+  connection.close_at_once();
+  connection.touch();
 }
 
 void Failovers::announce(const Endpoint& primary) {
@@ -108,7 +151,7 @@ void Failovers::publish(std::string_view channel, const std::string& message) {
 void Failovers::notify(const ClientInfo& client, bool wants_endpoint) {
   Listener& listener = listeners_[client.id];
   listener.wants_endpoint = wants_endpoint;
-  listener.db = client.db;
+  listener.choices = Choices(client);
 }
 
 bool Failovers::move_clients() {
@@ -128,7 +171,11 @@ bool Failovers::move_clients() {
   for (auto& [client, listener] : listeners_) {
     Connection& connection = *hub_.find(client);
     if (listener.wants_endpoint && !may_name_target) continue;
-    if (!listener.moving && can_move(connection, listener.db)) {
+    if (listener.moving && keeps_a_cache_valid(connection.info())) {  // since it was told to move
+      connection.close_when_sent();
+    } else if (!listener.moving && can_move(connection) &&
+               listener.choices == Choices(connection.info())) {
+      end_failover(connection, listener);
       listener.moving = true;
       ReplyBuilder out;
       out.push(4);
@@ -157,7 +204,7 @@ Outcome run_client_maint_notifications(LocalCall& call) {
       !is("external-fqdn") && !is("none"))
     return call.refuse(syntax_error);
   if (!on) {
-    call.hub.failovers().forget(call.connection.info().id);
+    call.hub.failovers().stop_notifying(call.connection);
   } else if (takes_pushes(call.connection)) {
     call.hub.failovers().notify(call.connection.info(), !is("none"));
   } else {

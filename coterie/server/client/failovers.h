@@ -24,6 +24,8 @@ class Failovers {
   explicit Failovers(Hub& hub) : hub_(hub) {}
 
   void turn();
+  // No leader has been known for longer than an election takes.
+  bool majority_lost() const;
 
   // Replies with what `describe` writes: now, or when the election under way has ended.
   using Describe = void (*)(const Hub& hub, const Topology& topology, ReplyBuilder& reply);
@@ -31,16 +33,34 @@ class Failovers {
 
   // CLIENT MAINT_NOTIFICATIONS ON and OFF.
   void notify(const ClientInfo& client, bool wants_endpoint);
-  void forget(ClientId client) { listeners_.erase(client); }
+  // Libraries keep their relaxed timeouts until each FAILING_OVER has had its FAILED_OVER, also across
+  // connections. So a client that is owed one gets it before its notifications end in any way.
+  void stop_notifying(Connection& connection);
+  void stop_notifying_all();  // the node is about to close its connections
+  // Closes the connection of another client than the one whose command runs.
+  void close(Connection& connection);
+  void forget(ClientId client) { listeners_.erase(client); }  // it is gone
 
   // The node is about to stop: sends MOVING to those who can move and have not been told. Returns
   // whether any who were told are still here.
   bool move_clients();
 
  private:
+  // What a connection can choose once, and a library then chooses for every new one.
+  struct Choices {
+    explicit Choices(const ClientInfo& client)
+        : db(client.db),
+          stale_reads(client.stale_reads),
+          no_evict(client.no_evict),
+          no_touch(client.no_touch) {}
+    bool operator==(const Choices&) const = default;
+
+    uint8_t db;
+    bool stale_reads, no_evict, no_touch;
+  };
   struct Listener {
     bool wants_endpoint = true;
-    uint8_t db = 0;  // when it asked
+    Choices choices{ClientInfo{}};  // when it asked
     bool failing_over = false;
     bool moving = false;
   };
@@ -52,6 +72,7 @@ class Failovers {
 
   bool electing() const;
   void push_failover(bool begins);
+  void end_failover(Connection& connection, Listener& listener);
   void announce(const Endpoint& primary);
   void publish(std::string_view channel, const std::string& message);
 

@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/redirects.h"
 #include "coterie/server/client/tracking.h"
 
 namespace coterie::server {
@@ -37,12 +38,22 @@ Hub::Hub(Settings settings)
   queued.simple("QUEUED");
   queued_ = queued.take();
   tracking_ = std::make_unique<Tracking>(*this, activity_);
+  redirects_ = std::make_unique<Redirects>(*this);
   recorder_ = std::make_unique<Recorder>(*this);
 }
 
 Hub::~Hub() = default;
 
 state::Observer* Hub::observer() { return recorder_.get(); }
+
+Payload Hub::on_question(const std::vector<std::string>& words) {
+  if (auto answer = redirects_->on_question(words)) return *std::move(answer);
+  return other_nodes_.on_question(words);
+}
+
+void Hub::on_answers(node::Ticket ticket, const std::vector<Payload>& answers) {
+  if (!redirects_->on_answers(ticket, answers)) other_nodes_.on_answers(ticket, answers);
+}
 
 HostProcess& Hub::process() const {
   static HostProcess none;
@@ -53,6 +64,7 @@ HostProcess& Hub::process() const {
 void Hub::attach(node::Gateway& gateway) {
   gateway_ = &gateway;
   const node::NodeStatus status = gateway.status();
+  node_ = status.node;
   nodes_ = std::max<size_t>(status.members.size(), 1);
   for (const node::MemberStatus& member : status.members)
     next_id_ += member.node < status.node ? 1 : 0;
@@ -122,8 +134,7 @@ void Hub::close_idle() {
         client->subscriptions() > 0 || client->info().monitor ||
         now_.monotonic - client->info().last_active <= seconds(settings_.idle_seconds_max))
       continue;
-    client->close_at_once();
-    client->touch();
+    failovers_.close(*client);
   }
 }
 
@@ -168,6 +179,8 @@ void Hub::turn(Now now) {
   failovers_.turn();
   resume_held();
   tracking_->turn();
+  redirects_->turn();
+  subscription_reports_.turn();
   other_nodes_.end_turn();
 }
 
@@ -263,11 +276,13 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, Reply>> replies) {
     if (answered != nullptr) std::exchange(answered, nullptr)->end_answers();
   };
   for (auto& [ticket, reply] : replies) {
-    if (const Expected* found = expected_.find(ticket)) {  // else its client is gone
+    if (const Expected* found = expected_.find(ticket)) {
       const auto [connection, sequence] = *found;
       forget(ticket);
       if (connection != answered) end_answers();
       if (connection->take_answer(sequence, std::move(reply))) answered = connection;
+    } else {  // the hub has asked, or the client is gone
+      subscription_reports_.on_reply(ticket, reply);
     }
     if (!overloaded_) continue;
     end_answers();

@@ -21,14 +21,16 @@
 #include "coterie/server/client/other_nodes.h"
 #include "coterie/server/client/pause.h"
 #include "coterie/server/client/settings.h"
+#include "coterie/server/client/subscription_reports.h"
 #include "coterie/server/client/subscriptions.h"
 #include "coterie/server/client/ticket_table.h"
 #include "coterie/store/state/activity.h"
 
 namespace coterie::server {
 
-class Tracking;  // tracking.h
-class Recorder;  // recorder.h
+class Tracking;   // tracking.h
+class Redirects;  // redirects.h
+class Recorder;   // recorder.h
 
 // For INFO: since the start or since CONFIG RESETSTAT.
 struct Counters {
@@ -40,6 +42,7 @@ struct Counters {
   uint64_t output_bytes = 0;         // of connections that are gone; the others count their own
   uint64_t output_limit_closed = 0;  // for what they left unread, or had waiting
   uint64_t clients_evicted = 0;      // of them for the limit of all clients together
+  uint64_t input_limit_closed = 0;   // for what they have sent, and was not executed
   uint64_t passwords_refused = 0;
   uint64_t protocol_errors = 0;
   uint64_t messages_delivered = 0;
@@ -63,14 +66,10 @@ class Hub final : public node::ClientSink {
 
   void turn(Now now);
   // True while turn() has more to do at once.
-  bool has_work() const { return !runnable_.empty(); }
+  bool has_work() const { return !runnable_.empty() || subscription_reports_.has_work(); }
 
-  Payload on_question(const std::vector<std::string>& words) override {
-    return other_nodes_.on_question(words);
-  }
-  void on_answers(node::Ticket ticket, const std::vector<Payload>& answers) override {
-    other_nodes_.on_answers(ticket, answers);
-  }
+  Payload on_question(const std::vector<std::string>& words) override;
+  void on_answers(node::Ticket ticket, const std::vector<Payload>& answers) override;
   void on_shard_published(const Payload& channel, const Payload& message) override;
   state::Observer* observer() override;
   void on_reply(node::Ticket ticket, Reply reply) override;
@@ -86,6 +85,7 @@ class Hub final : public node::ClientSink {
   const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
   const state::Activity& activity() const { return activity_; }
   Tracking& tracking() const { return *tracking_; }
+  Redirects& redirects() const { return *redirects_; }
   const ConnectionLimits& limits() const { return settings_.limits; }
   Now now() const { return now_; }
   Instant started() const { return started_; }
@@ -104,6 +104,7 @@ class Hub final : public node::ClientSink {
   void reset_counters();
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
+  SubscriptionReports& subscription_reports() { return subscription_reports_; }
   // Sends a message to subscribers on this node, but not to those younger than `youngest`.
   enum class Audience {
     all,               // of the channel, and of the patterns that match it
@@ -113,6 +114,9 @@ class Hub final : public node::ClientSink {
   void deliver(std::string_view channel, std::string_view message, Audience audience,
                ClientId youngest = UINT64_MAX);
   size_t nodes() const { return nodes_; }  // of the cluster
+  NodeId node() const { return node_; }    // this one
+  // Whether a client with this id is, was or will be one of this node.
+  bool gives_out(ClientId id) const { return id % nodes_ == next_id_ % nodes_; }
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
   const Reply& reply_ok() const { return ok_; }
@@ -159,6 +163,7 @@ class Hub final : public node::ClientSink {
   Now now_;
   Instant started_;
   bool has_turned_ = false;
+  NodeId node_;
   size_t nodes_ = 1;
   ClientId next_id_ = 1;
   std::map<ClientId, Connection*> connections_;
@@ -166,11 +171,13 @@ class Hub final : public node::ClientSink {
   TicketTable<Expected> expected_;
   UndecidedReads undecided_reads_;
   Subscriptions subscriptions_;
+  SubscriptionReports subscription_reports_{*this};
   OtherNodes other_nodes_{*this};
   Failovers failovers_{*this};
   InputBudget input_;
   state::Activity activity_;
   std::unique_ptr<Tracking> tracking_;
+  std::unique_ptr<Redirects> redirects_;
   uint64_t memory_bytes_ = 0;
   Counters counters_;
   bool overloaded_ = false;

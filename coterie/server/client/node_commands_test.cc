@@ -76,7 +76,7 @@ TEST(Info, HasWhatClientsLookForAndTheTruth) {
   TestClient client(node.hub);
   const std::string all = ask(client, {"INFO"}).text;
   for (const std::string line :
-       {"redis_version:7.2.0",
+       {"redis_version:7.4.0",
         "redis_mode:standalone",
         "process_id:123",
         "connected_clients:1",

@@ -36,6 +36,7 @@ struct NodeFacts {
   uint64_t clients_bytes = 0;
   uint64_t largest_input_bytes = 0, largest_output_bytes = 0;  // of one client
   uint64_t subscribers = 0, watching_clients = 0, paused_clients = 0;
+  bool asked_as_sentinel = false;  // ClientInfo::Use
 };
 
 }  // namespace coterie::server

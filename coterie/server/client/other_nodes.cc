@@ -7,6 +7,7 @@
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
 #include "coterie/server/resp/value.h"
+#include "coterie/store/state/glob.h"
 
 namespace coterie::server {
 
@@ -24,13 +25,26 @@ struct Merge {
   ReplyBuilder& out;
 };
 
-// Faces bytes from a peer.
-Value parse(std::string_view resp3) {
+// Faces bytes from a peer. `signer` gets the node whose number follows the value, if one does.
+Value parse(std::string_view resp3, NodeId* signer = nullptr) {
   resp::ReplyParser parser;
   parser.feed(resp3);
   auto value = parser.next();
+  if (signer != nullptr) {
+    if (const auto node = parser.next(); node && *node)
+      *signer = NodeId(static_cast<uint64_t>((*node)->integer));
+  }
   if (value && *value) return **std::move(value);
   return {Value::Kind::error, 0, "ERR the answer of a node is malformed or too large", {}};
+}
+
+Value too_many_questions() {
+  return {Value::Kind::error,
+          0,
+          "ERR a transaction can ask the other nodes at most " +
+              std::to_string(questions_per_transaction_max) +
+              " different things: send this command outside of it",
+          {}};
 }
 
 int64_t count_in(const Value& value) { return std::clamp<int64_t>(value.integer, 0, INT32_MAX); }
@@ -103,6 +117,31 @@ void join_outcomes(const Merge& merge) {
   merge.out.error(merge.own.text);
 }
 
+// What a node would answer, from its replicated counts.
+template <Subscription kind>
+Value counted_names(const state::SessionSubscribers& counts,
+                    const std::vector<std::string>& words) {
+  Value names;
+  counts.visit(0, [&](const state::SessionSubscribers::Count& count) {
+    if (count.kind == kind &&
+        (words.size() < 3 || state::glob_matches(words[2], count.name.view())))
+      names.elements.emplace_back().text = count.name.view();
+    return true;
+  });
+  return names;
+}
+
+template <Subscription kind>
+Value counted_clients(const state::SessionSubscribers& counts,
+                      const std::vector<std::string>& words) {
+  Value pairs;
+  for (size_t i = 2; i < words.size(); ++i) {
+    pairs.elements.emplace_back();  // add_counts() takes the names from this node's reply
+    pairs.elements.emplace_back().integer = counts.clients(kind, words[i]);
+  }
+  return pairs;
+}
+
 enum class Purpose : uint8_t {
   report,   // an error of any node is the reply
   publish,  // the message is out whatever the others say, and must not wait for them long
@@ -114,16 +153,20 @@ struct Rule {
   Purpose purpose;
   void (*merge)(const Merge&);
   void (*answer)(LocalCall&) = nullptr;  // on the other nodes; nullptr: the command's function
+  Value (*counted)(const state::SessionSubscribers&, const std::vector<std::string>&) = nullptr;
 };
 
 constexpr Rule rules[] = {
     {"publish", Purpose::publish, add_numbers, count_receivers<Subscription::channel>},
     {"spublish", Purpose::publish, add_numbers, count_receivers<Subscription::shard_channel>},
-    {"pubsub|channels", Purpose::report, join_names},
-    {"pubsub|shardchannels", Purpose::report, join_names},
-    {"pubsub|numsub", Purpose::report, add_counts},
-    {"pubsub|shardnumsub", Purpose::report, add_counts},
-    {"pubsub|numpat", Purpose::report, count_patterns, list_patterns},
+    {"pubsub|channels", Purpose::report, join_names, nullptr, counted_names<Subscription::channel>},
+    {"pubsub|shardchannels", Purpose::report, join_names, nullptr,
+     counted_names<Subscription::shard_channel>},
+    {"pubsub|numsub", Purpose::report, add_counts, nullptr, counted_clients<Subscription::channel>},
+    {"pubsub|shardnumsub", Purpose::report, add_counts, nullptr,
+     counted_clients<Subscription::shard_channel>},
+    {"pubsub|numpat", Purpose::report, count_patterns, list_patterns,
+     counted_names<Subscription::pattern>},
     {"client|list", Purpose::report, join_lines},
     {"client|kill", Purpose::act, join_outcomes},
     {"client|unblock", Purpose::act, join_outcomes},
@@ -165,8 +208,24 @@ class RemoteClient final : public ConnectionHost {
 
 struct OtherNodes::Question {
   const Rule* rule = nullptr;
-  std::vector<ReplyId> waiting;
-  Values answers;
+  std::vector<std::string> words;
+  std::vector<ReplyId> waiting = {};
+  Values answers = {};
+
+  // A node that is linked to this one and has not answered is busy, and its subscribers are there.
+  void stand_in_for_busy_nodes(const Hub& hub, const std::set<NodeId>& answered) {
+    const state::State* state = hub.gateway().local_state();
+    if (rule->counted == nullptr || state == nullptr || answered.size() + 1 >= hub.nodes()) return;
+    const auto& counts = state::subscriber_counts(*state).by_session();
+    for (const node::MemberStatus& member : hub.gateway().status().members) {
+      if (member.node == hub.node() || !member.connected || answered.contains(member.node))
+        continue;
+      for (const SessionId session : state->sessions_of(member.node)) {
+        if (const auto found = counts.find(session); found != counts.end())
+          answers.push_back(rule->counted(found->second, words));
+      }
+    }
+  }
 
   void merge(const Hub& hub, std::string_view own_reply, ReplyBuilder& out) const {
     if (own_reply.starts_with('-') && rule->purpose != Purpose::act) return out.raw(own_reply);
@@ -188,8 +247,13 @@ void OtherNodes::add(ReplyId id, size_t place, std::string_view name,
     const Rule* rule = rule_of(name);
     const node::Ticket ticket = hub_.gateway().ask_others(
         words, rule->purpose == Purpose::publish ? node::question_timeout_min : answer_timeout);
-    if (ticket == 0) return;
-    open_[ticket] = std::make_shared<Question>(Question{rule, {}, {}});
+    auto question = std::make_shared<Question>(Question{rule, words});
+    if (ticket == 0) {
+      question->stand_in_for_busy_nodes(hub_, {});
+      if (!question->answers.empty()) owed_[id].questions.emplace_back(place, question);
+      return;
+    }
+    open_[ticket] = std::move(question);
     found = of_this_turn_.emplace(std::move(words), open_[ticket]).first;
   }
   Owed& owed = owed_[id];
@@ -215,16 +279,21 @@ void OtherNodes::ask(ReplyId id, const ReplyPlan& plan) {
   const auto* exec = std::get_if<ExecPlan>(&plan);
   if (exec == nullptr) return;
   const size_t open_max = open_.size() + questions_per_transaction_max;
-  for (size_t place = 0; place < exec->items.size() && open_.size() < open_max; ++place) {
+  for (size_t place = 0; place < exec->items.size(); ++place) {
     const TransactionItem& item = exec->items[place];
     if (item.kind == TransactionItem::Kind::publish) {
       const auto words = publish_words(item.words[0], item.published_to);
-      add(id, place, words[0], words);
+      if (open_.size() < open_max) add(id, place, words[0], words);
     } else if (item.kind == TransactionItem::Kind::local) {
       const std::vector<std::string_view> words(item.words.begin(), item.words.end());
       const Rule* rule = rule_of(command_table().find(words)->name);
-      if (rule != nullptr && rule->purpose == Purpose::report)
+      if (rule == nullptr || rule->purpose != Purpose::report) continue;
+      if (open_.size() < open_max) {
         add(id, place, rule->command, item.words);
+      } else {
+        owed_[id].questions.emplace_back(
+            place, std::make_shared<Question>(Question{rule, {}, {}, {too_many_questions()}}));
+      }
     }
   }
   if (const auto owed = owed_.find(id); owed != owed_.end()) owed->second.transaction = true;
@@ -269,7 +338,13 @@ void OtherNodes::on_answers(node::Ticket ticket, const std::vector<Payload>& ans
   of_this_turn_.clear();  // nobody joins a question that is answered
   const std::shared_ptr<Question> question = std::move(open_.at(ticket));
   open_.erase(ticket);
-  for (const Payload& answer : answers) question->answers.push_back(parse(answer.view()));
+  std::set<NodeId> answered;
+  for (const Payload& answer : answers) {
+    NodeId signer;
+    question->answers.push_back(parse(answer.view(), &signer));
+    if (signer) answered.insert(signer);
+  }
+  question->stand_in_for_busy_nodes(hub_, answered);
   for (const ReplyId& id : question->waiting) {
     const auto found = owed_.find(id);
     if (found == owed_.end() || --found->second.unanswered > 0 || found->second.own.empty())
@@ -294,7 +369,13 @@ Payload OtherNodes::on_question(const std::vector<std::string>& words) {
   } else {
     run_local(*command, call);
   }
-  return resp::convert(reply.take(), resp::Protocol::resp3);
+  PayloadBuilder answer;
+  resp::append_converted(answer, reply.view(), resp::Protocol::resp3);
+  // Signed whatever the feature level here: the node that asks may have applied more. Older versions
+  // read only the first value.
+  if (rule->counted != nullptr && hub_.node())
+    answer.append(reply_integer(static_cast<int64_t>(hub_.node().value)).view());
+  return answer.take();
 }
 
 }  // namespace coterie::server

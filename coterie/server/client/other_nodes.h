@@ -1,7 +1,8 @@
-// Commands whose reply is about the clients of the whole cluster: PUBSUB, the count of PUBLISH,
-// CLIENT LIST, KILL and UNBLOCK. Their functions answer for one node. The same words go to the other
-// nodes as a question (node/questions.h), each runs the same function, and the replies are merged:
-// numbers are added, lists joined. A node that does not answer in time is left out.
+// Commands whose reply is about the clients of the whole cluster: PUBSUB, CLIENT LIST, KILL and
+// UNBLOCK, and below feature level 5 the count of PUBLISH. Their functions answer for one node. The
+// same words go to the other nodes as a question (node/questions.h), each runs the same function, and
+// the replies are merged: numbers are added, lists joined. A node that does not answer in time is
+// left out, except by PUBSUB, which then uses that node's replicated counts.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@
 
 namespace coterie::server {
 
-// Different questions of one transaction; its further commands answer for this node alone.
+// Different questions of one transaction; a further one is answered with an error.
 inline constexpr size_t questions_per_transaction_max = 1'024;
 
 class OtherNodes {

@@ -143,6 +143,23 @@ Result<void> set_percentiles(Settings& settings, std::string_view text) {
   return {};
 }
 
+// Clients split it into three numbers.
+Result<void> set_redis_version(Settings& settings, std::string_view text) {
+  std::string spaced(text);
+  std::ranges::replace(spaced, '.', ' ');
+  const auto is_number = [](std::string_view word) {
+    const int64_t value = state::parse_integer(word).value_or(-1);
+    return value >= 0 && value <= 255;
+  };
+  const std::vector<std::string_view> words = split(spaced);
+  if (std::ranges::count(text, '.') != 2 || words.size() != 3 || text.ends_with(' ') ||
+      !std::ranges::all_of(words, is_number))
+    return fail(Fault::invalid,
+                "a version is three numbers up to 255 with dots between them, such as 7.4.0");
+  settings.redis_version = text;
+  return {};
+}
+
 std::string debug_access(const Settings& settings) {
   static constexpr const char* names[] = {"no", "local", "yes"};
   return names[static_cast<size_t>(settings.debug_access)];
@@ -155,6 +172,10 @@ std::vector<Parameter> node_parameters() {
       number<&Settings::latency_histograms>("latency-tracking", syntax::yes_or_no),
       {"latency-tracking-info-percentiles", {}, percentiles, set_percentiles},
       {"maxmemory-clients", {}, clients_memory, set_clients_memory},
+      {"reported-redis-version",
+       {},
+       [](const Settings& s) { return s.redis_version; },
+       set_redis_version},
       number<&Settings::slow_microseconds>("slowlog-log-slower-than", syntax::integer(-1)),
       number<&Settings::slow_log_length>("slowlog-max-len",
                                          syntax::integer(0, slow_log_length_max)),
@@ -187,6 +208,7 @@ std::vector<Parameter> parameters_without_effect() {
       without_effect("busy-reply-threshold", "5000", count, "lua-time-limit"),
       without_effect("dynamic-hz", "yes", syntax::yes_or_no),
       without_effect("hz", "10", syntax::integer(0, INT32_MAX)),
+      without_effect("max-new-connections-per-cycle", "10", syntax::integer(1, INT32_MAX)),
       without_effect("maxmemory-eviction-tenacity", "10", syntax::integer(0, 100)),
       without_effect("repl-backlog-size", "1048576", syntax::bytes(1)),
       without_effect("sanitize-dump-payload", "yes", syntax::one_of(sanitize)),

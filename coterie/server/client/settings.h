@@ -48,8 +48,11 @@ struct ConnectionLimits {
 
   // Beyond these a command is refused with an error that names the limit.
   size_t subscription_bytes_max = 256u << 20;  // of one connection, subscription_overhead for each
-  size_t watched_max = 131'072;                // keys of one connection
-  size_t watched_bytes_max = 8u << 20;         // their names
+  // Of the different channels and patterns of all connections (Subscriptions::bytes). Not more than
+  // the state keeps for a node.
+  size_t subscribed_names_bytes_max = 256u << 20;
+  size_t watched_max = 131'072;         // keys of one connection
+  size_t watched_bytes_max = 8u << 20;  // their names
   // Queued after MULTI, as they are written into the log; with the watched keys they fit into an
   // entry.
   size_t transaction_bytes_max = 36u << 20;
@@ -93,6 +96,7 @@ struct Settings {
   Personality personality = Personality::any;
   std::string sentinel_name = "mymaster";
   std::string version = "0.1.0";
+  std::string redis_version = "7.4.0";  // that HELLO and INFO report
   std::string listen;              // the address that clients connect to, for CLIENT LIST and INFO
   int64_t idle_seconds_max = 0;    // then a client is closed; 0: never
   bool io_threads_active = false;  // for INFO

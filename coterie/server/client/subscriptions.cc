@@ -8,7 +8,10 @@ namespace coterie::server {
 void Subscriptions::add(Subscription kind, std::string_view name, ClientId client) {
   Table& table = tables_[static_cast<size_t>(kind)];
   auto found = table.find(name);
-  if (found == table.end()) found = table.emplace(name, std::set<ClientId>{}).first;
+  if (found == table.end()) {
+    found = table.emplace(name, std::set<ClientId>{}).first;
+    bytes_ += bytes_of(name);
+  }
   found->second.insert(client);
 }
 
@@ -16,7 +19,9 @@ void Subscriptions::remove(Subscription kind, std::string_view name, ClientId cl
   Table& table = tables_[static_cast<size_t>(kind)];
   const auto found = table.find(name);
   if (found == table.end() || found->second.erase(client) == 0) return;
-  if (found->second.empty()) table.erase(found);
+  if (!found->second.empty()) return;
+  bytes_ -= bytes_of(name);
+  table.erase(found);
 }
 
 bool Subscriptions::matches(std::string_view pattern, std::string_view text) {

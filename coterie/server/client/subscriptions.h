@@ -11,12 +11,13 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/store/state/subscriber_counts.h"
+
 namespace coterie::server {
 
 using ClientId = uint64_t;
 
-// Shard channels have names of their own, which no pattern matches.
-enum class Subscription : uint8_t { channel, pattern, shard_channel };
+using state::Subscription;
 
 class Subscriptions {
  public:
@@ -40,6 +41,11 @@ class Subscriptions {
   // matches.
   int64_t receivers(std::string_view channel, Subscription kind) const;
 
+  // What the names take, each once, as the replicated counts reckon it.
+  static uint64_t bytes_of(std::string_view name) {
+    return name.size() + state::SessionSubscribers::overhead_bytes;
+  }
+  uint64_t bytes() const { return bytes_; }
   size_t channels() const { return of(Subscription::channel).size(); }
   size_t patterns() const { return of(Subscription::pattern).size(); }
   std::vector<std::string> channels_matching(std::string_view pattern, Subscription kind) const;
@@ -48,6 +54,7 @@ class Subscriptions {
   static bool matches(std::string_view pattern, std::string_view text);
 
   std::array<Table, 3> tables_;
+  uint64_t bytes_ = 0;
 };
 
 }  // namespace coterie::server

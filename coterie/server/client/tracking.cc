@@ -6,6 +6,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/client/hub.h"
+#include "coterie/server/client/redirects.h"
 
 namespace coterie::server {
 
@@ -36,6 +37,16 @@ bool caches(const Tracking::Client& client, uint64_t sequence) {
   const Mode mode = client.options.mode;
   if (mode == Mode::opt_in) return client.opted.contains(sequence);
   return mode == Mode::opt_out ? !client.opted.contains(sequence) : mode == Mode::every_read;
+}
+
+void break_redirect(Tracking::Client& client) {
+  client.redirect_broken = true;
+  if (client.connection->info().protocol != resp::Protocol::resp3) return;
+  ReplyBuilder message;
+  message.push(2);
+  message.bulk("tracking-redir-broken");
+  message.integer(static_cast<int64_t>(client.options.redirect.id));
+  client.connection->deliver(message.take());
 }
 
 }  // namespace
@@ -220,27 +231,46 @@ void Tracking::send_delayed(Client& client, bool before_blocked) {
 }
 
 void Tracking::send(Client& client, const Reply& keys) {
-  const ClientId redirect = client.options.redirect;
-  Connection* receiver = redirect == 0 ? client.connection : hub_.find(redirect);
+  const RedirectTarget target = client.options.redirect;
+  if (target.id == 0) return send_invalidation(*client.connection, keys, false);
+  if (target.token != 0 && !client.redirect_broken) return hub_.redirects().send(target, keys);
+  Connection* receiver = hub_.find(target.id);
+  if (receiver == nullptr || receiver->closed()) return break_redirect(client);
+  send_invalidation(*receiver, keys, true);
+}
+
+int64_t Tracking::make_target(Connection& target) const {
+  int64_t& token = target.info().redirect_token;
+  if (token == 0) token = std::max<int64_t>(hub_.now().wall.ms, 1);
+  return token;
+}
+
+void Tracking::lose_target(RedirectTarget target, bool gone) {
+  for (auto& [id, client] : clients_) {
+    if (client.options.redirect != target || client.connection->closed()) continue;
+    if (gone) {
+      break_redirect(client);
+      continue;
+    }
+    hub_.warn("client " + client.connection->info().remote +
+              " closed: the node of the client that gets its invalidations does not answer");
+    hub_.failovers().close(*client.connection);
+  }
+}
+
+void send_invalidation(Connection& receiver, const Reply& keys, bool redirected) {
   ReplyBuilder message(keys.size() + 64);
-  if (redirect != 0 && (receiver == nullptr || receiver->closed())) {
-    client.redirect_broken = true;
-    if (client.connection->info().protocol != resp::Protocol::resp3) return;
-    message.push(2);
-    message.bulk("tracking-redir-broken");
-    message.integer(static_cast<int64_t>(redirect));
-    client.connection->deliver(message.take());
-  } else if (receiver->info().protocol == resp::Protocol::resp3) {
+  if (receiver.info().protocol == resp::Protocol::resp3) {
     message.push(2);
     message.bulk("invalidate");
     message.raw(keys.view());
-    receiver->deliver(message.take());
-  } else if (redirect != 0 && receiver->subscriptions() > 0) {
+    receiver.deliver(message.take());
+  } else if (redirected && receiver.subscriptions() > 0) {
     message.push(3);
     message.bulk("message");
     message.bulk("__redis__:invalidate");
     message.raw(keys.view());
-    receiver->deliver(resp::convert(message.take(), resp::Protocol::resp2));
+    receiver.deliver(resp::convert(message.take(), resp::Protocol::resp2));
   }
 }
 

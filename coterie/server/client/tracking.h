@@ -12,6 +12,7 @@
 // Source: Redis documentation, "Client-side caching reference".
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <deque>
 #include <list>
@@ -28,11 +29,21 @@
 
 namespace coterie::server {
 
+inline constexpr std::string_view no_redirect_target_error =
+    "ERR The client ID you want redirect to does not exist";
+
+// The connection that gets a client's invalidations.
+struct RedirectTarget {
+  ClientId id = 0;    // 0: the client itself
+  int64_t token = 0;  // of one on another node (Tracking::make_target); otherwise 0
+  auto operator<=>(const RedirectTarget&) const = default;
+};
+
 struct TrackingOptions {
   enum class Mode : uint8_t { every_read, opt_in, opt_out, broadcast };
   Mode mode = Mode::every_read;
-  bool no_loop = false;   // not about its own writes
-  ClientId redirect = 0;  // 0: to itself
+  bool no_loop = false;  // not about its own writes
+  RedirectTarget redirect;
   std::set<std::string> prefixes;
 };
 
@@ -65,6 +76,12 @@ class Tracking {
   const Client* find(ClientId id) const;  // nullptr: tracking is off
   // After each command while ClientInfo::caching_given.
   void command_done(Connection& connection);
+
+  // Notes that `target` gets another client's invalidations. Returns a number above 0 that tells it
+  // from a connection that has the same id after a restart of this node.
+  int64_t make_target(Connection& target) const;
+  // A target on another node is `gone`, or else cannot be reached (redirects.h).
+  void lose_target(RedirectTarget target, bool gone);
 
   void take_accesses();
   // The client's replies have advanced. REQUIRES: tracking is on
@@ -109,6 +126,9 @@ class Tracking {
   Instant check_contact_at_{0};
   bool in_contact_ = true;
 };
+
+// `keys`: an array, or null for all keys. `redirected`: they are another client's.
+void send_invalidation(Connection& receiver, const Reply& keys, bool redirected);
 
 // In commands_tracking.cc, for the definition of CLIENT.
 Outcome run_client_tracking(LocalCall& call);
