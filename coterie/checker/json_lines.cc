@@ -85,8 +85,10 @@ tl::unexpected<Error> refuse_value(std::string_view what, const json::value& fou
   return refuse(fmt::format("{} is {}, expected {}", what, shown(found), expected));
 }
 
-tl::unexpected<Error> refuse_missing(std::string_view name, std::string_view expected) {
-  return refuse(fmt::format("\"{}\" is missing, expected {}", name, expected));
+tl::unexpected<Error> refuse_missing(const json::object& object, std::string_view name,
+                                     std::string_view expected) {
+  return refuse(fmt::format("\"{}\" is {}, expected {}", name,
+                            object.contains(name) ? "null" : "missing", expected));
 }
 
 // What to do about a number that one program writes in one way and another otherwise.
@@ -120,7 +122,8 @@ Result<Value> value_of(const json::value& given, size_t depth = 0) {
 
 Result<std::string> text_field(const json::object& object, std::string_view name) {
   const json::value* value = field_of(object, name);
-  if (value == nullptr) return refuse_missing(name, name == "outcome" ? outcomes : "a text");
+  if (value == nullptr)
+    return refuse_missing(object, name, name == "outcome" ? outcomes : "a text");
   auto text = text_of(*value);
   if (!text) return refuse_value(fmt::format("\"{}\"", name), *value, "a text" + not_text(*value));
   return *std::move(text);
@@ -135,7 +138,7 @@ Result<std::string> word_field(const json::object& object, std::string_view name
 // JavaScript writes large ones as texts.
 Result<int64_t> number_field(const json::object& object, std::string_view name) {
   const json::value* value = field_of(object, name);
-  if (value == nullptr) return refuse_missing(name, "a whole number");
+  if (value == nullptr) return refuse_missing(object, name, "a whole number");
   if (const auto number = whole_number_of(*value)) return *number;
   if (value->is_string()) {
     if (const auto number = number_of(value->get_string())) return *number;
@@ -205,7 +208,8 @@ Result<void> read_calls(const json::object& object, const ReadLimits& limits, Op
       object, {"client", "op", "calls", "start_ns", "end_ns", "outcome", "result", "order"},
       {"key", "value", "args"}));
   const json::value* calls = field_of(object, "calls");
-  if (calls == nullptr) return refuse_missing("calls", "the list of the transaction's calls");
+  if (calls == nullptr)
+    return refuse_missing(object, "calls", "the list of the transaction's calls");
   if (!calls->is_array() || calls->get_array().empty())
     return refuse_value("\"calls\"", *calls, "a list of one or more calls");
   if (calls->get_array().size() > limits.calls_max)
@@ -242,7 +246,7 @@ Result<void> read_outcome(const json::object& object, Operation& out) {
   }
   if (out.outcome != Outcome::ok) return {};
   const json::value* result = object.if_contains("result");
-  if (result == nullptr) return refuse_missing("result", "null if there is none");
+  if (result == nullptr) return refuse_missing(object, "result", "null if there is none");
   COTERIE_TRY(value, value_of(*result));
   // A transaction of one call is that call.
   const bool txn = field_of(object, "calls") != nullptr;

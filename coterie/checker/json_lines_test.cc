@@ -64,6 +64,7 @@ TEST(JsonLines, ABadLineIsRefusedWithItsNumberAndTheReason) {
       {"{", "no JSON"},
       {"[]", "no JSON object"},
       {R"({"op":"get"})", "\"client\" is missing"},
+      {R"({"client":null})", "\"client\" is null, expected a whole number"},
       {R"({"client":-1})", "\"client\" is -1, expected a number from 0"},
       {R"({"client":1,"key":"x"})", "\"op\" is missing"},
       {R"({"client":1,"op":"get"})", "\"key\" is missing"},
