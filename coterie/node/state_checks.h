@@ -21,7 +21,7 @@ class StateChecks {
  public:
   // A round lasts one second, and twice as long each time the data double beyond this size. So a
   // node reads at most 1/126 of it in a second, however much it holds.
-  static constexpr uint64_t data_bytes_at_fastest = 512u << 20;
+  static constexpr uint64_t data_bytes_at_fastest = 256u << 20;
   static constexpr uint64_t step_bytes = 256u << 10;
   static constexpr Duration step_pause = milliseconds(2);
   // Checks that fall due beyond this are left out, as when a node catches up.

@@ -20,6 +20,7 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/process_memory.h"
 #include "coterie/server/this_process.h"
+#include "coterie/store/state/fingerprint.h"
 #include "coterie/world/net/descriptors.h"
 #include "coterie/world/net/net_world.h"
 
@@ -29,6 +30,7 @@ namespace {
 
 constexpr int exit_unavailable = 69;   // sysexits: EX_UNAVAILABLE, a port or a directory is in use
 constexpr int exit_data = 65;          // EX_DATAERR: the data directory is not this node's
+constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute wrong results
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;        // EX_CONFIG: the process may not open enough files
@@ -82,6 +84,7 @@ node::NodeOptions node_options(const ServeOptions& options) {
   for (const auto& [id, address] : options.cluster) node.named[id] = address.text();
   if (options.cluster.empty()) node.named[options.node] = "";
   node.process_id = getpid();
+  node.fingerprint = state::behaviour_fingerprint();
   node.log.fsync = options.fsync;
   node.replica.request_timeout = options.request_timeout;
   return node;
@@ -272,6 +275,10 @@ int run_server(const ServeOptions& options) {
   if (!shares) {
     std::fprintf(stderr, "coterie serve: %s\n", shares.error().message.c_str());
     return exit_config;
+  }
+  if (const auto behaves = state::check_behaviour(); !behaves) {
+    std::fprintf(stderr, "coterie serve: %s\n", behaves.error().message.c_str());
+    return exit_software;
   }
   Server server(options, *shares);
   if (auto opened = server.open(); !opened) {

@@ -311,6 +311,8 @@ std::string coterie_section(const Facts& facts) {
       status.commit, status.applied, status.first, status.last, status.snapshot, status.keys,
       status.log_bytes, status.recent_sync_ms, status.disk_full ? 1 : 0, status.ready ? 1 : 0,
       status.not_ready_reason, status.members.size());
+  text += fmt::format("fingerprint:{:016x}\r\nagreed_at:{}\r\ndivergence:{}\r\n",
+                      status.fingerprint, status.agreed_at, status.divergence);
   for (const node::MemberStatus& member : status.members) {
     text += fmt::format("member{}:peer={},resp={},http={},voter={},connected={},match={}\r\n",
                         member.node, member.peer_address, member.resp_address, member.http_address,

@@ -72,5 +72,20 @@ TEST(Topology, APeerThatAnnouncesAWildcardIsNamedByItsHostInTheCluster) {
   }
 }
 
+TEST(Topology, ADivergedNodeIsReportedAndNotOfferedToClients) {
+  FakeNode node;
+  add_member(node, "192.0.2.1:7579", "192.0.2.1:7379");
+  add_member(node, "192.0.2.2:7579", "192.0.2.2:7379");
+  node::NodeStatus& status = node.gateway.current;
+  status.leader = NodeId(1);
+  status.members[1].diverged = true;
+  status.divergence = "node 2 diverged at index 9";
+  ClientAt client("192.0.2.1:7379");
+  EXPECT_THAT(client.call(node.hub, {"CLUSTER", "SLOTS"}), Not(HasSubstr("192.0.2.2")));
+  EXPECT_THAT(client.call(node.hub, {"INFO", "coterie"}), HasSubstr("divergence:node 2 diverged"));
+  EXPECT_THAT(client.call(node.hub, {"COTERIE", "STATUS"}),
+              HasSubstr(R"("divergence":"node 2 diverged at index 9")"));
+}
+
 }  // namespace
 }  // namespace coterie::server
