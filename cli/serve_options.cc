@@ -18,7 +18,7 @@
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[24] = {
+const ServeSetting serve_settings[25] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
@@ -38,6 +38,9 @@ const ServeSetting serve_settings[24] = {
      "whether synced writes to the log pass the page cache by, where the file system allows it"},
     {"request-timeout", &ServeSettings::request_timeout, "TIME",
      "how long a request may wait for a majority before it is answered with an error"},
+    {"election-timeout", &ServeSettings::election_timeout, "TIME",
+     "how long a leader may be silent before it is replaced; raise it for nodes that are far "
+     "apart"},
     {"maxclients", &ServeSettings::maxclients, "N",
      "how many clients are served at once; fewer where the process may not open so many files "
      "(ulimit -n)"},
@@ -165,14 +168,31 @@ Result<Password> read_password(const ServeSettings& settings) {
   return password;
 }
 
+Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions& options) {
+  const Result<Duration> request = parse_duration(settings.request_timeout);
+  if (!request) return fail(Fault::invalid, "--request-timeout: " + request.error().message);
+  options.request_timeout = *request;
+  const Result<Duration> election = parse_duration(settings.election_timeout);
+  if (!election) return fail(Fault::invalid, "--election-timeout: " + election.error().message);
+  if (*election < election_timeout_least || *election > election_timeout_most) {
+    return fail(Fault::invalid,
+                fmt::format("--election-timeout: '{}' is out of range: give {}ms to {}s",
+                            settings.election_timeout, election_timeout_least.ms(),
+                            election_timeout_most.ms() / 1'000));
+  }
+  options.election_timeout = *election;
+  return {};
+}
+
 // As typed or written, but for what means nothing: blanks around a value, capital letters in a
 // word.
 ServeSettings without_slips(ServeSettings settings) {
   for (std::string ServeSettings::*value :
        {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
-        &ServeSettings::request_timeout, &ServeSettings::maxclients, &ServeSettings::io_threads,
-        &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
-        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network})
+        &ServeSettings::request_timeout, &ServeSettings::election_timeout,
+        &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::disk_io,
+        &ServeSettings::log_level, &ServeSettings::log_format, &ServeSettings::enable_debug_command,
+        &ServeSettings::insecure_network})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
@@ -341,9 +361,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
                                         {"never", FsyncMode::never}}));
   options.fsync = fsync;
   COTERIE_CHECK(parse_personality(settings, options));
-  Result<Duration> timeout = parse_duration(settings.request_timeout);
-  if (!timeout) return fail(Fault::invalid, "--request-timeout: " + timeout.error().message);
-  options.request_timeout = *timeout;
+  COTERIE_CHECK(parse_timeouts(settings, options));
   COTERIE_TRY(clients_max, parse_number(settings.maxclients, "--maxclients", clients_most));
   options.clients_max = clients_max;
   COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));

@@ -11,6 +11,8 @@
 namespace coterie::cli {
 
 inline constexpr size_t cluster_nodes_max = 9;
+inline constexpr Duration election_timeout_least = milliseconds(100);
+inline constexpr Duration election_timeout_most = seconds(10);
 inline constexpr uint64_t clients_most = 1'000'000;
 inline constexpr uint64_t io_threads_max = 16;
 
@@ -27,6 +29,7 @@ struct ServeSettings {
   std::string fsync = "always";
   std::string disk_io = "direct";
   std::string request_timeout = "10s";
+  std::string election_timeout = "300ms";
   std::string maxclients = "10000";
   std::string io_threads = "1";
   std::string maxmemory;
@@ -50,7 +53,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[24];
+extern const ServeSetting serve_settings[25];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

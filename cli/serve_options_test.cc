@@ -299,6 +299,13 @@ TEST(Config, NumbersAreReadAsTheyAreWritten) {
   EXPECT_THAT(options_of("request-timeout = 1.5").error().message, HasSubstr("'1.5' is no time"));
 }
 
+TEST(Config, SetsTheElectionTimeoutWithinItsRange) {
+  EXPECT_EQ(options_of("node = 1")->election_timeout, server::ServeOptions().election_timeout);
+  EXPECT_EQ(options_of("election-timeout = \"1500ms\"")->election_timeout, milliseconds(1'500));
+  for (const char* line : {"election-timeout = \"99ms\"", "election-timeout = \"11s\""})
+    EXPECT_THAT(options_of(line).error().message, HasSubstr("give 100ms to 10s"));
+}
+
 TEST(Config, WhatIsWrongIsSaidWithItsPlace) {
   const std::pair<const char*, const char*> wrong[] = {
       {"node = 1\nnode = \n", "c.toml:2:"},

@@ -39,6 +39,7 @@ struct ServeOptions {
   store::FsyncMode fsync = store::FsyncMode::always;
   bool direct_io = true;  // with FsyncMode::always; see DiskLimits
   Duration request_timeout = seconds(10);
+  Duration election_timeout = milliseconds(300);  // the shortest; other timeouts follow it
   size_t clients_max = 10'000;  // fewer where the process may not open so many files
   size_t io_threads = 1;        // as in ClientLimits
   std::string password;         // empty: none is asked for, and clients beyond loopback are refused

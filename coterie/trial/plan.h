@@ -41,6 +41,8 @@ struct Knobs {
   uint64_t turn_items = 0;         // frames and completions that one turn takes
   uint64_t silence_ms = 0;         // until an end gives a silent connection up
   uint64_t wall_offset_ms = 0;     // each wall clock starts that far off at most, either way
+  uint64_t long_work_ms = 0;       // about what a long entry takes to apply; see long_work.h
+  uint64_t catch_up_log_kib = 0;   // the leader's bound for a follower that catches up; the same
 
   bool operator==(const Knobs&) const = default;
 };
@@ -64,6 +66,8 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("turn-items", knobs.turn_items);
   visit("silence-ms", knobs.silence_ms);
   visit("wall-offset-ms", knobs.wall_offset_ms);
+  visit("long-work-ms", knobs.long_work_ms);
+  visit("catch-up-log-kib", knobs.catch_up_log_kib);
 }
 
 struct PlannedConversation {

@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/trial/long_work.h"
+
 namespace coterie::trial {
 
 namespace {
@@ -122,7 +124,7 @@ checker::Bounds checker_bounds(const Plan& plan) {
   int64_t longest_delay_ms = 0;
   for (const PlannedFault& fault : plan.faults)
     longest_delay_ms = std::max(longest_delay_ms, delay_ms(fault));
-  apart_ms += longest_delay_ms;
+  apart_ms += longest_delay_ms + (plan.knobs.long_work_ms == 0 ? 0 : slow_entry_max.ms());
   checker::Bounds bounds;
   bounds.slack.absolute_ns = apart_ms * 1'000'000;
   bounds.slack.ends = false;

@@ -11,6 +11,7 @@
 #include "coterie/checker/check_history.h"
 #include "coterie/protocol/raft/invariants.h"
 #include "coterie/store/state/reclaim.h"
+#include "coterie/trial/long_work.h"
 #include "coterie/trial/plan_settings.h"
 #include "coterie/trial/promises.h"
 #include "coterie/trial/script_runner.h"
@@ -33,8 +34,8 @@ class Trial {
     for (uint64_t i = 1; i <= plan.nodes; ++i) {
       nodes_.push_back(NodeId(i));
       simulation_.add_node(NodeId(i), [this, i](world::World& world) {
-        return std::make_unique<ServedNode>(world, node_options(plan_, NodeId(i)),
-                                            connection_limits(plan_));
+        return std::make_unique<ServedNode>(
+            world, long_work_.prepare(node_options(plan_, NodeId(i))), connection_limits(plan_));
       });
     }
     faults_.emplace(simulation_, plan_, simulation_.options().link);
@@ -49,6 +50,7 @@ class Trial {
     if (live) read_all();
     for (auto& runner : runners_) runner->abandon();
     if (failure_ == Failure::none) check_history();
+    if (failure_ == Failure::none) check_long_work();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
     return result;
@@ -197,8 +199,10 @@ class Trial {
   bool work() {
     for (auto& runner : runners_) runner->start();
     faults_->start();
+    long_work_.let_entries_be_slow(true);
     const Instant end = simulation_.now() + plan_.duration;
     run_until([&] { return simulation_.now() >= end; }, plan_.duration + seconds(1));
+    long_work_.let_entries_be_slow(false);
     return failure_ == Failure::none;
   }
 
@@ -350,6 +354,12 @@ class Trial {
     if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
   }
 
+  void check_long_work() {
+    const auto reason = long_work_.check(
+        [this](const auto& condition, Duration at_most) { return run_until(condition, at_most); });
+    if (reason) broken(Failure::not_live, *reason);
+  }
+
   TrialReport report() {
     TrialReport report;
     report.failure = failure_;
@@ -378,6 +388,7 @@ class Trial {
   const Plan& plan_;
   const TrialOptions& options_;
   sim::Simulation simulation_;
+  LongWorkChecks long_work_{simulation_, plan_};
   std::optional<FaultInjector> faults_;
   Seen seen_;
   raft::Invariants invariants_;
