@@ -1,7 +1,9 @@
 // Commands on the deadlines of keys. Deadlines and answers are in log time: the stamp of the entry
-// that is applied, or of the newest applied one for reads.
+// that is applied, or of the newest applied one for reads. The time that remains is counted from
+// the present (current_time.h).
 #include <algorithm>
 
+#include "coterie/store/state/current_time.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/options.h"
 
@@ -30,7 +32,8 @@ void reply_time(Execution& x, DeadlineUnit unit, DeadlineBase base) {
   const Record* record = x.peek(x.arg(0));
   if (record == nullptr) return x.reply().integer(-2);
   if (record->deadline_ms() == no_deadline) return x.reply().integer(-1);
-  const int64_t ms = record->deadline_ms() - (base == DeadlineBase::relative ? x.now_ms() : 0);
+  const int64_t ms = base == DeadlineBase::relative ? remaining_ms(x, record->deadline_ms())
+                                                    : record->deadline_ms();
   x.reply().integer(unit == DeadlineUnit::milliseconds ? ms
                                                        : ms / 1000 + (ms % 1000 >= 500 ? 1 : 0));
 }

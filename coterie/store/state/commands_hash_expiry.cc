@@ -3,6 +3,7 @@
 // not after now deletes the field.
 #include <utility>
 
+#include "coterie/store/state/current_time.h"
 #include "coterie/store/state/field_options.h"
 #include "coterie/store/state/handlers.h"
 
@@ -96,7 +97,7 @@ void httl(Execution& x) {
     } else if (const int64_t deadline = hash->deadline_ms(field); deadline == no_deadline) {
       x.reply().integer(persistent);
     } else {
-      const int64_t ms = deadline - (base == DeadlineBase::relative ? x.now_ms() : 0);
+      const int64_t ms = base == DeadlineBase::relative ? remaining_ms(x, deadline) : deadline;
       x.reply().integer(unit == DeadlineUnit::milliseconds ? ms : (ms + 999) / 1000);
     }
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/store/state/current_time.h"
 #include "coterie/store/state/stream_handlers.h"
 
 namespace coterie::state {
@@ -119,7 +120,7 @@ Result<void> xpending(Execution& x) {
   COTERIE_TRY(group, require_group(x));
   if (query) {
     if (query->idle_ms_least > 0) x.note_work(4 * group->pending().size());
-    x.reply_large<PendingEntriesReply>(*group, *query, x.now_ms());
+    x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x));
   } else {
     x.note_work(group->consumers().size());
     write_pending_summary(x.reply(), *group);
@@ -171,8 +172,8 @@ Result<void> xinfo_consumers(Execution& x) {
     reply.map(4);
     write_field(reply, "name", consumer.name);
     write_field(reply, "pending", consumer.pending.size());
-    write_field(reply, "idle", ms_since(consumer.seen_ms, x.now_ms()));
-    write_field(reply, "inactive", was_active ? ms_since(consumer.active_ms, x.now_ms()) : -1);
+    write_field(reply, "idle", ms_since(consumer.seen_ms, current_ms(x)));
+    write_field(reply, "inactive", was_active ? ms_since(consumer.active_ms, current_ms(x)) : -1);
   });
   return {};
 }
