@@ -1,6 +1,6 @@
 // Applies an entry to the state (state.h), in this order, so that it is the same everywhere: time
 // moves; the feature level rises if it does; waiters whose time is over are answered; some of what
-// has expired is removed; then the commands.
+// has expired is removed; then the commands; and after many changes, more of what has expired.
 //
 // Whatever the bytes of an entry, every replica does the same with it: a malformed block ends the
 // entry, an unknown session's block is passed over, a number that was applied is not applied again,
@@ -16,8 +16,10 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/memory_limits.h"
+#include "coterie/store/state/name_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
+#include "coterie/store/state/revision_skip.h"
 #include "coterie/store/state/state_data.h"
 
 namespace coterie::state {
@@ -25,6 +27,7 @@ namespace coterie::state {
 namespace {
 
 constexpr uint64_t once_expired_per_entry_max = 16;
+constexpr uint64_t changes_counted_max = 32'768;  // of one entry, for keep_up_with_expiry()
 
 template <class T>
 bool parse(std::string_view text, T& value, int base = 10) {
@@ -44,15 +47,21 @@ class Application {
       reply.null_array();
       executor_.answer(waiter, reply.take());
     }
-    state_.keyspace.remove_expired(state_.now_ms, Limits::expired_removed_per_entry_max,
-                                   [this](uint8_t db, std::string_view key) {
-                                     announce_change(state_, effects_, EventClass::expired,
-                                                     "expired", db, key);
-                                   });
-    state_.keyspace.remove_expired_fields(
-        state_.now_ms, Limits::expired_fields_removed_per_entry_max, state_.revision,
-        [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); });
+    remove_expired(Limits::expired_removed_per_entry_max,
+                   Limits::expired_fields_removed_per_entry_max);
     state_.once.expire(state_.now_ms, once_expired_per_entry_max);
+    state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
+    state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
+    executor_.serve_waiters();
+  }
+
+  // An entry of many changes may have set many deadlines. With a fixed number of removals for each
+  // entry, expired keys would pile up for as long as clients keep the log busy.
+  void keep_up_with_expiry(uint64_t changes) {
+    const uint64_t most = 2 * std::min(changes, changes_counted_max);
+    if (state_.feature_level < 5 || most <= Limits::expired_removed_per_entry_max) return;
+    if (state_.activity != nullptr) state_.activity->origin = {};
+    remove_expired(most, most);
     executor_.serve_waiters();
   }
 
@@ -85,6 +94,16 @@ class Application {
   }
 
  private:
+  void remove_expired(uint64_t keys_max, uint64_t fields_max) {
+    state_.keyspace.remove_expired(
+        state_.now_ms, keys_max, [this](uint8_t db, std::string_view key) {
+          announce_change(state_, effects_, EventClass::expired, "expired", db, key);
+        });
+    state_.keyspace.remove_expired_fields(
+        state_.now_ms, fields_max, state_.revision,
+        [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); });
+  }
+
   void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
     if (loss == Keyspace::Loss::expired_key)
       return announce_change(state_, effects_, EventClass::expired, "expired", db, key);
@@ -147,6 +166,10 @@ class Application {
         return apply_eviction(state_, command, effects_);
       case number::memory_ceiling:
         return set_ceiling(command);
+      case skip_revisions_number:
+        if (state_.feature_level >= skip_revisions_level)
+          apply_revision_skip(command, state_.revision);
+        return;
       default:
         COTERIE_COVERAGE_MARK("apply: a command that needs a session has none");
     }
@@ -225,9 +248,11 @@ void State::apply(const Entry& entry, ApplyEffects& out) {
   reclaim_some();
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
+  const Revision before = impl_->revision;
   if (!each_block(body.view(), [&](const BlockView& block) { application.block(block); })) {
     COTERIE_COVERAGE_MARK("apply: a malformed block");
   }
+  application.keep_up_with_expiry(impl_->revision.value - before.value);
 }
 
 }  // namespace coterie::state

@@ -17,6 +17,8 @@ constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "
 
 constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
 
+constexpr SettingSyntax fingerprint_bytes = syntax::bytes(4 << 20, int64_t{4} << 30);
+
 constexpr ClusterSetting table[] = {
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
@@ -31,11 +33,16 @@ constexpr ClusterSetting table[] = {
     {"stream-idmp-duration", &ClusterSettings::stream_idmp_duration, syntax::integer(1, 86'400)},
     {"stream-idmp-maxsize", &ClusterSettings::stream_idmp_maxsize, syntax::integer(1, 10'000)},
     {"hll-sparse-max-bytes", &ClusterSettings::hll_sparse_max_bytes, syntax::bytes()},
+    {"once-memory", &ClusterSettings::once_memory, fingerprint_bytes, {}, 5},
+    {"once-retention", &ClusterSettings::once_retention, syntax::integer(60, INT32_MAX), {}, 5},
+    {"fence-memory", &ClusterSettings::fence_memory, fingerprint_bytes, {}, 5},
 };
 
-Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text) {
+Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text,
+                       uint16_t feature_level = UINT16_MAX) {
   const ClusterSetting* setting = find_cluster_setting(name);
-  if (setting == nullptr) return fail(Fault::invalid, setting_error(name, "no such setting"));
+  if (setting == nullptr || setting->feature_level > feature_level)
+    return fail(Fault::invalid, setting_error(name, "no such setting"));
   const Result<int64_t> value = setting->syntax.parse(text);
   if (!value) return fail(Fault::invalid, setting_error(name, value.error().message));
   if (!values.emplace(setting->name, setting->syntax.print(*value)).second)
@@ -43,11 +50,12 @@ Result<void> add_value(SettingValues& values, std::string_view name, std::string
   return {};
 }
 
-Result<SettingValues> parse_values(std::span<const std::string_view> words) {
+Result<SettingValues> parse_values(std::span<const std::string_view> words,
+                                   uint16_t feature_level) {
   if (words.size() % 2 != 0) return fail(Fault::invalid, "ERR syntax error");
   SettingValues values;
   for (size_t i = 0; i < words.size(); i += 2)
-    COTERIE_CHECK(add_value(values, words[i], words[i + 1]));
+    COTERIE_CHECK(add_value(values, words[i], words[i + 1], feature_level));
   return values;
 }
 
@@ -81,17 +89,18 @@ const ClusterSetting* find_cluster_setting(std::string_view name) {
   return nullptr;
 }
 
-Result<void> ClusterSettings::set(std::span<const std::string_view> words) {
-  COTERIE_TRY(values, parse_values(words));
+Result<void> ClusterSettings::set(std::span<const std::string_view> words, uint16_t feature_level) {
+  COTERIE_TRY(values, parse_values(words, feature_level));
   assign(*this, values);
   return {};
 }
 
-Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> words) {
+Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> words,
+                                           uint16_t feature_level) {
   const int64_t number = words.empty() ? 0 : parse_integer(words[0]).value_or(0);
   if (number <= 0) return fail(Fault::invalid, "ERR malformed node");
   const NodeId node(static_cast<uint64_t>(number));
-  COTERIE_TRY(values, parse_values(words.subspan(1)));
+  COTERIE_TRY(values, parse_values(words.subspan(1), feature_level));
   SettingValues changed = values;
   for (const auto& [name, before] : started_with[node]) {
     const ClusterSetting& setting = *find_cluster_setting(name);

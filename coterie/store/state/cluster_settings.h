@@ -51,6 +51,9 @@ struct ClusterSettings {
   int64_t stream_idmp_duration = 100;  // seconds
   int64_t stream_idmp_maxsize = 100;
   int64_t hll_sparse_max_bytes = 3'000;
+  int64_t once_memory = 256 << 20;  // bytes; for these three see name_limits.h
+  int64_t once_retention = 3'600;   // seconds
+  int64_t fence_memory = 64 << 20;  // bytes
 
   // The leader has found the data above maxmemory, and nothing to evict.
   bool out_of_memory = false;
@@ -64,11 +67,12 @@ struct ClusterSettings {
   bool operator==(const ClusterSettings&) const = default;
 
   // `words`: name, value, name, value ... All are set or none; the error is that of CONFIG SET.
-  Result<void> set(std::span<const std::string_view> words);
+  Result<void> set(std::span<const std::string_view> words, uint16_t feature_level = UINT16_MAX);
   // `words`: a node, then as above. Sets those that differ from the node's start before, so that a
   // mere restart does not take back a CONFIG SET. One that the node no longer names returns to its
   // default, unless it was set to something else since.
-  Result<void> set_at_start(std::span<const std::string_view> words);
+  Result<void> set_at_start(std::span<const std::string_view> words,
+                            uint16_t feature_level = UINT16_MAX);
 
   // For snapshots and digests (docs/formats/state-snapshot.md). Empty: all is as by default.
   std::string encode() const;
@@ -81,6 +85,7 @@ struct ClusterSetting {
   int64_t ClusterSettings::*field;
   SettingSyntax syntax;
   std::string_view alias = {};  // an older name
+  uint16_t feature_level = 4;   // below it, entries do not know the setting
 };
 std::span<const ClusterSetting> cluster_setting_table();
 const ClusterSetting* find_cluster_setting(std::string_view name);  // any case; nullptr: none

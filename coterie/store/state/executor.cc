@@ -220,9 +220,9 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     case number::fence:
       return run_fence(command, db, args, reply);
     case number::configure:
-      return reply_done(state_.settings.set(args), reply);
+      return reply_done(state_.settings.set(args, state_.feature_level), reply);
     case number::configure_at_start:
-      return reply_done(state_.settings.set_at_start(args), reply);
+      return reply_done(state_.settings.set_at_start(args, state_.feature_level), reply);
     default:
       return run_data(command, db, args, reply);
   }

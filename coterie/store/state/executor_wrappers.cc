@@ -14,7 +14,9 @@
 #include "coterie/store/state/executor.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/memory_limits.h"
+#include "coterie/store/state/name_limits.h"
 #include "coterie/store/state/nesting.h"
+#include "coterie/store/state/revision_skip.h"
 #include "coterie/store/state/transaction.h"
 
 namespace coterie::state {
@@ -201,11 +203,18 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   // Not kept as the reply of this number: it can be sent again when there is room.
   if (is_out_of_memory(state_) && needs_memory(once, args))
     return reply.error(out_of_memory_error(state_));
+  std::optional<OnceRetention> retention;
+  if (state_.feature_level >= feature_level_of_fingerprints) retention = once_retention(state_);
+  if (retention && !state_.once.has_room_for(client, state_.now_ms, *retention)) {
+    return reply.error(
+        "ONCEFULL not executed: the table of client names is full, and none of them may be "
+        "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention");
+  }
   ReplyBuilder own(64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), own);
   Reply kept = own.take();
   reply.raw(kept.view());
-  state_.once.keep(client, *number, std::move(kept), state_.now_ms);
+  state_.once.keep(client, *number, std::move(kept), state_.now_ms, retention);
 }
 
 void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
@@ -220,18 +229,24 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   const auto words = args.subspan(arguments_before_nested);
   const CommandDefinition* command = nested_command(fence, words, reply);
   if (command == nullptr) return;
-  const auto highest = state_.fences.highest(resource);
-  if (highest && *token < *highest && !COTERIE_MUTANT("fence-takes-stale-token")) {
-    return reply.error(fmt::format(
-        "STALETOKEN {} is below {}, the highest token this resource has seen", *token, *highest));
+  const FenceTable::Threshold least = state_.fences.threshold(resource);
+  if (*token < least.token && !COTERIE_MUTANT("fence-takes-stale-token")) {
+    return reply.error(
+        fmt::format("STALETOKEN {} is below {}, the highest token {}", *token, least.token,
+                    least.seen ? "this resource has seen"
+                               : "of similar resources that are no longer kept one by one (see "
+                                 "fence-memory): take the lock again"));
   }
-  if (!highest && state_.fences.full()) {
+  if (state_.feature_level >= feature_level_of_fingerprints) {
+    state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
+  } else if (least.seen || !state_.fences.full()) {
+    state_.fences.raise_by_name(resource, std::max(*token, least.token));
+  } else {
     COTERIE_COVERAGE_MARK("fence: no room for one more resource");
     return reply.error(
         fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
                     Limits::fence_resources_max));
   }
-  if (!highest || *highest < *token) state_.fences.raise(resource, *token);
   run(*command, db, words.subspan(command->name_words), reply);
 }
 
@@ -362,6 +377,15 @@ constexpr CommandDefinition definitions[] = {
      .group = "internal",
      .summary = "Sets what the data may take on the smallest voter.",
      .arguments = "bytes"},
+    {.number = skip_revisions_number,
+     .name = "skip-revisions",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = skip_revisions_level,
+     .group = "internal",
+     .summary = "Raises the revision above all that a lost end of the log can have used.",
+     .arguments = "floor"},
 };
 
 }  // namespace

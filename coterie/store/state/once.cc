@@ -11,6 +11,18 @@
 
 namespace coterie::state {
 
+namespace {
+
+constexpr int64_t minute_ms = 60'000;
+constexpr uint64_t client_overhead_bytes = 256;
+constexpr uint64_t reply_overhead_bytes = 48;
+
+bool may_forget(const FingerprintRecord& retired, int64_t now_ms, const OnceRetention& retention) {
+  return add_ms(int64_t{retired.tag} * minute_ms, retention.least_ms) <= now_ms;
+}
+
+}  // namespace
+
 uint64_t OnceClientTraits::digest(const OnceClient& client) {
   Digest digest;
   digest.add(client.name.view());
@@ -23,19 +35,38 @@ uint64_t OnceClientTraits::digest(const OnceClient& client) {
 
 OnceTable::Answer OnceTable::ask(std::string_view name, uint64_t number, int64_t now_ms) {
   OnceClient* client = clients_.find_for_write(name);
-  if (client == nullptr) return {};
+  if (client == nullptr) return {number < retired_below(name) ? Fate::expired : Fate::fresh, {}};
   if (add_ms(client->used_ms, Limits::once_silence_ms_max) <= now_ms) forget_replies(*client);
   use(*client, now_ms);
   if (const OnceReply* known = client->kept.find(number)) return {Fate::known, known->reply};
   return {number < client->expired_below ? Fate::expired : Fate::fresh, {}};
 }
 
-void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_t now_ms) {
+uint64_t OnceTable::retired_below(std::string_view name) const {
+  const auto retired = retired_.find(FingerprintTable::fingerprint_of(name));
+  return retired ? retired->number : 0;
+}
+
+// The name's own bucket is asked, although the name goes there only later. So retiring a client
+// never fails, and the table exceeds its bound by no more than the clients that are not retired yet.
+bool OnceTable::has_room_for(std::string_view name, int64_t now_ms,
+                             const OnceRetention& retention) const {
+  const uint16_t bucket = FingerprintTable::bucket_of(FingerprintTable::fingerprint_of(name));
+  return retired_.bucket_bytes(bucket) + FingerprintTable::record_bytes_least <=
+             FingerprintTable::bucket_share(retention.table_bytes) ||
+         may_forget(*retired_.oldest(bucket), now_ms, retention) ||
+         clients_.find(name) != nullptr || retired_below(name) > 0;
+}
+
+void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_t now_ms,
+                     const std::optional<OnceRetention>& retention) {
   OnceClient* client = clients_.find_for_write(name);
   if (client == nullptr) {
-    make_room();
     OnceClient made;
     made.name = Bytes(name);
+    made.expired_below = retired_below(name);
+    make_room(now_ms, retention);
+    name_bytes_ += name.size();
     client = clients_.insert(std::move(made)).first;
     client->use = ++uses_;
     client->used_ms = now_ms;
@@ -48,6 +79,7 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   client->bytes += reply.size();
   bytes_ += reply.size();
   client->kept.insert({number, std::move(reply)});
+  ++replies_;
   trim(*client);
   while (bytes_ > Limits::once_bytes_max) {
     COTERIE_COVERAGE_MARK("once: replies dropped for their bytes");
@@ -78,6 +110,7 @@ void OnceTable::forget_replies(OnceClient& client) {
   if (client.kept.empty()) return;
   client.expired_below =
       std::max(client.expired_below, client.kept.at(client.kept.size() - 1)->number + 1);
+  replies_ -= client.kept.size();
   client.kept.clear();
   bytes_ -= std::exchange(client.bytes, 0);
   with_replies_.erase(client.use);
@@ -90,23 +123,54 @@ void OnceTable::trim(OnceClient& client) {
     client.expired_below = std::max(client.expired_below, lowest.number + 1);
     client.bytes -= lowest.reply.size();
     bytes_ -= lowest.reply.size();
+    --replies_;
   }
 }
 
-void OnceTable::make_room() {
+void OnceTable::make_room(int64_t now_ms, const std::optional<OnceRetention>& retention) {
   if (clients_.size() < Limits::once_clients_max) return;
   COTERIE_COVERAGE_MARK("once: a client forgotten for a new one");
   const auto& line = without_replies_.empty() ? with_replies_ : without_replies_;
   const Bytes name = line.at(0)->client;
-  forget_replies(*clients_.find_for_write(name.view()));
-  without_replies_.erase(clients_.find(name.view())->use);
+  OnceClient& client = *clients_.find_for_write(name.view());
+  forget_replies(client);
+  if (retention) retire(client, now_ms, *retention);
+  without_replies_.erase(client.use);
+  name_bytes_ -= name.size();
   clients_.erase(name.view());
+}
+
+void OnceTable::retire(const OnceClient& client, int64_t now_ms, const OnceRetention& retention) {
+  FingerprintRecord record{
+      FingerprintTable::fingerprint_of(client.name.view()),
+      static_cast<uint32_t>(std::min<int64_t>(now_ms / minute_ms + 1, UINT32_MAX)),
+      client.expired_below};
+  // Only another name with the same fingerprint can have left a higher number.
+  if (const auto replaced = retired_.put(record); replaced && replaced->number > record.number) {
+    record.number = replaced->number;
+    retired_.put(record);
+  }
+  retired_.trim(
+      FingerprintTable::bucket_of(record.fingerprint), retention.table_bytes,
+      [&](const FingerprintRecord& oldest) { return may_forget(oldest, now_ms, retention); });
+}
+
+void OnceTable::shrink(uint64_t step, int64_t now_ms, const OnceRetention& retention) {
+  retired_.shrink(step, retention.table_bytes, [&](const FingerprintRecord& oldest) {
+    return may_forget(oldest, now_ms, retention);
+  });
+}
+
+uint64_t OnceTable::memory_bytes() const {
+  return clients_.size() * client_overhead_bytes + name_bytes_ + replies_ * reply_overhead_bytes +
+         bytes_ + retired_.memory_bytes();
 }
 
 void OnceTable::add_to(Digest& digest) const {
   digest.add(uses_);
   digest.add(bytes_);
   digest.add(clients_.digest());
+  if (!retired_.empty()) digest.add(retired_.digest());
 }
 
 bool OnceTable::restore(OnceClient client) {
@@ -121,6 +185,8 @@ bool OnceTable::restore(OnceClient client) {
   client.kept.visit(0,
                     [&](const OnceReply& once) { return client.bytes += once.reply.size(), true; });
   bytes_ += client.bytes;
+  replies_ += client.kept.size();
+  name_bytes_ += client.name.size();
   line.insert({client.use, client.name});
   clients_.insert(std::move(client));
   return true;

@@ -6,8 +6,13 @@
 // that was silent for once_silence_ms_max of log time loses its replies, and so does the one silent
 // longest when all replies together take more than once_bytes_max. Numbers that were known and are
 // no longer, and all below them, are answered -ONCEEXPIRED. To be able to say so, a client without
-// replies stays in the table, until the table is full: then the one silent longest is forgotten
-// altogether, and only then could an old number of it be taken for a new one.
+// replies stays in the table until the table is full, and then the one silent longest leaves it.
+//
+// From feature level 5 on a client that leaves is retired: a fingerprint of its name is kept with
+// its highest number, so its old numbers are still refused. A fingerprint is dropped only when its
+// room is needed and the retention time is over. If neither gives room, new names are refused
+// (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is
+// forgotten.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +23,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/store/state/bytes.h"
 #include "coterie/store/state/cow_tree.h"
+#include "coterie/store/state/fingerprint_table.h"
 
 namespace coterie::state {
 
@@ -67,6 +73,12 @@ struct OnceUseTraits {
   static uint64_t digest(const OnceUse&) { return 0; }
 };
 
+// How retired clients are remembered.
+struct OnceRetention {
+  uint64_t table_bytes = 0;
+  int64_t least_ms = 0;  // of log time
+};
+
 class OnceTable {
  public:
   enum class Fate : uint8_t { fresh, known, expired };
@@ -77,11 +89,17 @@ class OnceTable {
 
   // What is known of a number; counts as a use of the client.
   Answer ask(std::string_view client, uint64_t number, int64_t now_ms);
-  // Keeps the reply of a fresh number.
-  void keep(std::string_view client, uint64_t number, Reply reply, int64_t now_ms);
+  // False: the name is new, and remembering it would mean to forget another one too early.
+  bool has_room_for(std::string_view client, int64_t now_ms, const OnceRetention& retention) const;
+  // Keeps the reply of a fresh number. Without `retention` no client is retired.
+  void keep(std::string_view client, uint64_t number, Reply reply, int64_t now_ms,
+            const std::optional<OnceRetention>& retention = std::nullopt);
   // Drops the replies of up to `most` clients that have been silent too long.
   void expire(int64_t now_ms, uint64_t most);
+  // Once for each entry, with its index: see FingerprintTable::shrink.
+  void shrink(uint64_t step, int64_t now_ms, const OnceRetention& retention);
 
+  uint64_t memory_bytes() const;  // an estimate that is the same on every replica
   uint64_t clients() const { return clients_.size(); }
   uint64_t kept_bytes() const { return bytes_; }
   void add_to(Digest& digest) const;
@@ -95,18 +113,26 @@ class OnceTable {
   uint64_t uses() const { return uses_; }
   void restore_uses(uint64_t uses) { uses_ = uses; }
   bool restore(OnceClient client);  // false: it contradicts what was restored before
+  const FingerprintTable& retired() const { return retired_; }
+  bool restore_retired(snapshot::FrameReader& in) { return retired_.read(in); }
 
  private:
+  uint64_t retired_below(std::string_view client) const;
+  void retire(const OnceClient& client, int64_t now_ms, const OnceRetention& retention);
   void use(OnceClient& client, int64_t now_ms);
   void forget_replies(OnceClient& client);
   void trim(OnceClient& client);
-  void make_room();
+  void make_room(int64_t now_ms, const std::optional<OnceRetention>& retention);
 
   CowTree<OnceClientTraits> clients_;
   CowTree<OnceUseTraits> with_replies_;     // by last use
   CowTree<OnceUseTraits> without_replies_;  // by last use
   uint64_t uses_ = 0;
   uint64_t bytes_ = 0;
+  uint64_t replies_ = 0;
+  uint64_t name_bytes_ = 0;
+  // The tag is the minute of log time by which the client was retired, the number its expired_below.
+  FingerprintTable retired_;
 };
 
 }  // namespace coterie::state

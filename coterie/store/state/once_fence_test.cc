@@ -200,6 +200,9 @@ TEST_F(FenceTest, OnceAroundFenceKeepsTheRefusalToo) {
 }
 
 TEST_F(FenceTest, AFullTableRefusesNewResources) {
+  log = {};
+  log.feature_level = 4;  // later levels have no such limit
+  session = log.open(1);
   for (uint64_t i = 0; i < Limits::fence_resources_max; ++i) {
     log.acknowledge_all = true;
     ASSERT_EQ(run({"fence", "r" + std::to_string(i), "1", "exists", "k"}), ":0\r\n");

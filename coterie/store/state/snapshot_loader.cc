@@ -59,7 +59,8 @@ struct SnapshotLoader::Impl {
   Result<void> take_waiter(FrameReader& in);
   Result<void> take_once_client(FrameReader& in);
   Result<void> take_once_reply(FrameReader& in);
-  Result<void> take_fence(FrameReader& in);
+  Result<void> take_once_retired(FrameReader& in);
+  Result<void> take_fence(FrameKind kind, FrameReader& in);
   Result<void> take_creations(FrameReader& in);
   Result<void> take_subscribers(FrameReader& in);
   Result<void> complete_session();
@@ -164,8 +165,12 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_once_client(in);
     case FrameKind::once_reply:
       return take_once_reply(in);
+    case FrameKind::once_retired:
+      return take_once_retired(in);
     case FrameKind::fence:
-      return take_fence(in);
+    case FrameKind::fence_bucket:
+    case FrameKind::fence_family:
+      return take_fence(kind, in);
     case FrameKind::script:
       if (state.feature_level >= 4 && state.scripts.read(in)) return {};
       return tl::unexpected(malformed("an impossible script"));
@@ -381,13 +386,20 @@ Result<void> SnapshotLoader::Impl::complete_client() {
   return {};
 }
 
-Result<void> SnapshotLoader::Impl::take_fence(FrameReader& in) {
-  const std::string_view resource = in.get_bytes();
-  const auto token = in.get<uint64_t>();
-  if (!in.ok() || state.fences.full() || state.fences.highest(resource)) {
-    return tl::unexpected(malformed("a malformed FENCE resource"));
+Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
+  if (state.feature_level >= 5 && state.once.restore_retired(in)) return {};
+  return tl::unexpected(malformed("malformed retired ONCE clients"));
+}
+
+Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
+  bool good = false;
+  if (kind == FrameKind::fence) {
+    good = state.fences.read_named(in);
+  } else if (state.feature_level >= 5) {
+    good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
+                                           : state.fences.read_family(in);
   }
-  state.fences.raise(resource, token);
+  if (!good) return tl::unexpected(malformed("a malformed FENCE resource"));
   return {};
 }
 

@@ -20,6 +20,7 @@ struct SnapshotSource::Impl {
     sessions,
     waiters,
     once,
+    once_retired,
     fences,
     scripts,
     creations,
@@ -41,6 +42,7 @@ struct SnapshotSource::Impl {
   void put_session_replies(FrameWriter& frame, const Session& session);
   void put_waiter(FrameWriter& frame);
   void put_once(FrameWriter& frame);
+  void put_once_retired(FrameWriter& frame);
   void put_fence(FrameWriter& frame);
   void put_script(FrameWriter& frame);
   void put_creations(FrameWriter& frame);
@@ -126,6 +128,9 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
           break;
         case Stage::once:
           put_once(frame);
+          break;
+        case Stage::once_retired:
+          put_once_retired(frame);
           break;
         case Stage::fences:
           put_fence(frame);
@@ -297,7 +302,7 @@ void SnapshotSource::Impl::put_waiter(FrameWriter& frame) {
 
 void SnapshotSource::Impl::put_once(FrameWriter& frame) {
   if (rank == state.once.clients() || COTERIE_MUTANT("snapshot-without-once"))
-    return go_on(Stage::fences);
+    return go_on(Stage::once_retired);
   state.once.visit(rank, [&](const OnceClient& client) {
     if (part == 0) {
       frame.begin(FrameKind::once_client);
@@ -322,15 +327,16 @@ void SnapshotSource::Impl::put_once(FrameWriter& frame) {
   });
 }
 
+void SnapshotSource::Impl::put_once_retired(FrameWriter& frame) {
+  if (rank == state.once.retired().buckets()) return go_on(Stage::fences);
+  frame.begin(FrameKind::once_retired);
+  state.once.retired().write(rank++, frame);
+  frame.end();
+}
+
 void SnapshotSource::Impl::put_fence(FrameWriter& frame) {
-  if (rank == state.fences.size()) return go_on(Stage::scripts);
-  state.fences.visit(rank++, [&](const Fence& fence) {
-    frame.begin(FrameKind::fence);
-    frame.put_bytes(fence.resource.view());
-    frame.put(fence.token);
-    frame.end();
-    return false;
-  });
+  if (rank == state.fences.frames()) return go_on(Stage::scripts);
+  state.fences.write(rank++, frame);
 }
 
 void SnapshotSource::Impl::put_script(FrameWriter& frame) {
