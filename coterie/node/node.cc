@@ -180,6 +180,7 @@ Hello Node::own_hello() const {
   hello.feature_level = options_.replica.feature_level;
   hello.given_up = phase_ == Phase::given_up;
   hello.former = former_;
+  hello.memory_ceiling = options_.replica.memory_ceiling;
   divergence_.add_to(hello);
   return hello;
 }

@@ -9,6 +9,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
 namespace coterie::node {
@@ -148,6 +149,7 @@ void Replica::on_hello(const Hello& hello) {
   peer_levels_[hello.node] = hello.feature_level;
   copies_.on_hello(hello);
   long_work_.on_hello(hello);
+  ceiling_.heard(hello.node, hello.memory_ceiling);
   if (hello.feature_level < state_.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
     if (outdated_.insert(hello.node).second) {
@@ -200,6 +202,7 @@ void Replica::lead_or_follow() {
     proposals_.reset();
     group_commit_ = {};
     evictor_.reset();
+    ceiling_.reset();
     if (leads) {
       newest_stamp_ms_ = newest_stamp(raft_, state_);
       feature_level_ = 1;  // until raise_feature_level() knows
@@ -312,6 +315,16 @@ void Replica::raise_feature_level() {
   propose(EntryKind::level_raised, body);
 }
 
+void Replica::propose_memory_ceiling() {
+  if (feature_level_ < state::feature_level_of_memory_limits) return;
+  const auto ceiling = ceiling_.due(raft_.membership(), state_);
+  if (!ceiling) return;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  ceiling_.propose(*ceiling, raft_.last_index().next(), body);
+  propose(EntryKind::commands, body);
+}
+
 void Replica::propose_eviction() {
   if (!evictor_.due(state_)) return;
   PayloadBuilder body;
@@ -330,6 +343,7 @@ Instant Replica::batch_closes_at() const {
 void Replica::propose_batches() {
   if (!proposing()) return;
   raise_feature_level();
+  propose_memory_ceiling();
   propose_eviction();
   const Instant now = world_.now().monotonic;
   if (now < batch_closes_at()) return;
@@ -513,7 +527,14 @@ void Replica::apply(const Entry& entry) {
   if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
   key_reports_.before_apply();
   const int64_t before_ms = state_.now_ms();
+  Applying* applying = options_.applying;
+  if (applying != nullptr) {
+    applying->command = 0;
+    applying->index = entry.index.value;
+    applied_.current_command = &applying->command;
+  }
   state_.apply(entry, applied_);
+  if (applying != nullptr) applying->index = 0;
   state_checks_.applied(state_, before_ms);
   key_reports_.after_apply(session_);
   if (entry.kind == EntryKind::membership) {

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/node/applying.h"
 #include "coterie/node/catch_up.h"
 #include "coterie/node/compaction.h"
 #include "coterie/node/copies.h"
@@ -23,6 +24,7 @@
 #include "coterie/node/group_commit.h"
 #include "coterie/node/key_reports.h"
 #include "coterie/node/long_work.h"
+#include "coterie/node/memory_ceiling.h"
 #include "coterie/node/proposal_queue.h"
 #include "coterie/node/reads.h"
 #include "coterie/node/saves.h"
@@ -60,6 +62,8 @@ struct ReplicaOptions {
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
+  uint64_t memory_ceiling = 0;                   // of this node (MemoryPlan); 0: it has none
+  Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
 };
@@ -138,6 +142,7 @@ class Replica {
   void lead_or_follow();
   void give_writes_to_leader();
   void gather_writes();
+  void propose_memory_ceiling();
   void propose_eviction();
   Instant batch_closes_at() const;
   void propose_batches();
@@ -195,6 +200,7 @@ class Replica {
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   clock::LogTime log_time_;
   state::Evictor evictor_{options_.raft.seed};
+  CeilingProposer ceiling_{options_.raft.node, options_.memory_ceiling};
   KeyReports key_reports_{world_, options_.activity, options_.raft.seed};
   std::vector<std::pair<NodeId, Forward>> forwards_;  // arrived in this turn
   NodeId last_leader_;

@@ -350,7 +350,7 @@ void Session::advanced(const state::State& state, Now now) {
   if (!id_) return;
   const auto view = state.session(id_);
   if (!view) return;
-  replies_full_ = view->kept_bytes > state::Limits::session_window_bytes;
+  replies_full_ = view->replies_full;
   if (view->last_applied < first_number_) return;
   if (view->last_applied > last_applied_) progress_ = now.monotonic;
   last_applied_ = std::max(last_applied_, view->last_applied);

@@ -62,6 +62,7 @@ struct Hello {
   uint64_t fingerprint = 0;  // of the build's behaviour; 0: not known
   std::vector<StateDigest> digests;       // its newest
   std::vector<DivergedReplica> diverged;  // all that it knows of
+  uint64_t memory_ceiling = 0;  // what the data may take there (memory_ceiling.h); 0: not known
 
   // Whose data it holds.
   ClusterId belongs_to() const { return cluster ? cluster : former; }
