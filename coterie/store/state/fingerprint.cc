@@ -12,6 +12,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/store/script/interpreter.h"
 #include "coterie/store/state/execution.h"
+#include "coterie/store/state/state_data.h"
 
 namespace coterie::state {
 
@@ -127,11 +128,12 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
 }
 
 uint64_t digest_of_commands(std::string_view lines) {
-  Keyspace keyspace;
-  Revision revision;
+  StateData state;
+  state.feature_level = probed_level;
   Execution::Context context;
-  context.keyspace = context.writable = &keyspace;
-  context.revision = &revision;
+  context.state = &state;
+  context.keyspace = context.writable = &state.keyspace;
+  context.revision = &state.revision;
   context.feature_level = probed_level;
   Digest digest;
   for (const std::string_view line : split(lines, '\n')) {
