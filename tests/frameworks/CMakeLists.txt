@@ -5,7 +5,7 @@ if(NOT TARGET coterie)
 endif()
 configure_file(node/package.json package.json COPYONLY)
 configure_file(node/package-lock.json package-lock.json COPYONLY)
-add_test(NAME frameworks.npm COMMAND npm ci --ignore-scripts --omit=optional --prefer-offline --no-audit --no-fund)
+add_test(NAME frameworks.npm COMMAND npm ci --ignore-scripts --prefer-offline --no-audit --no-fund)
 set_tests_properties(frameworks.npm PROPERTIES LABELS slow TIMEOUT 600 FIXTURES_SETUP node_modules)
 
 file(GLOB tests CONFIGURE_DEPENDS test_*.py)

@@ -24,6 +24,7 @@ class FrameworkTest(ClusterTest):
     """After each test the leader must be dead; started again, it must come to the state of the others."""
 
     flags = ()
+    leader_exit = -signal.SIGKILL
 
     def setUp(self):
         self.nodes = self.cluster(flags=self.flags)
@@ -42,7 +43,7 @@ class FrameworkTest(ClusterTest):
         if self._failed():
             sys.stderr.write(f"--- programs\n{self.output.read_text(errors='replace')[-6000:]}\n")
             return
-        self.assertEqual(self.leader.wait_exit(), -signal.SIGKILL)
+        self.assertEqual(self.leader.wait_exit(), self.leader_exit)
         self.leader.start()
         self.nodes.wait_ready().wait_same_state()
 
