@@ -1,4 +1,4 @@
-// See redirects.h. The questions are described in docs/formats/peer_link.md.
+// See redirects.h. The questions are described in docs/formats/frame.md.
 #include "coterie/server/client/redirects.h"
 
 #include <utility>
