@@ -1,8 +1,8 @@
-"""Copies all keys of a Redis server to a Coterie cluster, with their times to live.
+"""Copies all keys of a Redis or Valkey server to a Coterie cluster, with their times to live.
 
     python3 examples/copy_from_redis.py 127.0.0.1:6379 127.0.0.1:7379
 
-A key is copied by DUMP and RESTORE, and replaces one of its name. A list, set, sorted set or hash that is too large for that is copied in parts.
+A key is copied by DUMP and RESTORE, and replaces one of its name. If the target finds its payload too large or too new, it is copied in parts.
 Keys that cannot be copied are named, and the exit code is 1. Stop the writers first: later changes are not copied.
 """
 
@@ -16,7 +16,10 @@ import redis
 
 PAYLOAD_BYTES_MAX = 32 << 20  # of an argument
 CHUNK = 1000  # keys or elements at a time
-HASH_WITH_DEADLINES = (24, 25)  # the first byte of its payload
+STRING_PART_BYTES = 1 << 20
+HASH_WITH_DEADLINES = (22, 24, 25)  # the first byte of its payload: of Valkey, and two of Redis
+
+Command = tuple[Any, ...]
 
 
 class LeftOut(Exception):
@@ -29,29 +32,72 @@ def chunks(items: Iterable[Any]) -> Iterator[list[Any]]:
         yield chunk
 
 
-def elements(source: Any, key: bytes) -> tuple[str, Iterable[tuple[Any, ...]]]:
-    """The command that adds to such a key, and its arguments for each element."""
+def stream_commands(source: Any, key: bytes, name: str) -> Iterator[Command]:
+    source.set_response_callback("XRANGE", lambda reply, **_: reply)  # a dictionary would lose fields that an entry has twice
+    start = b"-"
+    while entries := source.execute_command("XRANGE", key, start, "+", "COUNT", CHUNK):
+        yield from (("XADD", name, entry, *fields) for entry, fields in entries)
+        start = b"(" + entries[-1][0]
+    if start == b"-":
+        yield "XADD", name, "MAXLEN", 0, "0-1", "", ""  # makes an empty stream
+    about = source.xinfo_stream(key)
+    counters = ("ENTRIESADDED", about["entries-added"], "MAXDELETEDID", about["max-deleted-entry-id"]) if "entries-added" in about else ()
+    yield "XSETID", name, about["last-generated-id"], *counters
+    for group in source.xinfo_groups(key):
+        read = group.get("entries-read")
+        yield "XGROUP", "CREATE", name, group["name"], group["last-delivered-id"], "ENTRIESREAD", -1 if read is None else read
+        yield from (("XGROUP", "CREATECONSUMER", name, group["name"], one["name"]) for one in source.xinfo_consumers(key, group["name"]))
+        start = b"-"
+        while pending := source.xpending_range(key, group["name"], start, "+", CHUNK):
+            for one in pending:
+                entry, idle_ms, count = one["message_id"], one["time_since_delivered"], ("RETRYCOUNT", one["times_delivered"], "FORCE")
+                if idle_ms < 0:  # XNACK has released it
+                    yield "XNACK", name, group["name"], "FAIL", "IDS", 1, entry, *count
+                else:
+                    yield "XCLAIM", name, group["name"], one["consumer"], 0, entry, "IDLE", idle_ms, "JUSTID", *count
+            start = b"(" + pending[-1]["message_id"]
+
+
+def hash_commands(source: Any, key: bytes, name: str, with_deadlines: bool) -> Iterator[Command]:
+    for pairs in chunks(source.hscan_iter(key, count=CHUNK)):
+        fields = [field for field, _ in pairs]
+        deadlines = source.execute_command("HPEXPIRETIME", key, "FIELDS", len(fields), *fields) if with_deadlines else [-1] * len(fields)
+        for (field, value), deadline_ms in zip(pairs, deadlines):
+            if deadline_ms != -2:  # else it has just expired
+                yield "HSET", name, field, value
+            if deadline_ms > 0:
+                yield "HPEXPIREAT", name, deadline_ms, "FIELDS", 1, field
+
+
+def commands(source: Any, key: bytes, name: str, payload: bytes) -> Iterable[Command]:
+    """The commands that make a copy of the key under that name."""
     kind = source.type(key).decode()
+    if kind == "string":
+        starts = range(0, source.strlen(key), STRING_PART_BYTES)
+        return (("SETRANGE", name, start, source.getrange(key, start, start + STRING_PART_BYTES - 1)) for start in starts)
     if kind == "list":
-        return "RPUSH", ((element,) for start in range(0, source.llen(key), CHUNK) for element in source.lrange(key, start, start + CHUNK - 1))
+        return (("RPUSH", name, element) for start in range(0, source.llen(key), CHUNK) for element in source.lrange(key, start, start + CHUNK - 1))
     if kind == "set":
-        return "SADD", ((member,) for member in source.sscan_iter(key, count=CHUNK))
+        return (("SADD", name, member) for member in source.sscan_iter(key, count=CHUNK))
     if kind == "zset":
-        return "ZADD", ((score, member) for member, score in source.zscan_iter(key, count=CHUNK))
+        return (("ZADD", name, score, member) for member, score in source.zscan_iter(key, count=CHUNK))
     if kind == "hash":
-        return "HSET", source.hscan_iter(key, count=CHUNK)
-    raise LeftOut(f"a {kind} that is too large")
+        return hash_commands(source, key, name, payload[0] in HASH_WITH_DEADLINES)
+    if kind == "stream":
+        return stream_commands(source, key, name)
+    raise LeftOut(f"a value of the type {kind} cannot be copied in parts")
 
 
-def copy_in_parts(source: Any, target: Any, key: bytes, left_ms: int) -> None:
+def copy_in_parts(source: Any, target: Any, key: bytes, payload: bytes, left_ms: int) -> None:
     """Under another name first, so that nobody sees the key half copied."""
-    command, additions = elements(source, key)
     partial = f"partial-copy:{uuid.uuid4()}"
     try:
-        for chunk in chunks(additions):
+        for chunk in chunks(commands(source, key, partial, payload)):
             batch = target.pipeline(transaction=False)
-            for arguments in chunk:
-                batch.execute_command(command, partial, *arguments)
+            for command in chunk:
+                if any(isinstance(word, bytes) and len(word) > PAYLOAD_BYTES_MAX for word in command):
+                    raise LeftOut("one of its elements has more than 32 MiB")
+                batch.execute_command(*command)
             batch.execute()
         batch = target.pipeline(transaction=True).rename(partial, key)
         if left_ms:
@@ -71,11 +117,11 @@ def copy(source: Any, target: Any, key: bytes) -> None:
             target.restore(key, left_ms, payload, replace=True)
             return
         except redis.ResponseError as error:
-            if "too large" not in str(error):
+            if "Bad data format" in str(error):
+                raise LeftOut(f"the target cannot read this value of the type {source.type(key).decode()}") from error
+            if "too large" not in str(error) and "payload version" not in str(error):
                 raise
-    if payload[0] in HASH_WITH_DEADLINES:
-        raise LeftOut("a hash with expiring fields that is too large")
-    copy_in_parts(source, target, key, left_ms)
+    copy_in_parts(source, target, key, payload, left_ms)
 
 
 def main(source_address: str, target_address: str) -> int:

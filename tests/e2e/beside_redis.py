@@ -37,13 +37,13 @@ SERVERS_OWN = re.compile(r'(?<="version", )"[0-9.]+"|(?<="id", ):[0-9]+')
 
 
 class RedisServer:
-    """Debian's redis-server on a free port, without files."""
+    """Debian's redis-server, or another program of its kind, on a free port, without files."""
 
-    def __init__(self, *flags: str) -> None:
+    def __init__(self, *flags: str, program: str = "redis-server") -> None:
         self.directory = tempfile.mkdtemp(prefix="coterie-redis-")
         self.port = free_ports(1)[0]
         self.process = subprocess.Popen(
-            ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
+            [program, "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
              "--dir", self.directory, *flags], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def wait_ready(self) -> None:

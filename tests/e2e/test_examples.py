@@ -85,14 +85,53 @@ class Examples(ClusterTest):
         source.xadd("stream", {"a": 1})
         source.rpush("large", *(os.urandom(1 << 20) for _ in range(33)))
         source.expire("large", 1000)
-        source.setrange("huge", 32 << 20, "x")
+        source.hset("huge", "field", bytes(33 << 20))
         refused = copy()
         self.assertEqual((refused.stdout, refused.returncode), ("8 keys copied, 1 left out\n", 1))
-        self.assertIn("b'huge' in database 3: a string that is too large", refused.stderr)
+        self.assertIn("b'huge' in database 3: one of its elements has more than 32 MiB", refused.stderr)
         self.assertEqual(target.xrange("stream"), source.xrange("stream"))
         self.assertTrue(target.lrange("large", 0, -1) == source.lrange("large", 0, -1))
         self.assertTrue(900 < target.ttl("large") <= 1000)
         self.assertEqual(target.dbsize(), 8)
+
+    def check_every_type_is_copied(self, variable):
+        if not os.environ.get(variable):
+            self.skipTest(f"{variable} does not name a server program: see docs/HACKING.md")
+        server = RedisServer(program=os.environ[variable])
+        self.addCleanup(server.close)
+        server.wait_ready()
+        source = redis.Redis(port=server.port)
+        source.set("text", "tea")
+        source.rpush("list", *range(300))
+        source.sadd("set", "x")
+        source.zadd("ranks", {"x": 0.5})
+        source.setbit("bitmap", 2_400_000_000, 1)
+        questions = [("GET", "text"), ("LRANGE", "list", 0, -1), ("SMEMBERS", "set"), ("ZSCORE", "ranks", "x"), ("BITPOS", "bitmap", 1, -9)]
+        for size, value in (("small", b"x" * 16378), ("large", os.urandom(17 << 20))):
+            stream, fields = f"{size} stream", f"{size} hash"
+            for number in (1, 2):
+                source.xadd(stream, {"f": value}, id=number)
+                source.hset(fields, number, value)
+            source.xgroup_create(stream, "g", 0)
+            source.xreadgroup("g", "ann", {stream: ">"})
+            if variable == "COTERIE_REDIS_8":
+                source.execute_command("XNACK", stream, "g", "FAIL", "IDS", 1, 2)
+            source.execute_command("HPEXPIREAT", fields, 9_000_000_000_000, "FIELDS", 1, 2)
+            questions += [("XRANGE", stream, "-", "+"), ("XPENDING", stream, "g"), ("XINFO GROUPS", stream), ("HGETALL", fields),
+                          ("HPEXPIRETIME", fields, "FIELDS", 2, 1, 2)]
+        port = self.cluster(1)[1].resp_port
+        copied = subprocess.run(["/usr/bin/python3", str(COPY), f"127.0.0.1:{server.port}", f"127.0.0.1:{port}"],
+                                capture_output=True, text=True, timeout=300)
+        self.assertEqual(copied.stdout, "9 keys copied, 0 left out\n", copied.stderr)
+        target = redis.Redis(port=port)
+        for question in questions:
+            self.assertTrue(target.execute_command(*question) == source.execute_command(*question), question)
+
+    def test_every_type_is_copied_from_redis_8(self):
+        self.check_every_type_is_copied("COTERIE_REDIS_8")
+
+    def test_every_type_is_copied_from_valkey(self):
+        self.check_every_type_is_copied("COTERIE_VALKEY")
 
     def test_redis_migrates_keys_to_any_node(self):
         server = RedisServer()

@@ -27,9 +27,11 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/eviction.h"
+#include "coterie/store/state/geo_query.h"
 #include "coterie/store/state/scripts.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/stream.h"
+#include "coterie/store/state/value_paged_string.h"
 #include "coterie/store/state/work_limits.h"
 #include "coterie/world/net/net_options.h"
 
@@ -78,8 +80,13 @@ Group requests() {
         "protocol error, closed", "fits into an entry of the log"},
        {"an entry of the log", bytes(entry_bytes_max), "never reached: see above",
         "a follower on a slow disk must take it within an election timeout"},
-       {"a string, as argument or as value", bytes(state::Limits::value_bytes_max),
+       {"an argument; an element of a collection", bytes(state::Limits::value_bytes_max),
         "error, nothing is changed", "one piece of memory: it is copied when it changes"},
+       {"a string that grows in parts (`SETBIT`, `SETRANGE`, `APPEND`)",
+        bytes(state::PagedString::bytes_max), "error, nothing is changed",
+        "as in Redis: 2^32 bits"},
+       {"vertices of `BYPOLYGON`", count(state::geo::polygon_vertices_max), "error",
+        "each place nearby is compared with all edges"},
        {"arguments", "as many as fit", "", "six bytes each, at least"},
        {"a reply", bytes(reply_bytes_max), "error",
         "it is built in one piece, and holds up the node meanwhile"},

@@ -18,6 +18,7 @@ std::span<const CommandDefinition> script_commands();              // commands_s
 std::span<const CommandDefinition> counter_commands();             // commands_counter.cc
 std::span<const CommandDefinition> string_range_commands();        // commands_string_range.cc
 std::span<const CommandDefinition> bitmap_commands();              // commands_bitmap.cc
+std::span<const CommandDefinition> bitop_commands();               // commands_bitop.cc
 std::span<const CommandDefinition> hash_expiry_commands();         // commands_hash_expiry.cc
 std::span<const CommandDefinition> lcs_commands();                 // commands_lcs.cc
 std::span<const CommandDefinition> sort_commands();                // commands_sort.cc
@@ -30,6 +31,8 @@ std::span<const CommandDefinition> sorted_set_range_commands();    // commands_s
 std::span<const CommandDefinition> sorted_set_combine_commands();  // commands_sorted_set_combine.cc
 std::span<const CommandDefinition> stream_read_commands();         // commands_stream_read.cc
 std::span<const CommandDefinition> stream_group_commands();        // commands_stream_group.cc
+std::span<const CommandDefinition> stream_release_commands();      // commands_stream_release.cc
+std::span<const CommandDefinition> increx_commands();              // commands_increx.cc
 std::span<const CommandDefinition> stream_info_commands();         // commands_stream_info.cc
 std::span<const CommandDefinition> key_commands();                 // commands_key.cc
 std::span<const CommandDefinition> expiry_commands();              // commands_expiry.cc
@@ -77,7 +80,8 @@ const CommandTable& command_table() {
                   blocking_commands(), commands_elsewhere()});
     parts.push_back(memory_commands());
     parts.insert(parts.end(),
-                 {stream_read_commands(), stream_group_commands(), stream_info_commands()});
+                 {stream_read_commands(), stream_group_commands(), stream_info_commands(),
+                  stream_release_commands(), increx_commands(), bitop_commands()});
     parts.insert(parts.end(), {lcs_commands(), sort_commands(), dump_commands(), object_commands(),
                                hyperloglog_commands(), geo_commands()});
     return CommandTable(parts);

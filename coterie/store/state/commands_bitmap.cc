@@ -8,17 +8,19 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "coterie/base/codec.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/numbers.h"
+#include "coterie/store/state/string_handlers.h"
 
 namespace coterie::state {
 
 namespace {
 
 constexpr std::string_view bad_offset = "ERR bit offset is not an integer or out of range";
-constexpr uint64_t bits_max = Limits::value_bytes_max * 8;
 
 bool bit_at(std::string_view bytes, uint64_t i) {
   return i / 8 < bytes.size() && (static_cast<uint8_t>(bytes[i / 8]) >> (7 - i % 8) & 1) != 0;
@@ -28,36 +30,40 @@ void put_bit(char* bytes, uint64_t i, bool bit) {
   bytes[i / 8] = static_cast<char>(bit ? bytes[i / 8] | mask : bytes[i / 8] & ~mask);
 }
 
+bool bit_at(const StringText& text, uint64_t i) { return bit_at(text.piece_at(i / 8), i % 8); }
+
 // The string at a key, empty if absent. None: another type, which has been answered.
-std::optional<std::string_view> bytes_at(Execution& x, std::string_view key) {
-  const auto record = find_typed(x, key, ValueType::string);
+std::optional<StringText> bytes_at(Execution& x, std::string_view key) {
+  const auto record = find_string(x, key);
   if (!record) return std::nullopt;
-  return *record == nullptr ? std::string_view() : (*record)->value.string();
+  return StringText(*record);
 }
 
-// Calls change(char* bytes) on the string at the first argument, made at least so long.
-// It may change the nine bytes before `size`, which hold any field that ends there.
-// REQUIRES: the key is absent or holds a string
-template <class Change>
-void change_bytes(Execution& x, uint64_t size, Change&& change) {
-  Edit edit = x.edit_bytes(x.arg(0), size - std::min<uint64_t>(size, 9), 9);
-  if (!edit) {
-    std::string fresh(size, '\0');
-    change(fresh.data());
-    return x.put(x.arg(0), fresh);
-  }
-  Value& value = edit.change();
-  if (const size_t old = value.string().size(); old < size)
-    value.append_to_string(std::string(size - old, '\0'));
-  change(value.string_for_write());
+// Writes the lowest `count` bits of a number into the string at the first argument, which is `text`.
+// REQUIRES: count <= 64; may_extend_string()
+void overwrite_bits(Execution& x, const StringText& text, uint64_t offset, uint64_t count,
+                    uint64_t number) {
+  char bytes[sizeof number + 1];
+  const uint64_t size = (offset % 8 + count + 7) / 8;
+  text.copy(offset / 8, size, bytes);
+  for (uint64_t i = 0; i < count; ++i)
+    put_bit(bytes, offset % 8 + i, (number >> (count - 1 - i) & 1) != 0);
+  overwrite_string(x, x.arg(0), text.size(), offset / 8, {bytes, size});
+}
+
+uint64_t bits_max(const Execution& x) { return string_bytes_max(x) * 8; }
+
+void refuse_high_offset(Execution& x) {
+  if (x.feature_level() < 5) return x.reply().error(bad_offset);
+  x.reply().error(fmt::format("{}: the last bit of a string is {}", bad_offset, bits_max(x) - 1));
 }
 
 std::optional<uint64_t> offset_arg(Execution& x, size_t i) {
   const auto offset = integer_arg(x, i, bad_offset);
   if (!offset) return std::nullopt;
-  if (*offset >= 0 && static_cast<uint64_t>(*offset) < bits_max)
+  if (*offset >= 0 && static_cast<uint64_t>(*offset) < bits_max(x))
     return static_cast<uint64_t>(*offset);
-  x.reply().error(bad_offset);
+  *offset < 0 ? x.reply().error(bad_offset) : refuse_high_offset(x);
   return std::nullopt;
 }
 
@@ -69,11 +75,12 @@ void setbit(Execution& x) {
   if (!bit) return;
   if (*bit != 0 && *bit != 1) return x.reply().error(bad_bit);
   const auto bytes = bytes_at(x, x.arg(0));
-  if (!bytes) return;
-  x.reply().integer(bit_at(*bytes, *offset) ? 1 : 0);
-  const bool differs = *offset / 8 >= bytes->size() || bit_at(*bytes, *offset) != (*bit == 1);
+  if (!bytes || !may_extend_string(x, bytes->size(), *offset / 8 + 1)) return;
+  const bool old = bit_at(*bytes, *offset);
+  x.reply().integer(old ? 1 : 0);
+  const bool differs = *offset / 8 >= bytes->size() || old != (*bit == 1);
   if (!differs && x.feature_level() >= 4) return;  // no change, for WATCH too
-  change_bytes(x, *offset / 8 + 1, [&](char* all) { put_bit(all, *offset, *bit == 1); });
+  overwrite_bits(x, *bytes, *offset, 1, static_cast<uint64_t>(*bit));
   if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
 
@@ -140,23 +147,55 @@ uint64_t ones(std::string_view bytes, BitRange range) {
   return count;
 }
 
+// Below level 5 a script pays for the whole string (script_costs.cc).
+void note_bits_read(const Execution& x, uint64_t bits) {
+  if (x.feature_level() >= 5) x.note_work(bits / 128);
+}
+
+// Calls visit(piece, the range within it, the number of its first bit) until that returns false.
+template <class Visit>
+void visit_pieces(const StringText& text, BitRange range, Visit&& visit) {
+  while (range.first < range.end) {
+    const std::string_view piece = text.piece_at(range.first / 8);
+    const uint64_t base = range.first / 8 * 8, end = std::min(range.end, base + piece.size() * 8);
+    if (!visit(piece, BitRange{range.first - base, end - base}, base)) return;
+    range.first = end;
+  }
+}
+
+std::optional<uint64_t> find_bit(std::string_view bytes, BitRange range, bool bit) {
+  const uint64_t no_match = bit ? 0 : UINT64_MAX;
+  for (uint64_t i = range.first; i < range.end; ++i) {
+    while (i % 8 == 0 && i + 64 <= range.end && load_le<uint64_t>(&bytes[i / 8]) == no_match)
+      i += 64;
+    if (i < range.end && bit_at(bytes, i) == bit) return i;
+  }
+  return std::nullopt;
+}
+
 void bitcount(Execution& x) {
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes) return;
-  if (bytes->empty() && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
-  if (x.argc() == 2) return x.reply().error(errors::syntax);
+  if (bytes->size() == 0 && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
+  // A start without an end is an option of Valkey.
+  if (x.argc() == 2 && x.feature_level() < 5) return x.reply().error(errors::syntax);
   BitRange range{0, bytes->size() * 8};
   if (x.argc() > 1) {
     const auto start = integer_arg(x, 1);
     if (!start) return;
-    const auto end = integer_arg(x, 2);
+    const auto end = x.argc() > 2 ? integer_arg(x, 2) : -1;
     if (!end) return;
     if (*start < 0 && *end < 0 && *start > *end) return x.reply().integer(0);
     const auto given = parse_bit_range(x, 1, bytes->size());
     if (!given) return;
     range = *given;
   }
-  x.reply().integer(static_cast<int64_t>(ones(*bytes, range)));
+  uint64_t count = 0;
+  visit_pieces(*bytes, range, [&](std::string_view piece, BitRange within, uint64_t) {
+    note_bits_read(x, within.end - within.first);
+    return count += ones(piece, within), true;
+  });
+  x.reply().integer(static_cast<int64_t>(count));
 }
 
 void bitpos(Execution& x) {
@@ -173,67 +212,17 @@ void bitpos(Execution& x) {
     range = *given;
   }
   if (range.first == range.end) return x.reply().integer(-1);
-  const char no_match = *bit == 1 ? '\0' : '\xff';
-  for (uint64_t i = range.first; i < range.end; ++i) {
-    while (i % 8 == 0 && i + 8 <= range.end && (*bytes)[i / 8] == no_match) i += 8;
-    if (i < range.end && bit_at(*bytes, i) == (*bit == 1))
-      return x.reply().integer(static_cast<int64_t>(i));
-  }
+  std::optional<uint64_t> found;
+  visit_pieces(*bytes, range, [&](std::string_view piece, BitRange within, uint64_t base) {
+    const auto at = find_bit(piece, within, *bit == 1);
+    note_bits_read(x, at.value_or(within.end) - within.first);
+    if (at) found = base + *at;
+    return !found;
+  });
+  if (found) return x.reply().integer(static_cast<int64_t>(*found));
   // Zeros follow the end of the string, unless an end was given.
   const bool open_end = *bit == 0 && x.argc() <= 3;
   x.reply().integer(open_end ? static_cast<int64_t>(range.end) : -1);
-}
-
-enum class BitOperation : uint8_t { conjunction, disjunction, exclusive, inversion };
-
-std::optional<BitOperation> parse_operation(std::string_view word) {
-  if (same_word(word, "AND")) return BitOperation::conjunction;
-  if (same_word(word, "OR")) return BitOperation::disjunction;
-  if (same_word(word, "XOR")) return BitOperation::exclusive;
-  if (same_word(word, "NOT")) return BitOperation::inversion;
-  return std::nullopt;
-}
-
-char combined(BitOperation operation, char a, char b) {
-  switch (operation) {
-    case BitOperation::conjunction:
-      return static_cast<char>(a & b);
-    case BitOperation::disjunction:
-      return static_cast<char>(a | b);
-    default:
-      return static_cast<char>(a ^ b);
-  }
-}
-
-void bitop(Execution& x) {
-  const auto operation = parse_operation(x.arg(0));
-  if (!operation) return x.reply().error(errors::syntax);
-  if (*operation == BitOperation::inversion && x.argc() != 3)
-    return x.reply().error("ERR BITOP NOT must be called with a single source key.");
-  std::vector<std::string_view> sources;
-  size_t size = 0;
-  for (std::string_view key : x.args().subspan(2)) {
-    const auto bytes = bytes_at(x, key);
-    if (!bytes) return;
-    sources.push_back(*bytes);
-    size = std::max(size, bytes->size());
-  }
-  std::string result(sources[0]);
-  result.resize(size, '\0');
-  for (size_t i = 1; i < sources.size(); ++i) {
-    for (size_t at = 0; at < size; ++at)
-      result[at] = combined(*operation, result[at], at < sources[i].size() ? sources[i][at] : '\0');
-  }
-  if (*operation == BitOperation::inversion) {
-    for (char& byte : result) byte = static_cast<char>(~byte);
-  }
-  if (size == 0) {
-    x.delete_key(x.arg(1));
-  } else {
-    x.put(x.arg(1), result);
-    x.notify(EventClass::string, "set", x.arg(1));
-  }
-  x.reply().integer(static_cast<int64_t>(size));
 }
 
 // Integers of any width within a string: BITFIELD.
@@ -248,6 +237,8 @@ struct FieldOperation {
   uint64_t offset = 0;
   int64_t operand = 0;
   Overflow overflow = Overflow::wrap;
+
+  uint64_t end_bytes() const { return (offset + bits + 7) / 8; }
 };
 
 // "i8", "u63". False: the error has been answered.
@@ -271,12 +262,13 @@ bool parse_field_offset(Execution& x, std::string_view text, FieldOperation& ope
   const bool in_fields = text.starts_with('#');
   const auto number = parse_integer(in_fields ? text.substr(1) : text);
   const uint64_t unit = in_fields ? operation.bits : 1;
-  if (number && *number >= 0 && static_cast<uint64_t>(*number) < bits_max / unit) {
-    operation.offset = static_cast<uint64_t>(*number) * unit;
-    if (operation.offset + operation.bits <= bits_max) return true;
-  }
-  x.reply().error(bad_offset);
-  return false;
+  if (!number || *number < 0) return x.reply().error(bad_offset), false;
+  const __int128 offset = __int128{*number} * unit;
+  // As in Redis, a field that is only read may begin at the last bit.
+  const bool reads = operation.kind == FieldOperation::Kind::get && x.feature_level() >= 5;
+  if (offset + (reads ? 1 : operation.bits) > bits_max(x)) return refuse_high_offset(x), false;
+  operation.offset = static_cast<uint64_t>(offset);
+  return true;
 }
 
 std::optional<Overflow> parse_overflow(std::string_view word) {
@@ -328,10 +320,13 @@ std::optional<std::vector<FieldOperation>> parse_field_operations(Execution& x) 
   return operations;
 }
 
-int64_t field_at(std::string_view bytes, const FieldOperation& field) {
+int64_t field_at(const StringText& text, const FieldOperation& field) {
   uint64_t value = 0;
+  char bytes[sizeof value + 1];
+  text.copy(field.offset / 8, sizeof bytes, bytes);
   for (uint64_t i = 0; i < field.bits; ++i)
-    value = value << 1 | (bit_at(bytes, field.offset + i) ? 1 : 0);
+    value =
+        value << 1 | (bit_at(std::string_view(bytes, sizeof bytes), field.offset % 8 + i) ? 1 : 0);
   const bool negative = field.is_signed && field.bits < 64 && (value >> (field.bits - 1) & 1) != 0;
   return static_cast<int64_t>(negative ? value | ~uint64_t{0} << field.bits : value);
 }
@@ -357,11 +352,10 @@ std::optional<int64_t> fitted(const FieldOperation& field, __int128 value) {
   return static_cast<int64_t>(wrapped);
 }
 
-// Sets `differs` if the string is not what it was.
-void run_field(Execution& x, const FieldOperation& field, bool& differs) {
-  const Record* record = x.find(x.arg(0));
-  const int64_t old =
-      field_at(record == nullptr ? std::string_view() : record->value.string(), field);
+// Sets `differs` if it writes a field, and the string is not what it was before the command.
+void run_field(Execution& x, const FieldOperation& field, bool has_grown, bool& differs) {
+  const StringText text(x.find(x.arg(0)));
+  const int64_t old = field_at(text, field);
   if (field.kind == FieldOperation::Kind::get) return x.reply().integer(old);
   const bool adds = field.kind == FieldOperation::Kind::increment;
   __int128 wanted = field.operand;
@@ -371,24 +365,27 @@ void run_field(Execution& x, const FieldOperation& field, bool& differs) {
   const auto fresh = fitted(field, wanted);
   if (!fresh) return x.reply().null();
   x.reply().integer(adds ? *fresh : old);
-  const uint64_t size = (field.offset + field.bits + 7) / 8;
-  const bool same = record != nullptr && record->value.string().size() >= size && *fresh == old;
+  const bool same = !has_grown && text.size() >= field.end_bytes() && *fresh == old;
   if (same && x.feature_level() >= 4) return;
   differs |= !same;
-  change_bytes(x, size, [&](char* bytes) {
-    for (uint64_t i = 0; i < field.bits; ++i) {
-      const auto bit = static_cast<uint64_t>(*fresh) >> (field.bits - 1 - i) & 1;
-      put_bit(bytes, field.offset + i, bit != 0);
-    }
-  });
+  overwrite_bits(x, text, field.offset, field.bits, static_cast<uint64_t>(*fresh));
 }
 
 void bitfield(Execution& x) {
   const auto operations = parse_field_operations(x);
-  if (!operations || !bytes_at(x, x.arg(0))) return;
+  if (!operations) return;
+  uint64_t end = 0;
+  for (const FieldOperation& operation : *operations) {
+    if (operation.kind != FieldOperation::Kind::get) end = std::max(end, operation.end_bytes());
+  }
+  const auto bytes = bytes_at(x, x.arg(0));
+  if (!bytes || !may_extend_string(x, bytes->size(), end)) return;
+  // As in Redis, the string grows to hold all fields, even those that OVERFLOW FAIL leaves alone.
+  const bool grows = end > bytes->size() && x.feature_level() >= 5;
+  if (grows) overwrite_string(x, x.arg(0), bytes->size(), end, {});
   x.reply().array(operations->size());
   bool differs = false;
-  for (const FieldOperation& operation : *operations) run_field(x, operation, differs);
+  for (const FieldOperation& operation : *operations) run_field(x, operation, grows, differs);
   if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
 
@@ -405,10 +402,6 @@ void bitfield_ro(Execution& x) {
   for (const FieldOperation& operation : *operations)
     x.reply().integer(field_at(*bytes, operation));
 }
-
-constexpr KeySpecification keys_of_bitop[] = {
-    {.flags = key_ow | key_update, .begin = 2},
-    {.flags = key_ro | key_access, .begin = 3, .last = -1}};
 
 constexpr CommandDefinition definitions[] = {
     {.number = 121,
@@ -451,16 +444,6 @@ constexpr CommandDefinition definitions[] = {
      .summary = "Where the first bit of that value is.",
      .arguments = "key bit [start [end [BYTE | BIT]]]",
      .run = bitpos},
-    {.number = 125,
-     .name = "bitop",
-     .arity = -4,
-     .flags = flag_write | flag_denyoom,
-     .feature_level = 3,
-     .keys = keys_of_bitop,
-     .group = "bitmap",
-     .summary = "Combines strings bit by bit, and stores the result.",
-     .arguments = "AND | OR | XOR | NOT destination key [key ...]",
-     .run = bitop},
     {.number = 126,
      .name = "bitfield",
      .arity = -2,

@@ -10,6 +10,7 @@ namespace {
 void add(Execution& x, int64_t amount) {
   int64_t value = 0;
   Edit edit = x.edit(x.arg(0));
+  if (edit.is(ValueType::paged_string)) return x.reply().error(errors::not_an_integer);
   if (refuse_other_type(x, edit, ValueType::string)) return;
   if (edit) {
     const auto old = parse_integer(edit.record().value.string());
@@ -30,6 +31,7 @@ void add(Execution& x, int64_t amount) {
 // Exactly, in decimal (decimal.h).
 void incrbyfloat(Execution& x) {
   Edit edit = x.edit(x.arg(0));
+  if (edit.is(ValueType::paged_string)) return x.reply().error(errors::not_a_float);
   if (refuse_other_type(x, edit, ValueType::string)) return;
   FloatText old{FloatText::Kind::number, {}};
   if (edit) old = parse_float_text(edit.record().value.string());

@@ -13,8 +13,8 @@ namespace {
 
 class DumpReply final : public LargeReply {
  public:
-  DumpReply(const Value& value, int64_t now_ms)
-      : dump_(value, now_ms), cost_{value.elements(), value.content_bytes()} {}
+  DumpReply(const Value& value, int64_t now_ms, uint16_t feature_level)
+      : dump_(value, now_ms, feature_level), cost_{value.elements(), value.content_bytes()} {}
 
   Cost cost() const override { return cost_; }
 
@@ -22,7 +22,7 @@ class DumpReply final : public LargeReply {
     constexpr uint64_t step = 32;  // so that it stops soon when the payload is too large
     for (uint64_t steps = elements / step + 1; steps > 0; --steps) {
       const bool complete = dump_.advance(step);
-      if (complete || dump_.size() > reply_bytes_max) return reply.bulk(dump_.take()), true;
+      if (complete || dump_.size() > reply.bytes_max()) return reply.bulk(dump_.take()), true;
     }
     return false;
   }
@@ -35,7 +35,7 @@ class DumpReply final : public LargeReply {
 void dump(Execution& x) {
   const Record* record = x.find(x.arg(0));
   if (record == nullptr) return x.reply().null();
-  x.reply_large<DumpReply>(record->value, x.now_ms());
+  x.reply_large<DumpReply>(record->value, x.now_ms(), x.feature_level());
 }
 
 struct RestoreOptions {
@@ -80,18 +80,26 @@ Result<int64_t> deadline_of(const Execution& x, DeadlineBase base) {
                         x.command().name);
 }
 
-Result<void> restore_key(Execution& x) {
+// False: there is no memory for it, which has been answered.
+Result<bool> restore_key(Execution& x) {
   const std::string_view key = x.arg(0);
   const int64_t now_ms = x.now_ms();
   COTERIE_TRY(options, parse_restore_options(x.args().subspan(3)));
   if (!options.replace && x.find(key) != nullptr)
     return fail(Fault::refused, "BUSYKEY Target key name already exists.");
   COTERIE_TRY(deadline_ms, deadline_of(x, options.base));
-  COTERIE_TRY(value, restore_value(x.arg(2), now_ms));
+  bool has_memory = true;
+  const rdb::Reader::Allowance allowance = [&](uint64_t bytes) {
+    return has_memory = x.may_grow(bytes);
+  };
+  auto restored = restore_value(x.arg(2), now_ms, x.feature_level(), &allowance);
+  if (!has_memory) return false;
+  COTERIE_TRY(value, std::move(restored));
+  if (!x.may_grow(value.content_bytes())) return false;
   const bool replaced = x.erase(key);
   if (deadline_ms <= now_ms || value.elements() == 0) {
     if (replaced) x.notify(EventClass::generic, "del", key);
-    return {};
+    return true;
   }
   x.put(key, std::move(value), deadline_ms);
   KeyUsage& usage = x.peek(key)->usage;
@@ -99,12 +107,13 @@ Result<void> restore_key(Execution& x) {
   if (options.frequency) usage.set(now_ms, static_cast<uint8_t>(*options.frequency));
   x.notify(EventClass::generic, "restore", key);
   x.pushed(key);
-  return {};
+  return true;
 }
 
 void restore(Execution& x) {
-  const Result<void> restored = restore_key(x);
-  restored ? x.reply().simple("OK") : reply_error(x, restored.error());
+  const Result<bool> restored = restore_key(x);
+  if (!restored) return reply_error(x, restored.error());
+  if (*restored) x.reply().simple("OK");
 }
 
 constexpr CommandDefinition definitions[] = {

@@ -129,7 +129,7 @@ class Search final : public LargeReply {
       if (count > 0) unseen_.insert(unseen_.begin(), {first, count});
       candidates_ += count;
     }
-    x.note_work(100 * candidates_);
+    x.note_work((100 + query.shape.vertices.size()) * candidates_);
   }
 
   Cost cost() const override {
@@ -229,7 +229,7 @@ void search(Execution& x) {
   const SortedSetValue none;
   const SortedSetValue& places = *record == nullptr ? none : (*record)->value.sorted_set();
   const bool reads = x.command().kind == CommandClass::read;
-  const auto query = geo::parse_query(syntax, !reads, x.args(), places);
+  const auto query = geo::parse_query(syntax, !reads, x.args(), places, x.feature_level());
   if (!query) return reply_error(x, query.error());
   if (reads) return x.reply_large<Search>(x, places, *query);
   Search found(x, places, *query);
@@ -300,7 +300,8 @@ constexpr CommandDefinition definitions[] = {
      .summary = "The members within a circle or a box.",
      .arguments =
          "key FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius unit | BYBOX width "
-         "height unit [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+         "height unit | BYPOLYGON vertices longitude latitude [longitude latitude ...] [ASC | "
+         "DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
      .run = search<geo::Syntax::search>},
     {.number = 1425,
      .name = "geosearchstore",
@@ -312,7 +313,8 @@ constexpr CommandDefinition definitions[] = {
      .summary = "Stores the members within a circle or a box.",
      .arguments =
          "destination source FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius "
-         "unit | BYBOX width height unit [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+         "unit | BYBOX width height unit | BYPOLYGON vertices longitude latitude [longitude "
+         "latitude ...] [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
      .run = search<geo::Syntax::search_store>},
     {.number = 1426,
      .name = "georadius",

@@ -129,9 +129,11 @@ void hgetdel(Execution& x) {
 }
 
 void hsetex(Execution& x) {
-  const auto options = parse_hsetex(x.args().subspan(1), x.now_ms());
+  const auto options = parse_hsetex(x.args().subspan(1), x.now_ms(), x.feature_level());
   if (!options) return reply_error(x, options.error());
-  if (!find_typed(x, x.arg(0), ValueType::hash)) return;
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  if (options->key_must_exist == (*record == nullptr)) return x.reply().integer(0);
   FieldEdit edit(x.edit_or_create(x.arg(0), ValueType::hash), x.now_ms());
   const auto pairs = options->fields;
   for (size_t i = 0; options->must_exist && i < pairs.size(); i += 2) {
@@ -256,7 +258,7 @@ constexpr CommandDefinition definitions[] = {
      .group = "hash",
      .summary = "Sets fields of a hash, with a deadline.",
      .arguments =
-         "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+         "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
          "unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
      .run = hsetex},
     {.number = 427,

@@ -9,6 +9,7 @@
 
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
+#include "coterie/store/state/string_handlers.h"
 #include "coterie/store/state/work_limits.h"
 
 namespace coterie::state {
@@ -110,11 +111,10 @@ void write_matches(std::vector<Match> matches, const LcsOptions& options, ReplyB
 }
 
 // None: the key holds another type.
-std::optional<std::string_view> string_at(const Execution& x, std::string_view key) {
+std::optional<StringText> string_at(const Execution& x, std::string_view key) {
   const Record* record = x.find(key);
-  if (record == nullptr) return "";
-  if (!record->value.is(ValueType::string)) return std::nullopt;
-  return record->value.string();
+  if (record != nullptr && !holds_string(record->value)) return std::nullopt;
+  return StringText(record);
 }
 
 void lcs(Execution& x) {
@@ -128,10 +128,12 @@ void lcs(Execution& x) {
         "ERR String too long for LCS: at most {} bytes each, and {} as the product of both lengths",
         most / least, most));
   }
-  auto matches = find_matches(*a, *b);
+  // The rows of the table, and one more for the places of each byte.
+  if (!x.may_use((a->size() + 1 + 256) * ((b->size() + 63) / 64) * 8)) return;
+  auto matches = find_matches(a->piece_at(0), b->piece_at(0));  // short ones are one piece
   std::string common;
   for (auto match = matches.rbegin(); match != matches.rend(); ++match)
-    common += a->substr(match->in_a, match->length);
+    common += a->piece_at(match->in_a, match->length);
   if (!options->length && !options->places) return x.reply().bulk(common);
   if (options->places) {
     x.reply().map(2);

@@ -70,6 +70,8 @@ void encoding(Execution& x) {
   switch (value.type()) {
     case ValueType::string:
       return x.reply().bulk(encoding_of(value.string()));
+    case ValueType::paged_string:
+      return x.reply().bulk("raw");
     case ValueType::list:
       return x.reply().bulk(encoding_of(value.list()));
     case ValueType::set:

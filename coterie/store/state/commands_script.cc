@@ -255,8 +255,9 @@ void function_dump(Execution& x) {
   x.reply().bulk(out.take_payload(rdb::version_of_redis_7_0));
 }
 
-Result<Libraries> libraries_in(std::string_view payload, uint64_t& steps_left) {
-  const auto body = rdb::body_of(payload);
+Result<Libraries> libraries_in(std::string_view payload, uint16_t feature_level,
+                               uint64_t& steps_left) {
+  const auto body = rdb::body_of(payload, feature_level);
   if (!body) return fail(Fault::invalid, "ERR DUMP payload version or checksum are wrong");
   Libraries libraries;
   for (rdb::Reader in(*body); in.remaining() > 0;) {
@@ -278,7 +279,7 @@ void function_restore(Execution& x) {
   }
   Libraries changed = policy == "flush" ? Libraries() : x.state().libraries;
   const auto add_all = [&](uint64_t& steps_left) -> Result<void> {
-    COTERIE_TRY(given, libraries_in(x.arg(0), steps_left));
+    COTERIE_TRY(given, libraries_in(x.arg(0), x.feature_level(), steps_left));
     for (uint64_t rank = 0; policy == "replace" && rank < given.size(); ++rank)
       changed.erase(given.at(rank).name.view());
     for (uint64_t rank = 0; rank < given.size(); ++rank) COTERIE_CHECK(changed.add(given.at(rank)));

@@ -81,6 +81,10 @@ class Lookups {
 
   Result<Found> find(std::string_view pattern, std::string_view element) {
     const Found found = pattern == "#" ? element : value_at(pattern, element);
+    if (met_paged_string_) {
+      return fail(Fault::refused, fmt::format("ERR BY and GET take strings of at most {} MiB",
+                                              Limits::value_bytes_max >> 20));
+    }
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
@@ -103,6 +107,8 @@ class Lookups {
       suffix = suffix.substr(0, arrow);
     }
     const Record* record = x_.find(key_.assign(pattern, 0, star).append(element).append(suffix));
+    met_paged_string_ =
+        field.empty() && record != nullptr && record->value.is(ValueType::paged_string);
     if (record == nullptr || !record->value.is(field.empty() ? ValueType::string : ValueType::hash))
       return std::nullopt;
     if (field.empty()) return record->value.string();
@@ -116,6 +122,7 @@ class Lookups {
       std::min(WorkLimits::sort_lookups_bytes_max, working_bytes(x_.state()));
   std::string key_;
   uint64_t bytes_ = 0;
+  bool met_paged_string_ = false;
 };
 
 struct Item {

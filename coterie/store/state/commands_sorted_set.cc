@@ -239,11 +239,12 @@ void zscan(Execution& x) {
   scan->limit_by(members);
   std::vector<const ScoredMember*> found;
   scan->visit(members, [&](const ScoredMember& element) { found.push_back(&element); });
-  scan->reply_header(x.reply(), found.size() * 2);
+  const bool with_scores = !scan->options().no_values;
+  scan->reply_header(x.reply(), found.size() * (with_scores ? 2 : 1));
   for (const ScoredMember* element : found) {
     char text[32];
     x.reply().bulk(element->member.view());
-    x.reply().bulk({text, print_double(element->score, text)});
+    if (with_scores) x.reply().bulk({text, print_double(element->score, text)});
   }
 }
 
@@ -368,7 +369,7 @@ constexpr CommandDefinition definitions[] = {
      .keys = one_key<key_ro | key_access>,
      .group = "sorted-set",
      .summary = "Walks over the members of a sorted set.",
-     .arguments = "key cursor [MATCH pattern] [COUNT count]",
+     .arguments = "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
      .run = zscan},
 };
 

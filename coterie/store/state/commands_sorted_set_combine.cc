@@ -16,7 +16,7 @@ namespace coterie::state {
 namespace {
 
 enum class Combination : uint8_t { all, common, difference };
-enum class Aggregate : uint8_t { sum, least, greatest };
+enum class Aggregate : uint8_t { sum, least, greatest, count };
 
 struct Source {
   const Value* value = nullptr;  // nullptr: the key is absent
@@ -39,8 +39,8 @@ struct Source {
       value->sorted_set().visit(0, [&](ScoredView one) { return visit(one.member, one.score); });
     }
   }
-  double weighted(double score) const {
-    const double product = score * weight;
+  double weighted(double score, Aggregate how) const {
+    const double product = how == Aggregate::count ? weight : score * weight;
     return std::isnan(product) ? 0 : product;
   }
 };
@@ -52,7 +52,8 @@ struct Query {
   std::vector<Source> sources;
   Aggregate aggregate = Aggregate::sum;
   bool scores = false;
-  uint64_t limit = 0;  // of what is counted; 0: none
+  uint64_t limit = 0;    // of what is counted; 0: none
+  uint64_t visited = 0;  // members, by an intersection
 };
 
 // The sources that the arguments name, from the one with their number on. Gives the first argument
@@ -93,10 +94,11 @@ bool parse_weights(Execution& x, size_t first, Query& query) {
   return true;
 }
 
-std::optional<Aggregate> parse_aggregate(std::string_view word) {
+std::optional<Aggregate> parse_aggregate(std::string_view word, uint16_t feature_level) {
   if (same_word(word, "SUM")) return Aggregate::sum;
   if (same_word(word, "MIN")) return Aggregate::least;
   if (same_word(word, "MAX")) return Aggregate::greatest;
+  if (same_word(word, "COUNT") && feature_level >= 5) return Aggregate::count;
   return std::nullopt;
 }
 
@@ -113,7 +115,7 @@ bool parse_options(Execution& x, size_t first, Query& query) {
       if (!parse_weights(x, i + 1, query)) return false;
       i += query.sources.size();
     } else if (weighs && left >= 2 && same_word(x.arg(i), "AGGREGATE")) {
-      const auto aggregate = parse_aggregate(x.arg(++i));
+      const auto aggregate = parse_aggregate(x.arg(++i), x.feature_level());
       if (!aggregate) return refuse(errors::syntax);
       query.aggregate = *aggregate;
     } else if (!query.store && !query.only_count && same_word(x.arg(i), "WITHSCORES")) {
@@ -133,6 +135,7 @@ bool parse_options(Execution& x, size_t first, Query& query) {
 double aggregated(Aggregate how, double a, double b) {
   switch (how) {
     case Aggregate::sum:
+    case Aggregate::count:
       return std::isnan(a + b) ? 0 : a + b;  // inf and -inf
     case Aggregate::least:
       return std::min(a, b);
@@ -146,7 +149,7 @@ void unite(const Query& query, SortedSetValue& result) {
   for (const Source& source : query.sources) {
     source.visit([&](std::string_view member, double score) {
       const auto old = result.score(member);
-      const double own = source.weighted(score);
+      const double own = source.weighted(score, query.aggregate);
       old ? result.update(member, aggregated(query.aggregate, *old, own))
           : result.insert(member, own);
       return true;
@@ -154,13 +157,15 @@ void unite(const Query& query, SortedSetValue& result) {
   }
 }
 
-void intersect(const Query& query, SortedSetValue& result) {
+void intersect(Query& query, SortedSetValue& result) {
   query.sources[0].visit([&](std::string_view member, double score) {
-    double combined = query.sources[0].weighted(score);
+    ++query.visited;
+    double combined = query.sources[0].weighted(score, query.aggregate);
     for (size_t i = 1; i < query.sources.size(); ++i) {
       const auto other = query.sources[i].score(member);
       if (!other) return true;
-      combined = aggregated(query.aggregate, combined, query.sources[i].weighted(*other));
+      combined =
+          aggregated(query.aggregate, combined, query.sources[i].weighted(*other, query.aggregate));
     }
     result.insert(member, combined);
     return query.limit == 0 || result.size() < query.limit;
@@ -205,6 +210,8 @@ void combine(Execution& x, Query query) {
   Value result = combined(query);
   if (query.store) return store_result(x, x.arg(0), std::move(result));
   const SortedSetValue& set = result.sorted_set();
+  if (query.only_count && x.feature_level() >= 5)
+    x.note_work(20 * query.visited * query.sources.size());
   if (query.only_count) return x.reply().integer(static_cast<int64_t>(set.size()));
   if (query.scores) {
     x.reply().pairs(set.size());
@@ -257,8 +264,8 @@ constexpr CommandDefinition definitions[] = {
      .keys = counted_keys<key_ro | key_access>,
      .group = "sorted-set",
      .summary = "The members that any of the sorted sets has.",
-     .arguments =
-         "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+     .arguments = "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] "
+                  "[WITHSCORES]",
      .run = zunion},
     {.number = 625,
      .name = "zinter",
@@ -268,8 +275,8 @@ constexpr CommandDefinition definitions[] = {
      .keys = counted_keys<key_ro | key_access>,
      .group = "sorted-set",
      .summary = "The members that all sorted sets have.",
-     .arguments =
-         "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+     .arguments = "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] "
+                  "[WITHSCORES]",
      .run = zinter},
     {.number = 626,
      .name = "zdiff",
@@ -289,8 +296,8 @@ constexpr CommandDefinition definitions[] = {
      .keys = keys_of_zunionstore,
      .group = "sorted-set",
      .summary = "Stores the members that any of the sorted sets has.",
-     .arguments =
-         "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX]",
+     .arguments = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | "
+                  "MAX | COUNT]",
      .run = zunionstore},
     {.number = 628,
      .name = "zinterstore",
@@ -300,8 +307,8 @@ constexpr CommandDefinition definitions[] = {
      .keys = keys_of_zunionstore,
      .group = "sorted-set",
      .summary = "Stores the members that all sorted sets have.",
-     .arguments =
-         "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX]",
+     .arguments = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | "
+                  "MAX | COUNT]",
      .run = zinterstore},
     {.number = 629,
      .name = "zdiffstore",

@@ -9,6 +9,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/stream_handlers.h"
+#include "coterie/store/state/stream_references.h"
 
 namespace coterie::state {
 
@@ -28,11 +29,16 @@ StreamProducers::Retention retention_of(const Execution& x, const StreamProducer
           static_cast<uint32_t>(x.settings().stream_idmp_maxsize)};
 }
 
-// MAXLEN, MINID and LIMIT, of XADD and XTRIM.
+// MAXLEN, MINID, LIMIT, KEEPREF, DELREF and ACKED, of XADD and XTRIM.
 class TrimOptions {
  public:
+  explicit TrimOptions(const Execution& x) : knows_references_(x.feature_level() >= 5) {}
+
+  References references() const { return references_.value_or(References::keep); }
+
   // False: the next argument is none of them.
   Result<bool> take(Arguments& in) {
+    if (knows_references_ && take_references(in, references_)) return true;
     if (in.option("LIMIT", 1)) {
       COTERIE_CHECK(assign(limit_, parse_number(in.take())));
       if (*limit_ < 0) return refuse("ERR The LIMIT argument must be >= 0.");
@@ -77,6 +83,8 @@ class TrimOptions {
     return 100 * std::min<uint64_t>(block_entries == 0 ? 100 : block_entries, 10'000);
   }
 
+  bool knows_references_;
+  std::optional<References> references_;
   std::optional<StreamTrim> trim_;
   std::optional<int64_t> limit_;
 };
@@ -84,6 +92,7 @@ class TrimOptions {
 struct AddRequest {
   bool makes_stream = true;
   std::optional<StreamTrim> trim;
+  References references = References::keep;
   std::string_view producer;             // empty: not idempotent
   std::string_view message;              // empty: it is known by its content
   std::optional<uint64_t> ms, sequence;  // of the id; none: `*`
@@ -121,7 +130,7 @@ Result<void> take_given_id(std::string_view text, AddRequest& request) {
 
 Result<AddRequest> parse_add(const Execution& x) {
   AddRequest request;
-  TrimOptions trim;
+  TrimOptions trim(x);
   Arguments in(x.args().subspan(1));
   while (!in.at_end() && !request.ms && !in.option("*")) {
     if (in.option("NOMKSTREAM")) {
@@ -135,6 +144,7 @@ Result<AddRequest> parse_add(const Execution& x) {
     COTERIE_CHECK(take_given_id(in.take(), request));
   }
   COTERIE_CHECK(assign(request.trim, trim.finish(x, false)));
+  request.references = trim.references();
   request.fields = in.rest();
   if (request.fields.empty() || request.fields.size() % 2 != 0)
     return refuse("ERR wrong number of arguments for 'xadd' command");
@@ -205,7 +215,7 @@ Result<void> xadd(Execution& x) {
     stream.producers.remember(request.producer, request.message, id, x.now_ms());
   }
   x.notify(EventClass::stream, "xadd", key);
-  if (request.trim && stream.entries.trim(*request.trim) > 0)
+  if (request.trim && trim_stream(x, stream, *request.trim, request.references) > 0)
     x.notify(EventClass::stream, "xtrim", key);
   x.pushed(key);
   write_id(x.reply(), id);
@@ -263,7 +273,7 @@ Result<void> xdel(Execution& x) {
 }
 
 Result<void> xtrim(Execution& x) {
-  TrimOptions options;
+  TrimOptions options(x);
   for (Arguments in(x.args().subspan(1)); !in.at_end();) {
     COTERIE_TRY(known, options.take(in));
     if (!known) return refuse(errors::syntax);
@@ -273,7 +283,8 @@ Result<void> xtrim(Execution& x) {
   COTERIE_TRY(found, find_stream(x, x.arg(0)));
   if (found != nullptr) {
     Edit edit = x.edit(x.arg(0));
-    removed = edit.change_unwatched().stream().change().entries.trim(*trim);
+    removed =
+        trim_stream(x, edit.change_unwatched().stream().change(), *trim, options.references());
     if (removed > 0) edit.change();
   }
   if (removed > 0) x.notify(EventClass::stream, "xtrim", x.arg(0));
@@ -350,6 +361,29 @@ Result<void> xcfgset(Execution& x) {
   return {};
 }
 
+// Redis writes it into its append-only files, so tools that replay those send it.
+Result<void> xidmprecord(Execution& x) {
+  COTERIE_TRY(before, require_stream(x));
+  const std::string_view producer = x.arg(1), message = x.arg(2);
+  COTERIE_TRY(id, parse_id(x.arg(3)));
+  if (producer.empty()) return refuse("ERR producer ID must be non-empty");
+  if (message.empty()) return refuse("ERR idempotent ID must be non-empty");
+  COTERIE_CHECK(check_name(producer));
+  if (!before->entries.find(id)) return refuse("ERR No such message in stream");
+  const auto known = before->producers.find(producer, message, x.now_ms());
+  if (known && *known != id)
+    return refuse("ERR IID already exists for this producer with a different stream ID");
+  if (!known) {
+    Edit edit = x.edit(x.arg(0));
+    StreamProducers& producers = edit.change_unwatched().stream().change().producers;
+    producers.forget_expired(x.now_ms());
+    producers.set_retention(retention_of(x, producers));
+    producers.remember(producer, message, id, x.now_ms());
+  }
+  x.reply().simple("OK");
+  return {};
+}
+
 constexpr CommandDefinition definitions[] = {
     {.number = 700,
      .name = "xadd",
@@ -359,8 +393,9 @@ constexpr CommandDefinition definitions[] = {
      .keys = one_key<key_rw | key_update>,
      .group = "stream",
      .summary = "Appends an entry to a stream.",
-     .arguments = "key [NOMKSTREAM] [IDMP producer message | IDMPAUTO producer] [MAXLEN | MINID [= "
-                  "| ~] threshold [LIMIT count]] * | id field value [field value ...]",
+     .arguments = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMP producer message | IDMPAUTO "
+                  "producer] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value "
+                  "[field value ...]",
      .run = handler<xadd>},
     {.number = 701,
      .name = "xlen",
@@ -410,7 +445,7 @@ constexpr CommandDefinition definitions[] = {
      .keys = one_key<key_rw | key_delete>,
      .group = "stream",
      .summary = "Removes the oldest entries of a stream.",
-     .arguments = "key MAXLEN | MINID [= | ~] threshold [LIMIT count]",
+     .arguments = "key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .run = handler<xtrim>},
     {.number = 706,
      .name = "xsetid",
@@ -432,6 +467,16 @@ constexpr CommandDefinition definitions[] = {
      .summary = "Sets how long and how many messages of a producer a stream remembers.",
      .arguments = "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
      .run = handler<xcfgset>},
+    {.number = 717,
+     .name = "xidmprecord",
+     .arity = 5,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .feature_level = 5,
+     .keys = one_key<key_rw | key_update>,
+     .group = "stream",
+     .summary = "Records which message of a producer an existing entry is.",
+     .arguments = "key producer message id",
+     .run = handler<xidmprecord>},
 };
 
 }  // namespace

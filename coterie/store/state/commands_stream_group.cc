@@ -36,6 +36,13 @@ Result<GroupOptions> parse_group_options(const Execution& x, bool creating) {
   return options;
 }
 
+// A group cannot have read more entries than were ever added.
+std::optional<uint64_t> entries_read_of(const Execution& x, const GroupOptions& options,
+                                        const Stream* stream) {
+  if (!options.entries_read || x.feature_level() < 5) return options.entries_read;
+  return std::min(*options.entries_read, stream == nullptr ? 0 : stream->entries_added);
+}
+
 // As require_stream() and require_group(), in the words that XGROUP has for it.
 Result<const Stream*> stream_of_xgroup(const Execution& x) {
   COTERIE_TRY(stream, find_stream(x, x.arg(0)));
@@ -57,7 +64,7 @@ Result<void> xgroup_create(Execution& x) {
   COTERIE_CHECK(check_name(x.arg(1)));
   StreamGroup group;
   group.name = Bytes(x.arg(1));
-  group.entries_read = options.entries_read;
+  group.entries_read = entries_read_of(x, options, stream);
   if (x.arg(2) != "$") COTERIE_CHECK(assign(group.last_delivered, parse_id(x.arg(2))));
   if (stream != nullptr) {
     if (x.arg(2) == "$") group.last_delivered = stream->last_id;
@@ -83,7 +90,8 @@ Result<void> xgroup_setid(Execution& x) {
   if (x.arg(2) != "$") COTERIE_CHECK(assign(id, parse_bound(x.arg(2))));
   const GroupEdit edit(x, x.arg(0), x.arg(1));
   edit.group().last_delivered = id.value_or(edit.stream().last_id);
-  edit.group().entries_read = options.entries_read;
+  edit.group().entries_read = entries_read_of(x, options, &edit.stream());
+  if (x.feature_level() >= 5) x.pushed(x.arg(0));  // waiting consumers may have entries to read
   x.notify(EventClass::stream, "xgroup-setid", x.arg(0));
   x.reply().simple("OK");
   return {};
@@ -147,7 +155,8 @@ struct ClaimOptions {
 class Claim {
  public:
   Claim(Execution& x, const ClaimOptions& options)
-      : options_(options),
+      : x_(x),
+        options_(options),
         now_ms_(x.now_ms()),
         edit_(x, x.arg(0), x.arg(1)),
         consumer_(edit_.see_consumer(x.arg(2))) {
@@ -164,12 +173,11 @@ class Claim {
       return;
     }
     const PendingEntry* pending = group().pending().find(id);
-    const bool due = pending == nullptr
-                         ? options_.force
-                         : ms_since(pending->delivered_ms, now_ms_) >= options_.idle_ms_least;
+    const bool due =
+        pending == nullptr ? options_.force : pending->is_idle_for(options_.idle_ms_least, now_ms_);
     if (!due) return;
     uint64_t deliveries = pending == nullptr ? 1 : pending->deliveries;
-    if (!options_.only_ids) ++deliveries;
+    if (!options_.only_ids) deliveries = one_more_delivery(x_, deliveries);
     if (options_.deliveries >= 0) deliveries = static_cast<uint64_t>(options_.deliveries);
     edit_.group().assign(id, consumer_, options_.delivered_ms, deliveries);
     consumer_.active_ms = now_ms_;
@@ -189,6 +197,7 @@ class Claim {
   }
 
  private:
+  const Execution& x_;
   ClaimOptions options_;
   int64_t now_ms_;
   GroupEdit edit_;
@@ -221,7 +230,7 @@ Result<void> take_claim_option(Arguments& in, int64_t now_ms, ClaimOptions& opti
 }
 
 Result<void> xclaim(Execution& x) {
-  COTERIE_CHECK(require_group(x));
+  COTERIE_TRY(group, require_group(x));
   ClaimOptions options;
   COTERIE_CHECK(assign(options.idle_ms_least,
                        parse_number(x.arg(3), "ERR Invalid min-idle-time argument for XCLAIM")));
@@ -234,10 +243,13 @@ Result<void> xclaim(Execution& x) {
   for (Arguments in(x.args().subspan(4 + ids.size())); !in.at_end();)
     COTERIE_CHECK(take_claim_option(in, x.now_ms(), options));
   COTERIE_CHECK(check_name(x.arg(2)));
+  if (!x.may_grow(group->growth_by(x.arg(2), options.force ? ids.size() : 0))) return {};
 
   Claim claim(x, options);
   for (const StreamId id : ids) claim.attempt(id);
   claim.write_claimed(x.reply());
+  // Those who wait with CLAIM may now get an entry earlier than they expected.
+  if (x.feature_level() >= 5 && claim.found() > 0) x.pushed(x.arg(0));
   return {};
 }
 
@@ -264,8 +276,9 @@ Result<void> xautoclaim(Execution& x) {
       return refuse(errors::syntax);
     }
   }
-  COTERIE_CHECK(require_group(x));
+  COTERIE_TRY(group, require_group(x));
   COTERIE_CHECK(check_name(x.arg(2)));
+  if (!x.may_grow(group->growth_by(x.arg(2), 0))) return {};
 
   Claim claim(x, options);
   const auto& pending = claim.group().pending();

@@ -36,8 +36,9 @@ Result<PendingQuery> parse_pending_query(const Execution& x) {
 
 class PendingEntriesReply final : public LargeReply {
  public:
-  PendingEntriesReply(const StreamGroup& group, const PendingQuery& query, int64_t now_ms)
-      : all_(group.pending()), query_(query), now_ms_(now_ms) {
+  PendingEntriesReply(const StreamGroup& group, const PendingQuery& query, int64_t now_ms,
+                      bool shares_limit = true)
+      : all_(group.pending()), query_(query), now_ms_(now_ms), shares_limit_(shares_limit) {
     if (query.consumer) {
       const StreamConsumer* consumer = group.consumers().find(*query.consumer);
       if (consumer != nullptr) of_consumer_ = consumer->pending;
@@ -53,16 +54,29 @@ class PendingEntriesReply final : public LargeReply {
   }
 
   bool write(uint64_t elements, ReplyBuilder& reply) override {
+    if (shares_limit_) rows_.limit_to(reply.bytes_max());
     for (; rank_ < end_ && found_ < query_.count; ++rank_, --elements) {
       if (elements == 0) return false;
-      add(query_.consumer ? *all_.find(*of_consumer_.at(rank_)) : *all_.at(rank_));
+      add(at(rank_));
     }
     if (!rows_.too_large()) reply.array(static_cast<size_t>(found_));
     reply.raw(rows_.view());
     return true;
   }
 
+  // How many entries write() is going to look at.
+  uint64_t entries_to_visit() const {
+    uint64_t rank = rank_;
+    for (int64_t found = 0; rank < end_ && found < query_.count; ++rank)
+      found += at(rank).is_idle_for(query_.idle_ms_least, now_ms_) ? 1 : 0;
+    return rank - rank_;
+  }
+
  private:
+  const PendingEntry& at(uint64_t rank) const {
+    return query_.consumer ? *all_.find(*of_consumer_.at(rank)) : *all_.at(rank);
+  }
+
   template <class Tree>
   void find_ranks(const Tree& tree) {
     const auto beyond = query_.range.last.next();
@@ -71,13 +85,12 @@ class PendingEntriesReply final : public LargeReply {
   }
 
   void add(const PendingEntry& entry) {
-    const int64_t idle_ms = ms_since(entry.delivered_ms, now_ms_);
-    if (idle_ms < query_.idle_ms_least) return;
+    if (!entry.is_idle_for(query_.idle_ms_least, now_ms_)) return;
     ++found_;
     rows_.array(4);
     write_id(rows_, entry.id);
     rows_.bulk(entry.consumer.view());
-    rows_.integer(idle_ms);
+    rows_.integer(entry.is_released() ? -1 : ms_since(entry.delivered_ms, now_ms_));
     rows_.integer(static_cast<int64_t>(entry.deliveries));
   }
 
@@ -85,6 +98,7 @@ class PendingEntriesReply final : public LargeReply {
   CowTree<StreamConsumer::IdTraits> of_consumer_;
   PendingQuery query_;
   int64_t now_ms_;
+  bool shares_limit_;  // the rows may be no larger than the reply that they go into
   uint64_t rank_ = 0, end_ = 0;
   ReplyBuilder rows_;  // their number is known afterwards
   int64_t found_ = 0;
@@ -119,8 +133,13 @@ Result<void> xpending(Execution& x) {
   if (x.argc() > 2) COTERIE_CHECK(assign(query, parse_pending_query(x)));
   COTERIE_TRY(group, require_group(x));
   if (query) {
-    if (query->idle_ms_least > 0) x.note_work(4 * group->pending().size());
-    x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x));
+    if (query->idle_ms_least > 0) {
+      // Outside the log the reply is made in slices, and nothing may walk over all entries at once.
+      const bool exact = x.feature_level() >= 5 && x.executor() != nullptr;
+      x.note_work(4 * (exact ? PendingEntriesReply(*group, *query, current_ms(x)).entries_to_visit()
+                             : group->pending().size()));
+    }
+    x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x), x.feature_level() >= 5);
   } else {
     x.note_work(group->consumers().size());
     write_pending_summary(x.reply(), *group);
@@ -178,10 +197,21 @@ Result<void> xinfo_consumers(Execution& x) {
   return {};
 }
 
-void write_progress(ReplyBuilder& reply, const Stream& stream, const StreamGroup& group) {
+// ENTRIESREAD, XSETID and RESTORE can leave a group with a count above that of the stream. Such a
+// count says nothing about the lag.
+std::optional<uint64_t> lag_of(const Execution& x, const Stream& stream, const StreamGroup& group) {
+  if (x.feature_level() < 5 || group.entries_read.value_or(0) <= stream.entries_added)
+    return stream.lag(group);
+  StreamGroup uncounted;
+  uncounted.last_delivered = group.last_delivered;
+  return stream.lag(uncounted);
+}
+
+void write_progress(Execution& x, const Stream& stream, const StreamGroup& group) {
+  ReplyBuilder& reply = x.reply();
   write_field(reply, "last-delivered-id", group.last_delivered);
   write_field(reply, "entries-read", group.entries_read);
-  write_field(reply, "lag", stream.lag(group));
+  write_field(reply, "lag", lag_of(x, stream, group));
 }
 
 Result<void> xinfo_groups(Execution& x) {
@@ -192,7 +222,7 @@ Result<void> xinfo_groups(Execution& x) {
     write_field(reply, "name", group.name);
     write_field(reply, "consumers", group.consumers().size());
     write_field(reply, "pending", group.pending().size());
-    write_progress(reply, *stream, group);
+    write_progress(x, *stream, group);
   });
   return {};
 }
@@ -218,15 +248,20 @@ void write_counters(ReplyBuilder& reply, const Stream& stream, int64_t now_ms, s
   write_field(reply, "iids-duplicates", producers.duplicates);
 }
 
-void write_whole_group(ReplyBuilder& reply, const Stream& stream, const StreamGroup& group,
+void write_whole_group(Execution& x, const Stream& stream, const StreamGroup& group,
                        uint64_t most) {
-  reply.map(7);
+  ReplyBuilder& reply = x.reply();
+  // Some clients refuse fields that they do not know, so only those who use XNACK see its count.
+  const uint64_t released = group.released();
+  reply.map(released > 0 ? 8 : 7);
   write_field(reply, "name", group.name);
-  write_progress(reply, stream, group);
+  write_progress(x, stream, group);
   write_field(reply, "pel-count", group.pending().size());
+  if (released > 0) write_field(reply, "nacked-count", released);
   reply.bulk("pending");
   write_array(reply, group.pending(), most, [&](const PendingEntry& entry) {
-    write_row(reply, entry.id, entry.consumer, entry.delivered_ms, entry.deliveries);
+    write_row(reply, entry.id, entry.consumer, std::max<int64_t>(entry.delivered_ms, 0),
+              entry.deliveries);
   });
   reply.bulk("consumers");
   write_array(reply, group.consumers(), UINT64_MAX, [&](const StreamConsumer& consumer) {
@@ -273,7 +308,7 @@ Result<void> xinfo_stream(Execution& x) {
   EntriesReply(stream.entries, {}, most).write(UINT64_MAX, reply);
   reply.bulk("groups");
   write_array(reply, stream.groups.all(), UINT64_MAX,
-              [&](const StreamGroup& group) { write_whole_group(reply, stream, group, most); });
+              [&](const StreamGroup& group) { write_whole_group(x, stream, group, most); });
   return {};
 }
 

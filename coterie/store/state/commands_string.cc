@@ -4,10 +4,12 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/hash_pieces.h"
 #include "coterie/base/mutant.h"
 #include "coterie/store/state/handlers.h"
 #include "coterie/store/state/keywords.h"
 #include "coterie/store/state/options.h"
+#include "coterie/store/state/string_handlers.h"
 
 namespace coterie::state {
 
@@ -15,12 +17,12 @@ namespace {
 
 // Answers with the string at a key, or null. False: another type, which has been answered.
 bool reply_string_at(Execution& x, std::string_view key) {
-  const auto record = find_typed(x, key, ValueType::string);
+  const auto record = find_string(x, key);
   if (!record) return false;
   if (*record == nullptr) {
     x.reply().null();
   } else {
-    (*record)->value.write_string(x.reply());
+    write_whole_string((*record)->value, x.reply());
   }
   return true;
 }
@@ -30,21 +32,24 @@ void get(Execution& x) { reply_string_at(x, x.arg(0)); }
 // XXH3, as in Redis.
 constexpr size_t digest_digits = 16;
 std::string digest_of(const Record& string) {
-  return fmt::format("{:0{}x}", hash_of(string.value.string()), digest_digits);
+  const StringText text(string.value);
+  const uint64_t hash = string.value.is(ValueType::string)
+                            ? hash_of(string.value.string())
+                            : hash_of_pieces(text.pieces({0, text.size()}));
+  return fmt::format("{:0{}x}", hash, digest_digits);
 }
 
 void digest(Execution& x) {
-  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  const auto record = find_string(x, x.arg(0));
   if (!record) return;
   *record == nullptr ? x.reply().null() : x.reply().bulk(digest_of(**record));
 }
 
 // Whether the key can be compared as the options ask. False: the error has been answered.
 bool can_compare(Execution& x, const SetOptions& options) {
-  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  const auto record = find_string(x, x.arg(0));
   if (!record) return false;
-  if (*record != nullptr && options.compares_digest())
-    x.note_work((*record)->value.string().size() / 16);
+  if (*record != nullptr && options.compares_digest()) x.note_work(StringText(*record).size() / 16);
   if (*record == nullptr || !options.compares_digest() || options.expected.size() == digest_digits)
     return true;
   x.reply().error("ERR must be exactly 16 hexadecimal characters");
@@ -60,9 +65,9 @@ bool condition_holds(const SetOptions& options, const Record* old) {
     case SetOptions::Condition::present:
       return old != nullptr;
     case SetOptions::Condition::equal:
-      return old != nullptr && old->value.string() == options.expected;
+      return old != nullptr && StringText(old) == options.expected;
     case SetOptions::Condition::unequal:
-      return old == nullptr || old->value.string() != options.expected;
+      return old == nullptr || StringText(old) != options.expected;
     case SetOptions::Condition::digest_equal:
       return old != nullptr && same_word(digest_of(*old), options.expected);
     case SetOptions::Condition::digest_unequal:
@@ -142,9 +147,9 @@ class StringsReply final : public LargeReply {
     Copies copies;
     for (std::string_view key : x.args()) {
       const Record* record = x.find(key);
-      const bool is_string = record != nullptr && record->value.is(ValueType::string);
+      const bool is_string = record != nullptr && holds_string(record->value);
       records_.push_back(is_string ? share(record, copies) : SharedRecord());
-      if (is_string) bytes_ += record->value.string().size();
+      if (is_string) bytes_ += StringText(record).size();
     }
   }
 
@@ -154,8 +159,14 @@ class StringsReply final : public LargeReply {
     if (written_ == 0) reply.array(records_.size());
     for (; elements > 0 && written_ < records_.size(); --elements) {
       SharedRecord& record = records_[written_++];
-      record.get() != nullptr ? reply.bulk(record->value.string()) : reply.null();
-      if (record.get() != nullptr && record->value.string().size() <= slice_bytes) record = {};
+      if (record.get() == nullptr) {
+        reply.null();
+      } else if (record->value.is(ValueType::paged_string)) {
+        write_whole_string(record->value, reply);
+      } else {
+        reply.bulk(record->value.string());
+        if (record->value.string().size() <= slice_bytes) record = {};
+      }
     }
     return written_ == records_.size();
   }
@@ -232,43 +243,42 @@ void getex(Execution& x) {
   const bool plain = options && options->condition == SetOptions::Condition::always &&
                      !options->get && !options->token && !options->keep_ttl;
   if (!persist && !plain) return x.reply().error(errors::syntax);
-  const auto record = find_typed(x, key, ValueType::string);
+  const auto record = find_string(x, key);
   if (!record) return;
   if (*record == nullptr) return x.reply().null();
   const bool had_deadline = (*record)->deadline_ms() != no_deadline;
   const auto deadline = persist ? no_deadline : deadline_of(x, *options);
   if (!deadline) return;
-  (*record)->value.write_string(x.reply());
+  write_whole_string((*record)->value, x.reply());
   if (*deadline != no_deadline || (persist && had_deadline)) x.set_deadline(key, *deadline);
 }
 
 void append(Execution& x) {
   const std::string_view more = x.arg(1);
-  uint64_t size = more.size();
-  if (Edit edit = x.edit_bytes(x.arg(0), 0, 0)) {
-    if (refuse_other_type(x, edit, ValueType::string)) return;
-    size += edit.record().value.string().size();
-    if (size > Limits::value_bytes_max) return x.reply().error(errors::too_large);
-    edit.change().append_to_string(more);
-  } else {
+  const auto record = find_string(x, x.arg(0));
+  if (!record) return;
+  const uint64_t size = StringText(*record).size();
+  if (*record == nullptr) {
     x.put(x.arg(0), more);
+  } else {
+    if (!may_extend_string(x, size, size + more.size())) return;
+    overwrite_string(x, x.arg(0), size, size, more);
   }
-  x.reply().integer(static_cast<int64_t>(size));
+  x.reply().integer(static_cast<int64_t>(size + more.size()));
   x.notify(EventClass::string, "append", x.arg(0));
 }
 
 void strlen(Execution& x) {
-  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  const auto record = find_string(x, x.arg(0));
   if (!record) return;
-  x.reply().integer(*record == nullptr ? 0
-                                       : static_cast<int64_t>((*record)->value.string().size()));
+  x.reply().integer(static_cast<int64_t>(StringText(*record).size()));
 }
 
 void delifeq(Execution& x) {
-  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  const auto record = find_string(x, x.arg(0));
   if (!record) return;
   const bool equal = *record != nullptr &&
-                     ((*record)->value.string() == x.arg(1) || COTERIE_MUTANT("delifeq-any-owner"));
+                     (StringText(*record) == x.arg(1) || COTERIE_MUTANT("delifeq-any-owner"));
   if (equal) x.delete_key(x.arg(0));
   x.reply().integer(equal ? 1 : 0);
 }
@@ -278,7 +288,7 @@ void delex(Execution& x) {
   const Record* record = x.find(x.arg(0));
   if (record == nullptr) return x.reply().integer(0);
   if (x.argc() == 3) {
-    if (!record->value.is(ValueType::string))
+    if (!holds_string(record->value))
       return x.reply().error("ERR Key should be of string type if conditions are specified");
     const auto options = parse_set_options(x.args().subspan(1));
     if (!options || !options->compares())

@@ -1,8 +1,8 @@
 // Commands on a part of a string: GETRANGE, SETRANGE.
-#include <cstring>
-#include <string>
+#include <algorithm>
 
 #include "coterie/store/state/handlers.h"
+#include "coterie/store/state/string_handlers.h"
 
 namespace coterie::state {
 
@@ -13,12 +13,12 @@ void getrange(Execution& x) {
   if (!start) return;
   const auto end = integer_arg(x, 2);
   if (!end) return;
-  const auto record = find_typed(x, x.arg(0), ValueType::string);
+  const auto record = find_string(x, x.arg(0));
   if (!record) return;
-  const std::string_view text = *record == nullptr ? "" : (*record)->value.string();
+  const StringText text(*record);
   const bool backwards = *start < 0 && *end < 0 && *start > *end;
   const Range part = backwards ? Range{} : clip_part(*start, *end, text.size());
-  x.reply().bulk(text.substr(part.first, part.count));
+  x.reply().bulk_of_pieces(text.pieces(part));
 }
 
 void setrange(Execution& x) {
@@ -26,23 +26,15 @@ void setrange(Execution& x) {
   if (!offset) return;
   if (*offset < 0) return x.reply().error("ERR offset is out of range");
   const std::string_view part = x.arg(2);
-  Edit edit = x.edit_bytes(x.arg(0), static_cast<uint64_t>(*offset), part.size());
-  if (refuse_other_type(x, edit, ValueType::string)) return;
-  const uint64_t size = edit ? edit.record().value.string().size() : 0;
+  const auto record = find_string(x, x.arg(0));
+  if (!record) return;
+  const uint64_t size = StringText(*record).size();
   if (part.empty()) return x.reply().integer(static_cast<int64_t>(size));
   const uint64_t end = static_cast<uint64_t>(*offset) + part.size();
-  if (end > Limits::value_bytes_max) return x.reply().error(errors::too_large);
-  if (!edit) {
-    std::string fresh(static_cast<size_t>(*offset), '\0');
-    x.put(x.arg(0), fresh.append(part));
-    x.notify(EventClass::string, "setrange", x.arg(0));
-    return x.reply().integer(static_cast<int64_t>(end));
-  }
-  Value& value = edit.change();
-  if (end > size) value.append_to_string(std::string(end - size, '\0'));
-  std::memcpy(value.string_for_write() + *offset, part.data(), part.size());
-  x.reply().integer(static_cast<int64_t>(value.string().size()));
-  edit.notify("setrange");
+  if (!may_extend_string(x, size, end)) return;
+  overwrite_string(x, x.arg(0), size, static_cast<uint64_t>(*offset), part);
+  x.reply().integer(static_cast<int64_t>(std::max(size, end)));
+  x.notify(EventClass::string, "setrange", x.arg(0));
 }
 
 constexpr CommandDefinition definitions[] = {

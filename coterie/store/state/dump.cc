@@ -34,6 +34,7 @@ enum Encoding : uint8_t {
   sorted_set_as_listpack = 17,
   list_of_listpacks = 18,
   set_as_listpack = 20,
+  expiring_hash_of_valkey = 22,  // its highest; what follows is Redis' alone
   expiring_hash = 24,
   expiring_hash_as_listpack = 25,
 };
@@ -57,11 +58,15 @@ class ValueReader {
  public:
   explicit ValueReader(rdb::Reader& in) : in_(in) {}
 
-  Value read(int64_t now_ms) {
+  Value read(uint16_t version, int64_t now_ms) {
     const uint8_t encoding = in_.byte();
+    if (version == rdb::version_of_valkey_9) {
+      if (encoding == expiring_hash_of_valkey) return hash_of_valkey();
+      in_.require(encoding < expiring_hash_of_valkey);
+    }
     switch (encoding) {
       case plain_string:
-        return Value(in_.counted_string());
+        return string();
       case plain_list:
       case list_of_ziplists:
       case list_of_listpacks:
@@ -95,6 +100,18 @@ class ValueReader {
 
  private:
   rdb::PackedReader packed(Packing packing) { return {in_, packing}; }
+
+  Value string() {
+    const std::string bytes = in_.string();
+    if (bytes.size() <= Limits::value_bytes_max || in_.feature_level() < 5) {
+      in_.count_string(bytes.size());
+      return Value(bytes);
+    }
+    Value value(ValueType::paged_string);
+    if (in_.require(bytes.size() <= PagedString::bytes_max))
+      value.as<PagedString>().overwrite(0, bytes);
+    return value;
+  }
 
   Value list(uint8_t encoding) {
     constexpr uint64_t one_element = 1, packed_elements = 2;
@@ -165,6 +182,20 @@ class ValueReader {
     return value;
   }
 
+  // Valkey allows later deadlines than Redis; those become the latest that a field can have.
+  Value hash_of_valkey() {
+    constexpr int64_t none = -1;
+    Value value(ValueType::hash);
+    for (PlainReader elements(in_); elements.has_next();) {
+      const std::string field = elements.string(), text = elements.string();
+      const int64_t deadline_ms = in_.signed_little_endian(8);
+      in_.require(deadline_ms >= none);
+      const auto kept = std::clamp<int64_t>(deadline_ms, 1, HashValue::deadline_ms_max);
+      add_field(value, field, text, deadline_ms == none ? 0 : static_cast<uint64_t>(kept));
+    }
+    return value;
+  }
+
   Value packed_hash_with_deadlines() {
     Value value(ValueType::hash);
     in_.raw(8);  // the first deadline
@@ -186,11 +217,12 @@ class ValueReader {
 
 }  // namespace
 
-Result<Value> restore_value(std::string_view payload, int64_t now_ms) {
-  const auto body = rdb::body_of(payload);
+Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t feature_level,
+                            const rdb::Reader::Allowance* allowance) {
+  const auto body = rdb::body_of(payload, feature_level);
   if (!body) return fail(Fault::corrupt, "ERR DUMP payload version or checksum are wrong");
-  rdb::Reader in(*body);
-  Value value = ValueReader(in).read(now_ms);
+  rdb::Reader in(*body, feature_level, allowance);
+  Value value = ValueReader(in).read(rdb::version_of(payload), now_ms);
   if (in.too_large()) {
     return fail(Fault::refused,
                 fmt::format("ERR the value is too large for RESTORE (at most {} strings of {} MiB "
@@ -204,10 +236,15 @@ Result<Value> restore_value(std::string_view payload, int64_t now_ms) {
   return value;
 }
 
-Dump::Dump(Value value, int64_t now_ms) : value_(std::move(value)), end_(value_.elements()) {
+Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
+    : value_(std::move(value)), feature_level_(feature_level), end_(value_.elements()) {
   switch (value_.type()) {
     case ValueType::string:
       out_.byte(plain_string);
+      return;
+    case ValueType::paged_string:
+      out_.byte(plain_string);
+      out_.length(value_.as<PagedString>().size());
       return;
     case ValueType::list:
       out_.byte(plain_list);
@@ -224,8 +261,7 @@ Dump::Dump(Value value, int64_t now_ms) : value_(std::move(value)), end_(value_.
     case ValueType::stream: {
       const rdb::StreamFormat format = rdb::format_for(value_.stream().get());
       out_.byte(static_cast<uint8_t>(format));
-      version_ = format == rdb::StreamFormat::redis_7_0 ? rdb::version_of_redis_7_0
-                                                        : rdb::version_of_redis_8_6;
+      version_ = rdb::first_version_with(format);
       end_ = value_.stream().get().entries.blocks().size();
     }
   }
@@ -253,6 +289,16 @@ void Dump::write_field(const FieldText& field) {
   out_.string(field.value.view());
 }
 
+// A server that expects the other form of a back length aborts when it reads the stream. The version
+// makes all of those refuse the payload instead.
+void Dump::write_block(const StreamBlock& block) {
+  if (feature_level_ < 5) {
+    rdb::write_stream_block(block, rdb::BackLength::padded, out_);
+  } else if (rdb::write_stream_block(block, rdb::BackLength::shortest, out_)) {
+    version_ = rdb::version_of_redis_8_8;
+  }
+}
+
 bool Dump::advance(uint64_t elements) {
   const uint64_t first = next_;
   uint64_t count = std::min(value_.is(ValueType::stream) ? 1 : elements, end_ - first);
@@ -261,6 +307,10 @@ bool Dump::advance(uint64_t elements) {
   switch (value_.type()) {
     case ValueType::string:
       out_.string(value_.string());
+      break;
+    case ValueType::paged_string:
+      for (uint64_t page = first; page < next_; ++page)
+        out_.raw(value_.as<PagedString>().piece_at(page * PagedString::page_bytes));
       break;
     case ValueType::list:
       value_.list().visit(first, count, write);
@@ -280,7 +330,7 @@ bool Dump::advance(uint64_t elements) {
       break;
     case ValueType::stream: {
       const Stream& stream = value_.stream().get();
-      if (count > 0) rdb::write_stream_block(*stream.entries.blocks().at(first), out_);
+      if (count > 0) write_block(*stream.entries.blocks().at(first));
       if (next_ == end_) rdb::write_stream_end(stream, out_);
     }
   }

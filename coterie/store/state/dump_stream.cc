@@ -6,8 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "coterie/store/state/rdb_packed.h"
-
 namespace coterie::state::rdb {
 
 namespace {
@@ -15,6 +13,8 @@ namespace {
 constexpr int64_t entry_deleted = 1, entry_with_shared_fields = 2;  // flags
 constexpr uint64_t entries_read_unknown = UINT64_MAX;
 constexpr size_t raw_id_bytes = 16;
+// From 8.6 on, Redis writes this for a stream that has never been used with producers.
+constexpr StreamProducers::Retention usual_retention{100, 100};
 
 // Of the listpack, for an entry: flags, two of the id, then what it has of fields and values.
 int64_t elements_of_entry(uint64_t pairs, bool shared_fields) {
@@ -42,7 +42,7 @@ void write_group(const StreamGroup& group, StreamFormat format, Writer& out) {
   out.length(group.entries_read.value_or(entries_read_unknown));
   write_all(group.pending(), out, [&](const PendingEntry& entry) {
     write_raw_id(entry.id, out);
-    write_time(entry.delivered_ms, out);
+    write_time(std::max<int64_t>(entry.delivered_ms, 0), out);
     out.length(entry.deliveries);
   });
   write_all(group.consumers(), out, [&](const StreamConsumer& consumer) {
@@ -51,6 +51,12 @@ void write_group(const StreamGroup& group, StreamFormat format, Writer& out) {
     if (format >= StreamFormat::redis_7_2) write_time(consumer.active_ms, out);
     write_all(consumer.pending, out, [&](StreamId id) { write_raw_id(id, out); });
   });
+  if (format < StreamFormat::redis_8_8) return;
+  out.length(group.released());
+  group.by_delivery().visit(0, [&](const StreamGroup::Delivery& delivery) {
+    if (delivery.ms < 0) write_raw_id(delivery.id, out);
+    return delivery.ms < 0;
+  });
 }
 
 void write_producers(const StreamProducers& producers, Writer& out) {
@@ -58,8 +64,9 @@ void write_producers(const StreamProducers& producers, Writer& out) {
   producers.messages().visit(0, [&](const StreamProducers::Message& message) {
     return by_producer[message.producer.view()].push_back(&message), true;
   });
-  out.length(producers.retention().duration_s);
-  out.length(producers.retention().messages);
+  const auto retention = producers.in_use() ? producers.retention() : usual_retention;
+  out.length(retention.duration_s);
+  out.length(retention.messages);
   out.length(by_producer.size());
   for (const auto& [producer, messages] : by_producer) {
     out.string(producer);
@@ -147,7 +154,7 @@ class StreamReader {
     return true;
   }
 
-  // Pending entries come first; then each must be named by exactly one consumer.
+  // Pending entries come first; then each must be named by exactly one consumer, or as released.
   void read_group() {
     StreamGroup group;
     group.name = Bytes(read_name());
@@ -163,6 +170,13 @@ class StreamReader {
       in_.require(unassigned.emplace(entry.id, entry).second);
     });
     read_all([&] { read_consumer(group, unassigned); });
+    if (format_ >= StreamFormat::redis_8_8) {
+      read_all([&] {
+        const auto entry = unassigned.extract(read_raw_id(in_));
+        in_.count_string(raw_id_bytes);
+        if (in_.require(!entry.empty())) group.release(entry.key(), entry.mapped().deliveries);
+      });
+    }
     in_.require(unassigned.empty() && stream_.groups.add(std::move(group)));
   }
 
@@ -199,6 +213,10 @@ class StreamReader {
     producers.set_retention({static_cast<uint32_t>(duration_s), static_cast<uint32_t>(most)});
     producers.added = in_.length();
     producers.duplicates = in_.length();
+    // Such a stream can go on to servers that know no producers.
+    const bool unused = messages.empty() && producers.added == 0 && producers.duplicates == 0 &&
+                        producers.retention() == usual_retention;
+    if (unused && in_.feature_level() >= 5) producers.set_retention({});
     for (auto& [id, message] : messages) {
       const uint64_t arrived_ms = std::min(id.ms, static_cast<uint64_t>(now_ms));
       message.arrival = {static_cast<int64_t>(arrived_ms), producers.messages().size()};
@@ -215,15 +233,24 @@ class StreamReader {
 }  // namespace
 
 StreamFormat format_for(const Stream& stream) {
+  bool has_released = false;
+  stream.groups.all().visit(
+      0, [&](const StreamGroup& group) { return !(has_released = group.released() > 0); });
+  if (has_released) return StreamFormat::redis_8_8;
   return stream.producers.in_use() ? StreamFormat::redis_8_6 : StreamFormat::redis_7_0;
 }
 
-void write_stream_block(const StreamBlock& block, Writer& out) {
+uint16_t first_version_with(StreamFormat format) {
+  if (format == StreamFormat::redis_8_8) return version_of_redis_8_8;
+  return format == StreamFormat::redis_8_6 ? version_of_redis_8_6 : version_of_redis_7_0;
+}
+
+bool write_stream_block(const StreamBlock& block, BackLength form, Writer& out) {
   StreamBlockReader entries(block);
   StreamEntry entry;
   entries.next(entry);
   const StreamEntry first = entry;
-  ListpackWriter packed;
+  ListpackWriter packed(form);
   packed.integer(block.entries);
   packed.integer(0);  // deleted ones
   packed.integer(static_cast<int64_t>(first.pairs()));
@@ -244,6 +271,7 @@ void write_stream_block(const StreamBlock& block, Writer& out) {
   out.length(raw_id_bytes);
   write_raw_id(first.id, out);
   out.string(packed.take());
+  return packed.depends_on_form();
 }
 
 void write_stream_end(const Stream& stream, Writer& out) {
@@ -259,7 +287,8 @@ void write_stream_end(const Stream& stream, Writer& out) {
 
 Stream read_stream(Reader& in, StreamFormat format, int64_t now_ms) {
   in.require(format == StreamFormat::redis_5 || format == StreamFormat::redis_7_0 ||
-             format == StreamFormat::redis_7_2 || format == StreamFormat::redis_8_6);
+             format == StreamFormat::redis_7_2 || format == StreamFormat::redis_8_6 ||
+             (format == StreamFormat::redis_8_8 && in.feature_level() >= 5));
   return StreamReader(in, format).read(now_ms);
 }
 

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "coterie/store/state/rdb.h"
+#include "coterie/store/state/rdb_packed.h"
 #include "coterie/store/state/stream.h"
 
 namespace coterie::state::rdb {
@@ -15,11 +15,14 @@ enum class StreamFormat : uint8_t {
   redis_7_0 = 19,  // how many entries were added, and read by each group
   redis_7_2 = 21,  // when consumers were last active
   redis_8_6 = 26,  // producers
+  redis_8_8 = 27,  // released entries
 };
 
-// That of Redis 7.0, unless the stream has producers.
+// That of Redis 7.0, unless the stream has producers or released entries.
 StreamFormat format_for(const Stream& stream);
-void write_stream_block(const StreamBlock& block, Writer& out);
+uint16_t first_version_with(StreamFormat format);  // REQUIRES: format_for() can return it
+// True: only a server that has this form of back lengths can read the block.
+bool write_stream_block(const StreamBlock& block, BackLength form, Writer& out);
 void write_stream_end(const Stream& stream, Writer& out);
 
 // Faults are latched in the reader: a format that is none of the above, and all that no commands

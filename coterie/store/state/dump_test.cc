@@ -25,10 +25,10 @@ std::string from_hex(std::string digits) {
   return bytes;
 }
 
-std::string payload_of(std::string_view body) {
+std::string payload_of(std::string_view body, uint16_t version = rdb::version_max) {
   rdb::Writer out;
   out.raw(body);
-  return out.take_payload(rdb::version_max);
+  return out.take_payload(version);
 }
 
 // Bodies of payloads in the encodings that Redis 7.0 does not write.
@@ -48,8 +48,13 @@ const Sample older[] = {
      "0001 0001 0101 0401 ff 01 0101 01 0167 0000 00 00",
      {"XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", "0"},
      "$k *[]"}};
-// As Redis 7.2 and 8.6 gave them out.
+// As Redis 7.2, 8.6 and 8.8 gave them out.
 const Sample newer[] = {
+    {"1b0110000000000000000100000000000000001c1c0000000a000101000101018161020001020100010001010104"
+     "01ff0101000100000001010167010001010000000000000001000000000000000000000000000000000101016366"
+     "d37fb0a201000066d37fb0a201000000010000000000000001000000000000000040644064000000",
+     {"XPENDING", "k", "g", "-", "+", "1"},
+     "*[$1-0 $ :-1 :1 ]"},
     {"140f0f00000003008161020101816202ff", {"SORT", "k", "ALPHA"}, "*[$1 $a $b ]"},
     {"190090cd792f0800002f2f00000009008161020101f40090cd792f080000098163020301f4f491cd792f080000098"
      "162028374776f040001ff",
@@ -113,7 +118,12 @@ class DumpsBesideRedis : public Dumps {
     ASSERT_NE(expected.type, '-') << expected.text;
     ASSERT_EQ(restore(theirs({"DUMP", "k"}).text), "OK") << question[0];
     EXPECT_TRUE(normal(ours(question)) == expected) << question[0];
-    ASSERT_EQ(theirs({"RESTORE", "k", "0", ours({"DUMP", "k"}).text, "REPLACE"}).text, "OK")
+    // This Redis would misread such a stream, so it has to refuse the payload.
+    const bool has_two_forms =
+        question[0] == "XRANGE" &&
+        expected.shown().find("$" + std::string(16378, 'x') + " ") != std::string::npos;
+    ASSERT_EQ(theirs({"RESTORE", "k", "0", ours({"DUMP", "k"}).text, "REPLACE"}).text,
+              has_two_forms ? "ERR DUMP payload version or checksum are wrong" : "OK")
         << question[0];
     EXPECT_TRUE(normal(theirs(question)) == expected) << question[0];
   }
@@ -196,6 +206,40 @@ TEST_F(DumpsBesideRedis, EncodingsOfRedis6AreReadAsRedisReadsThem) {
 
 TEST_F(Dumps, EncodingsOfNewerVersionsAreRead) {
   for (const Sample& sample : newer) expect_understood(sample);
+}
+
+TEST_F(Dumps, ValkeyHasItsOwnEncodingsFrom22On) {
+  const std::string hash = from_hex("16 02 0161 c001 0090cd792f080000 0162 c002 ffffffffffffffff");
+  ASSERT_EQ(restore(payload_of(hash, rdb::version_of_valkey_9)), "OK");
+  EXPECT_EQ(ours({"HPEXPIRETIME", "k", "FIELDS", "2", "a", "b"}).shown(), "*[:9000000000000 :-1 ]");
+  EXPECT_EQ(restore(payload_of(hash)), "ERR Bad data format");
+  const std::string hash_of_redis = ours({"DUMP", "k"}).text;
+  EXPECT_EQ(restore(payload_of(*rdb::body_of(hash_of_redis, 5), rdb::version_of_valkey_9)),
+            "ERR Bad data format");
+}
+
+TEST_F(Dumps, NewerVersionsAndShortBackLengthsBeginWithFeatureLevel5) {
+  for (const uint16_t version : {14, 15, 79, 80, 81}) {
+    const std::string payload = payload_of(from_hex("00 0161"), version);
+    EXPECT_FALSE(restore_value(payload, 0, 4));
+    EXPECT_EQ(restore_value(payload, 0, 5).has_value(), version == 14 || version == 80);
+  }
+  for (const rdb::BackLength form : {rdb::BackLength::padded, rdb::BackLength::shortest}) {
+    rdb::ListpackWriter members(form);
+    for (const size_t size : {16'378, 2'097'146, 1}) members.string(std::string(size, 'x'));
+    rdb::Writer out;
+    out.byte(20);
+    out.string(members.take());
+    const std::string payload = out.take_payload(rdb::version_of_redis_7_4);
+    EXPECT_EQ(restore_value(payload, 0, 4).has_value(), form == rdb::BackLength::padded);
+    EXPECT_EQ(restore_value(payload, 0, 5).value().elements(), 3u);
+  }
+}
+
+TEST_F(Dumps, TheMemoryLimitIsAskedBeforeAStringIsExpanded) {
+  log_.apply(block_of({}, {encoded({"#12", "1000000"})}));  // the memory ceiling
+  // It announces 200 MB. That its bytes are too few would only show afterwards.
+  EXPECT_THAT(restore(payload_of(from_hex("00 c3 02 800bebc200 0061"))), HasSubstr("OOM"));
 }
 
 TEST_F(Dumps, TheDocumentedExampleIsWritten) {

@@ -15,6 +15,7 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
+#include "coterie/store/state/stream_claims.h"
 #include "coterie/store/state/transaction.h"
 
 namespace coterie::state {
@@ -60,6 +61,13 @@ Payload with_args(const CommandView& command, const std::vector<std::string>& ar
 bool needs_streams(const Waiter& waiter) {
   const uint16_t number = CommandView::check(waiter.command.view())->command();
   return (command_by_number(number)->flags & flag_needs_streams) != 0;
+}
+
+bool waits_to_claim(const Waiter& waiter) {
+  if (!needs_streams(waiter)) return false;
+  std::vector<std::string_view> args;
+  CommandView::check(waiter.command.view())->args(args);
+  return streams::waits_to_claim(args);
 }
 
 // Whether the keys of a command hold so much that its reply might not take it all.
@@ -295,6 +303,18 @@ void Executor::answer(const Waiter& waiter, Reply reply) {
   state_.waiters.remove(waiter.id);
 }
 
+void Executor::time_out(uint64_t waiter_id) {
+  const Waiter waiter = *state_.waiters.find(waiter_id);
+  if (waits_to_claim(waiter)) {
+    ask_again(waiter, "");
+    const Waiter* still = state_.waiters.find(waiter_id);
+    if (still == nullptr || still->deadline_ms > state_.now_ms) return;
+  }
+  ReplyBuilder reply(8);
+  reply.null_array();
+  answer(waiter, reply.take());
+}
+
 // Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
 void Executor::push_swapped_keys() {
   state_.waiters.visit(0, [&](const Waiter& waiter) {
@@ -365,6 +385,8 @@ void Executor::ask_again(Waiter waiter, std::string_view key) {
   run_write(execution);
   if (execution.would_block()) {
     COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
+    if (waits_to_claim(waiter))
+      state_.waiters.set_deadline(waiter.id, streams::next_claim_ms(execution));
     return;
   }
   const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;

@@ -37,6 +37,8 @@ class Executor {
   }
   // Answers a waiter and takes it out of its lines.
   void answer(const Waiter& waiter, Reply reply);
+  // For a waiter whose deadline has come. It is answered, or gets a later one (stream_claims.h).
+  void time_out(uint64_t waiter_id);
 
   // For scripts, which execute commands in turn.
   Execution::Context context(const CommandDefinition& command);

@@ -49,8 +49,8 @@ Result<int64_t> parse_field_deadline(std::string_view text, DeadlineUnit unit, D
 // HGETEX and HSETEX differ in a few words.
 class GetOrSetParser {
  public:
-  GetOrSetParser(Words words, bool sets, int64_t now_ms)
-      : rest_(words), sets_(sets), now_ms_(now_ms) {}
+  GetOrSetParser(Words words, bool sets, int64_t now_ms, bool asks_about_key = false)
+      : rest_(words), sets_(sets), asks_about_key_(asks_about_key), now_ms_(now_ms) {}
 
   Result<FieldOptions> parse() {
     while (!rest_.empty()) COTERIE_CHECK(take_option(take_word(rest_)));
@@ -84,6 +84,12 @@ class GetOrSetParser {
       options_.must_exist = same_word(word, "FXX");
       return {};
     }
+    if (asks_about_key_ && (same_word(word, "XX") || same_word(word, "NX"))) {
+      const bool exists = same_word(word, "XX");
+      if (options_.key_must_exist == !exists) return refuse("syntax error");
+      options_.key_must_exist = exists;
+      return {};
+    }
     return refuse_unknown(word);
   }
 
@@ -113,6 +119,7 @@ class GetOrSetParser {
 
   Words rest_;
   bool sets_;
+  bool asks_about_key_;  // NX and XX are options
   int64_t now_ms_;
   FieldOptions options_;
 };
@@ -159,8 +166,8 @@ Result<FieldOptions> parse_hgetex(Words words, int64_t now_ms) {
   return GetOrSetParser(words, false, now_ms).parse();
 }
 
-Result<FieldOptions> parse_hsetex(Words words, int64_t now_ms) {
-  return GetOrSetParser(words, true, now_ms).parse();
+Result<FieldOptions> parse_hsetex(Words words, int64_t now_ms, uint16_t feature_level) {
+  return GetOrSetParser(words, true, now_ms, feature_level >= 5).parse();
 }
 
 }  // namespace coterie::state

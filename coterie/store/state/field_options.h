@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "coterie/base/entry.h"
 #include "coterie/base/result.h"
 #include "coterie/store/state/options.h"
 
@@ -18,6 +19,7 @@ struct FieldOptions {
   std::optional<int64_t> deadline_ms;  // from 0 to HashValue::deadline_ms_max; PERSIST: no_deadline
   ExpireOptions condition;             // NX, XX, GT, LT
   std::optional<bool> must_exist;      // FXX, FNX
+  std::optional<bool> key_must_exist;  // XX, NX of HSETEX, as in Valkey
   bool keep_ttl = false;
 };
 
@@ -27,6 +29,7 @@ Result<FieldOptions> parse_field_list(std::span<const std::string_view> words); 
 Result<FieldOptions> parse_hexpire(std::span<const std::string_view> words, DeadlineUnit unit,
                                    DeadlineBase base, int64_t now_ms, std::string_view command);
 Result<FieldOptions> parse_hgetex(std::span<const std::string_view> words, int64_t now_ms);
-Result<FieldOptions> parse_hsetex(std::span<const std::string_view> words, int64_t now_ms);
+Result<FieldOptions> parse_hsetex(std::span<const std::string_view> words, int64_t now_ms,
+                                  uint16_t feature_level = feature_level_known);
 
 }  // namespace coterie::state

@@ -16,8 +16,12 @@ auto refuse(std::string_view error) { return fail(Fault::invalid, std::string(er
 class QueryParser {
  public:
   QueryParser(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-              const SortedSetValue& places)
-      : syntax_(syntax), may_store_(may_store), words_(args), places_(places) {}
+              const SortedSetValue& places, uint16_t feature_level)
+      : syntax_(syntax),
+        may_store_(may_store),
+        knows_polygons_(feature_level >= 5),
+        words_(args),
+        places_(places) {}
 
   Result<Query> parse() {
     if (syntax_ == Syntax::search_store) query_.destination = next();
@@ -38,6 +42,7 @@ class QueryParser {
 
  private:
   bool by_keywords() const { return syntax_ == Syntax::search || syntax_ == Syntax::search_store; }
+  bool by_polygon() const { return !query_.shape.vertices.empty(); }
   std::string_view next() { return std::exchange(words_, words_.subspan(1)).front(); }
   // Takes the keyword if it comes next, with as many words behind it.
   bool takes(std::string_view keyword, size_t values = 0) {
@@ -48,12 +53,14 @@ class QueryParser {
 
   Result<void> take_option() {
     if (takes("COUNT", 1)) return take_count();
-    if (by_keywords()) {
+    const bool has_other_shape = from_point_ || from_member_ || by_radius_ || query_.shape.box;
+    if (knows_polygons_ && !has_other_shape && takes("BYPOLYGON", 1)) return take_polygon();
+    if (by_keywords() && !by_polygon()) {
       if (!from_point_ && takes("FROMMEMBER", 1)) return take_member();
       if (!from_member_ && takes("FROMLONLAT", 2)) return take_point();
       if (!query_.shape.box && takes("BYRADIUS", 2)) return take_radius();
       if (!by_radius_ && takes("BYBOX", 3)) return take_box();
-    } else if (may_store_) {
+    } else if (!by_keywords() && may_store_) {
       const bool distance = takes("STOREDIST", 1);
       if (distance || takes("STORE", 1)) {
         query_.store_distance = distance;
@@ -118,6 +125,23 @@ class QueryParser {
     return set_size(*width / 2, *height / 2, next());
   }
 
+  Result<void> take_polygon() {
+    const auto count = parse_integer(next());
+    if (!count) return refuse("ERR invalid number of vertices");
+    if (*count < 3 || static_cast<uint64_t>(*count) > words_.size() / 2)
+      return refuse("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    if (*count > polygon_vertices_max)
+      return refuse(fmt::format("ERR a polygon has at most {} vertices", polygon_vertices_max));
+    query_.shape.vertices.resize(static_cast<size_t>(*count));
+    for (Point& vertex : query_.shape.vertices) {
+      const std::string_view longitude = next(), latitude = next();
+      COTERIE_TRY(point, parse_point(longitude, latitude));
+      vertex = point;
+    }
+    query_.center = center_of(query_.shape.vertices);
+    return {};
+  }
+
   Result<void> set_size(double half_width, double half_height, std::string_view unit) {
     COTERIE_TRY(meters, parse_unit(unit));
     query_.unit_meters = meters;
@@ -136,14 +160,15 @@ class QueryParser {
       return refuse(fmt::format("ERR exactly one of {} can be specified for {}", options,
                                 may_store_ ? "GEOSEARCHSTORE" : "GEOSEARCH"));
     };
-    if (!from_member_ && !from_point_) return missing("FROMMEMBER or FROMLONLAT");
-    if (!by_radius_ && !query_.shape.box) return missing("BYRADIUS and BYBOX");
+    if (!by_polygon() && !from_member_ && !from_point_) return missing("FROMMEMBER or FROMLONLAT");
+    if (!by_polygon() && !by_radius_ && !query_.shape.box) return missing("BYRADIUS and BYBOX");
     if (query_.any && !query_.count) return refuse("ERR the ANY argument requires COUNT argument");
     return {};
   }
 
   Syntax syntax_;
   bool may_store_;
+  bool knows_polygons_;
   std::span<const std::string_view> words_;
   const SortedSetValue& places_;
   Query query_;
@@ -168,8 +193,8 @@ Result<double> parse_unit(std::string_view name) {
 }
 
 Result<Query> parse_query(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-                          const SortedSetValue& places) {
-  return QueryParser(syntax, may_store, args, places).parse();
+                          const SortedSetValue& places, uint16_t feature_level) {
+  return QueryParser(syntax, may_store, args, places, feature_level).parse();
 }
 
 }  // namespace coterie::state::geo

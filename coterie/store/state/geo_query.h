@@ -15,6 +15,9 @@ namespace coterie::state::geo {
 Result<Point> parse_point(std::string_view longitude, std::string_view latitude);  // on the map
 Result<double> parse_unit(std::string_view name);                                  // in meters
 
+// Each place near a polygon is compared with all of its edges.
+inline constexpr int64_t polygon_vertices_max = 4096;
+
 enum class Syntax : uint8_t { radius, radius_by_member, search, search_store };
 enum class Order : uint8_t { as_found, nearest_first, farthest_first };
 
@@ -35,6 +38,6 @@ struct Query {
 // `args`: all of the command, whose arity fits. A center that is a member is looked up in `places`,
 // unless there are none.
 Result<Query> parse_query(Syntax syntax, bool may_store, std::span<const std::string_view> args,
-                          const SortedSetValue& places);
+                          const SortedSetValue& places, uint16_t feature_level);
 
 }  // namespace coterie::state::geo

@@ -17,6 +17,7 @@ constexpr int axis_bits = 26;
 constexpr double earth_radius_meters = 6372797.560856;
 constexpr double half_equator_meters = 20037726.37;
 constexpr double degree = std::numbers::pi / 180;
+constexpr double margin = 1e-9;  // degrees around an area, for rounding
 
 // From -limit to limit, in 2^bits intervals.
 struct Axis {
@@ -102,7 +103,35 @@ std::vector<ScoreRange> ranges_of(const Span& columns, const Span& rows, int bit
   return ranges;
 }
 
+// A line from a point inside towards the east crosses an odd number of edges.
+bool encloses(const std::vector<Point>& vertices, const Point& point) {
+  bool inside = false;
+  Point from = vertices.back();
+  for (const Point& to : vertices) {
+    if ((from.latitude > point.latitude) != (to.latitude > point.latitude)) {
+      const double share = (point.latitude - to.latitude) / (from.latitude - to.latitude);
+      if (point.longitude < to.longitude + share * (from.longitude - to.longitude))
+        inside = !inside;
+    }
+    from = to;
+  }
+  return inside;
+}
+
 }  // namespace
+
+Point center_of(const std::vector<Point>& vertices) {
+  double x = 0, y = 0, z = 0;
+  for (const Point& vertex : vertices) {
+    x += cosine_of(vertex.latitude) * portable::cos(vertex.longitude * degree);
+    y += cosine_of(vertex.latitude) * portable::sin(vertex.longitude * degree);
+    z += portable::sin(vertex.latitude * degree);
+  }
+  const double longitude = portable::atan2(y, x) / degree;
+  const double latitude = portable::atan2(z, std::sqrt(x * x + y * y)) / degree;
+  return {std::clamp(longitude, -longitudes.limit, longitudes.limit),
+          std::clamp(latitude, -latitudes.limit, latitudes.limit)};
+}
 
 bool is_on_map(const Point& point) {
   return std::fabs(point.longitude) <= longitudes.limit &&
@@ -135,7 +164,10 @@ double distance_meters(const Point& from, const Point& to) {
 // The width spans most degrees at the latitude that is nearest to a pole.
 Area::Area(const Point& center, const Shape& shape)
     : center_(center), shape_(shape), center_cosine_(cosine_of(center.latitude)) {
-  constexpr double margin = 1e-9;  // for rounding
+  if (!shape.vertices.empty()) {
+    enclose_vertices();
+    return;
+  }
   const auto angle = [](double meters) {
     return std::min(meters / earth_radius_meters, std::numbers::pi);
   };
@@ -143,6 +175,17 @@ Area::Area(const Point& center, const Shape& shape)
   const double farthest = std::min(std::fabs(center.latitude) + reach_.latitude, latitudes.limit);
   const double sine = portable::sin(angle(shape.half_width_meters) / 2) / cosine_of(farthest);
   reach_.longitude = 2 * portable::asin(std::min(sine, 1.0)) / degree + margin;
+}
+
+// The polygon is searched like the circle around its center that holds all vertices.
+void Area::enclose_vertices() {
+  for (const Point& vertex : shape_.vertices) {
+    reach_.longitude =
+        std::max(reach_.longitude, std::fabs(vertex.longitude - center_.longitude) + margin);
+    reach_.latitude =
+        std::max(reach_.latitude, std::fabs(vertex.latitude - center_.latitude) + margin);
+    shape_.half_width_meters = std::max(shape_.half_width_meters, distance_meters(center_, vertex));
+  }
 }
 
 // Cells somewhat larger than the area. Any would do; these are Redis', for the sake of the order.
@@ -172,6 +215,8 @@ std::optional<double> Area::distance_within(const Point& point) const {
     return std::nullopt;
   const double cosine = cosine_of(point.latitude);
   const double distance = haversine_meters(center_, point, center_cosine_ * cosine);
+  if (!shape_.vertices.empty())
+    return encloses(shape_.vertices, point) ? std::optional(distance) : std::nullopt;
   if (!shape_.box)
     return distance <= shape_.half_width_meters ? std::optional(distance) : std::nullopt;
   const Point beside{center_.longitude, point.latitude};

@@ -30,7 +30,12 @@ struct Shape {
   bool box = false;  // otherwise a circle, whose radius both of these are
   double half_width_meters = 0;
   double half_height_meters = 0;
+  // If there are any, the shape is this polygon instead. Its edges are straight lines in degrees.
+  std::vector<Point> vertices = {};
 };
+
+// The point from which distances within a polygon are measured: the mean of its vertices in space.
+Point center_of(const std::vector<Point>& vertices);
 
 struct ScoreRange {
   double from = 0;
@@ -49,6 +54,7 @@ class Area {
 
  private:
   int first_grid_bits() const;
+  void enclose_vertices();
 
   Point center_;
   Shape shape_;

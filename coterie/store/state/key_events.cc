@@ -43,10 +43,10 @@ constexpr Letter class_letters[] = {
 }  // namespace
 
 EventClass event_class_of(ValueType type) {
-  static constexpr EventClass by_type[] = {EventClass::string,     EventClass::list,
-                                           EventClass::hash,       EventClass::set,
-                                           EventClass::sorted_set, EventClass::stream};
-  static_assert(std::size(by_type) >= value_types);
+  static constexpr EventClass by_type[] = {
+      EventClass::string,     EventClass::list,   EventClass::hash,  EventClass::set,
+      EventClass::sorted_set, EventClass::stream, EventClass::string};
+  static_assert(std::size(by_type) >= value_classes);
   return by_type[static_cast<size_t>(type) - 1];
 }
 

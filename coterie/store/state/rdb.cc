@@ -86,11 +86,18 @@ std::string Writer::take_payload(uint16_t version) {
   return take();
 }
 
-std::optional<std::string_view> body_of(std::string_view payload) {
+uint16_t version_of(std::string_view payload) {
+  Reader in(payload.substr(payload.size() - version_bytes - checksum_bytes));
+  return static_cast<uint16_t>(in.little_endian(version_bytes));
+}
+
+std::optional<std::string_view> body_of(std::string_view payload, uint16_t feature_level) {
   if (payload.size() < version_bytes + checksum_bytes) return std::nullopt;
   Reader in(payload);
   const std::string_view body = in.raw(payload.size() - version_bytes - checksum_bytes);
-  if (in.little_endian(version_bytes) > version_max) return std::nullopt;
+  const uint64_t version = in.little_endian(version_bytes);
+  const bool of_level_5 = version == version_of_redis_8_8 || version == version_of_valkey_9;
+  if (of_level_5 ? feature_level < 5 : version > version_of_redis_8_6) return std::nullopt;
   const uint64_t expected = checksum(payload.substr(0, body.size() + version_bytes));
   return in.little_endian(checksum_bytes) == expected ? std::optional(body) : std::nullopt;
 }
@@ -105,11 +112,19 @@ bool Reader::require_limit(bool kept) {
   return require(kept);
 }
 
+// For the strings so far, each with its place in a collection, and for a buffer beside them.
+bool Reader::require_memory(uint64_t more_bytes) {
+  constexpr uint64_t place_bytes = 16;
+  const uint64_t bytes = counted_bytes_ + counted_strings_ * place_bytes + more_bytes;
+  return require(ok_ && (allowance_ == nullptr || (*allowance_)(bytes)));
+}
+
 void Reader::count_string(uint64_t bytes) {
   counted_bytes_ += bytes;
   require_limit(++counted_strings_ <= WorkLimits::restored_strings_max &&
                 bytes <= Limits::value_bytes_max &&
                 counted_bytes_ <= WorkLimits::restored_bytes_max);
+  require_memory(0);
 }
 
 std::string Reader::counted_string() {
@@ -160,6 +175,7 @@ std::string Reader::compressed_string() {
   const uint64_t packed_bytes = length(), size = length();
   const std::string_view packed = raw(packed_bytes);
   if (!require_limit(size <= WorkLimits::restored_bytes_max - expanded_bytes_)) return {};
+  if (!require_memory(size)) return {};
   std::string out;
   if (!require(expand_lzf(packed, size, out))) return {};
   expanded_bytes_ += size;

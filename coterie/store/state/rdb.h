@@ -3,9 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "coterie/base/entry.h"
 
 namespace coterie::state::rdb {
 
@@ -14,7 +17,10 @@ inline constexpr uint16_t version_of_redis_6 = 9;
 inline constexpr uint16_t version_of_redis_7_0 = 10;
 inline constexpr uint16_t version_of_redis_7_4 = 12;
 inline constexpr uint16_t version_of_redis_8_6 = 13;
-inline constexpr uint16_t version_max = version_of_redis_8_6;  // that is read
+inline constexpr uint16_t version_of_redis_8_8 = 14;
+inline constexpr uint16_t version_max = version_of_redis_8_8;  // of Redis, that is read
+// Valkey counts on from here, and gives the encodings from 22 on meanings of its own.
+inline constexpr uint16_t version_of_valkey_9 = 80;
 
 class Writer {
  public:
@@ -34,18 +40,27 @@ class Writer {
   std::string out_;
 };
 
-// What stands before version and checksum. None: the version is too new or the checksum wrong.
-std::optional<std::string_view> body_of(std::string_view payload);
+// What stands before version and checksum. None: the version is too new for that feature level, or
+// the checksum is wrong.
+std::optional<std::string_view> body_of(std::string_view payload, uint16_t feature_level);
+uint16_t version_of(std::string_view payload);  // REQUIRES: body_of() takes it
 
 // Reads bytes that may be malformed, and that outlive it. The first failure is latched: later reads
 // give zeros and empty strings. So a loop over a count that was read must ask ok().
 class Reader {
  public:
-  explicit Reader(std::string_view bytes) : rest_(bytes) {}
+  // Whether a value may take so many bytes of memory. It is asked as the value grows.
+  using Allowance = std::function<bool(uint64_t bytes)>;
 
+  explicit Reader(std::string_view bytes, uint16_t feature_level = feature_level_known,
+                  const Allowance* allowance = nullptr)
+      : rest_(bytes), feature_level_(feature_level), allowance_(allowance) {}
+
+  uint16_t feature_level() const { return feature_level_; }
   bool ok() const { return ok_; }
   bool too_large() const { return too_large_; }  // the failure is a limit of work_limits.h
   size_t remaining() const { return rest_.size(); }
+  bool comes_next(std::string_view bytes) const { return rest_.starts_with(bytes); }
   // Latches a failure unless the condition holds. Returns ok().
   bool require(bool condition);
 
@@ -66,8 +81,11 @@ class Reader {
  private:
   std::string compressed_string();
   bool require_limit(bool kept);
+  bool require_memory(uint64_t more_bytes);
 
   std::string_view rest_;
+  uint16_t feature_level_;
+  const Allowance* allowance_;  // nullptr: any size
   uint64_t expanded_bytes_ = 0;
   uint64_t counted_strings_ = 0, counted_bytes_ = 0;
   bool ok_ = true;

@@ -22,11 +22,11 @@ enum ListpackMark : uint8_t {
 };
 constexpr size_t wide_integer_bytes[] = {2, 3, 4, 8};
 
-// Behind an element of a listpack stands its size, for walking backwards: seven bits a byte. From
-// two bytes on Redis takes a further one a number earlier than it would have to.
-std::string back_length(uint64_t size) {
+// Behind an element of a listpack stands its size, for walking backwards: seven bits a byte.
+std::string back_length(uint64_t size, BackLength form) {
+  const uint64_t highest = form == BackLength::padded ? size + 1 : size;
   size_t bytes = size < 128 ? 1 : 2;
-  while (bytes > 1 && (size + 1) >> 7 * bytes != 0) ++bytes;
+  while (bytes > 1 && highest >> 7 * bytes != 0) ++bytes;
   std::string digits(1, static_cast<char>(size >> 7 * --bytes));
   while (bytes-- > 0) digits += static_cast<char>(size >> 7 * bytes | 0x80);
   return digits;
@@ -66,12 +66,10 @@ std::string PackedReader::next() {
   const size_t before = in_.remaining();
   std::string element;
   switch (packing_) {
-    case Packing::listpack: {
+    case Packing::listpack:
       element = listpack_element();
-      const std::string expected = back_length(before - in_.remaining());
-      in_.require(in_.raw(expected.size()) == expected);
+      take_back_length(before - in_.remaining());
       break;
-    }
     case Packing::ziplist:
       element = ziplist_element();
       element_bytes_ = before - in_.remaining();
@@ -82,6 +80,13 @@ std::string PackedReader::next() {
   ++taken_;
   outer_.require(in_.ok());
   return element;
+}
+
+void PackedReader::take_back_length(uint64_t size) {
+  std::string expected = back_length(size, BackLength::padded);
+  if (!in_.comes_next(expected) && outer_.feature_level() >= 5)
+    expected = back_length(size, BackLength::shortest);
+  in_.require(in_.raw(expected.size()) == expected);
 }
 
 int64_t PackedReader::integer() {
@@ -153,7 +158,10 @@ void ListpackWriter::integer(int64_t value) {
 }
 
 void ListpackWriter::end_element(size_t begin) {
-  elements_.raw(back_length(elements_.size() - begin));
+  const size_t size = elements_.size() - begin;
+  depends_on_form_ |= size >= 128 && back_length(size, BackLength::padded) !=
+                                         back_length(size, BackLength::shortest);
+  elements_.raw(back_length(size, form_));
   ++count_;
 }
 

@@ -28,6 +28,7 @@ class PackedReader {
  private:
   std::string next();
   std::string listpack_element();
+  void take_back_length(uint64_t size);
   std::string ziplist_element();
   std::string number_of(size_t bytes) { return std::to_string(in_.signed_little_endian(bytes)); }
 
@@ -40,8 +41,15 @@ class PackedReader {
   size_t element_bytes_ = 0;  // intset: of each; ziplist: of the one before
 };
 
+// Redis up to 8.6 and Valkey up to 9.0 write the back length of an element of exactly 2^14 - 1 or
+// 2^21 - 1 bytes with one byte more than their successors do, and each misreads the other form.
+enum class BackLength : uint8_t { padded, shortest };
+
 class ListpackWriter {
  public:
+  explicit ListpackWriter(BackLength form = BackLength::shortest) : form_(form) {}
+
+  bool depends_on_form() const { return depends_on_form_; }  // it has an element of such a size
   void string(std::string_view bytes);
   void integer(int64_t value);
   std::string take();
@@ -49,6 +57,8 @@ class ListpackWriter {
  private:
   void end_element(size_t begin);
 
+  BackLength form_;
+  bool depends_on_form_ = false;
   Writer elements_;
   uint64_t count_ = 0;
 };

@@ -356,6 +356,8 @@ class RedisCommandMaker {
     }
     for (uint64_t n = random_.below(3); n > 0; --n) words.push_back(small_number());
     if (random_.chance(0.3)) words.push_back(one_of({"BIT", "BYTE", "x"}));
+    if (words.size() == 3 && words[0] == "BITCOUNT")
+      words.push_back("-1");  // only Valkey needs none
     commands.push_back(std::move(words));
   }
 

@@ -91,6 +91,7 @@ bool picks_at_random(std::string_view command) {
 Words read_whole(ValueType type, const std::string& key) {
   switch (type) {
     case ValueType::string:
+    case ValueType::paged_string:
       return {"GET", key};
     case ValueType::list:
       return {"LRANGE", key, "0", "-1"};
@@ -422,6 +423,8 @@ TEST_P(RedisReplies, AScanFindsTheSameKeys) {
 const std::map<std::string, Words> not_drawn = {
     {"Redis lacks them", {"onerror", "once", "fence", "delifeq"}},
     {"newer than Redis 7.0: commands_data_test.cc", {"digest", "delex", "msetex"}},
+    {"compared with Redis 8: redis_newer_test.cc", {"increx", "xidmprecord"}},
+    {"compared with Redis 8: redis_streams_test.cc", {"xdelex", "xackdel", "xnack"}},
     {"newer than Redis 7.0: stream_test.cc", {"xcfgset"}},
     {"newer than Redis 7.0: hash_expiry_test.cc",
      {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hexpiretime",

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -113,14 +114,35 @@ class RedisConnection {
   std::string received_;
 };
 
+// Debian's Redis, and the newer servers whose programs these variables name (docs/HACKING.md).
+enum class Oracle : uint8_t { debian, redis_8, valkey };
+
 class RedisServer {
  public:
-  static bool installed() { return ::access("/usr/bin/redis-server", X_OK) == 0; }
+  static const char* variable_of(Oracle oracle) {
+    return oracle == Oracle::redis_8 ? "COTERIE_REDIS_8" : "COTERIE_VALKEY";
+  }
+  static std::string program_of(Oracle oracle) {
+    if (oracle == Oracle::debian) return "/usr/bin/redis-server";
+    const char* path = std::getenv(variable_of(oracle));
+    return path == nullptr ? "" : path;
+  }
+  // If a variable is set wrongly, its tests fail instead of being skipped.
+  static bool installed(Oracle oracle = Oracle::debian) {
+    const std::string program = program_of(oracle);
+    return oracle == Oracle::debian ? ::access(program.c_str(), X_OK) == 0 : !program.empty();
+  }
+  static std::string why_skipped(Oracle oracle) {
+    if (oracle == Oracle::debian) return "redis-server is not installed";
+    return std::string(variable_of(oracle)) +
+           " does not name a server program: see docs/HACKING.md";
+  }
 
   // Null: it could not be started.
-  static std::unique_ptr<RedisServer> start() {
+  static std::unique_ptr<RedisServer> start(Oracle oracle = Oracle::debian) {
     auto server = std::unique_ptr<RedisServer>(new RedisServer);
-    return server->launch() && server->connect() != nullptr ? std::move(server) : nullptr;
+    return server->launch(program_of(oracle)) && server->connect() != nullptr ? std::move(server)
+                                                                              : nullptr;
   }
 
   ~RedisServer() {
@@ -158,7 +180,7 @@ class RedisServer {
  private:
   RedisServer() = default;
 
-  bool launch() {
+  bool launch(const std::string& program) {
     std::string pattern =
         (std::filesystem::temp_directory_path() / "coterie-redis-XXXXXX").string();
     if (::mkdtemp(pattern.data()) == nullptr) return false;
@@ -167,9 +189,8 @@ class RedisServer {
     process_ = ::fork();
     if (process_ != 0) return process_ > 0;
     ::setenv("LC_ALL", "C", 1);  // SORT ... ALPHA goes by the locale
-    ::execl("/usr/bin/redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(),
-            "--save", "", "--appendonly", "no", "--dir", folder_.c_str(), "--logfile", log.c_str(),
-            nullptr);
+    ::execl(program.c_str(), "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save",
+            "", "--appendonly", "no", "--dir", folder_.c_str(), "--logfile", log.c_str(), nullptr);
     ::_exit(127);
   }
 

@@ -2,6 +2,7 @@
 // they meet.
 #pragma once
 
+#include <algorithm>
 #include <initializer_list>
 #include <string>
 #include <vector>
@@ -18,13 +19,35 @@ class RedisStreamMaker {
 
   // One that Redis 7 has, that does not wait, and whose effect does not depend on the clock.
   Words next() {
-    Words words = well_formed();
-    const size_t name_words = words[0] == "XGROUP" || words[0] == "XINFO" ? 2 : 1;
-    if (random_.chance(0.02)) words.push_back(odd_word());
-    if (random_.chance(0.02) && words.size() > name_words) words.pop_back();
-    if (random_.chance(0.06) && words.size() > name_words)
-      words[name_words + random_.below(words.size() - name_words)] = odd_word();
-    return words;
+    Words words = sometimes_damaged(well_formed());
+    const bool reads = words[0] == "XREAD" || words[0] == "XREADGROUP";
+    return reads && std::ranges::count(words, "+") > 0 ? next() : words;  // Redis 7.4 brought it
+  }
+
+  // The same, or one that Redis 8.8 has. With CLAIM it asks for entries that were idle for so long.
+  Words next_of_redis_8(const std::string& idle_ms) {
+    if (random_.chance(0.7)) return next();
+    const Words references = {one_of({"KEEPREF", "DELREF", "ACKED", "acked"})};
+    const Words ids = {"IDS", "3", id(), id(), id()};
+    switch (random_.below(8)) {
+      case 0:
+        return sometimes_damaged(with(with({"XDELEX", key()}, 0.8, {references}), 1, {ids}));
+      case 1:
+        return sometimes_damaged(
+            with(with({"XACKDEL", key(), group()}, 0.8, {references}), 1, {ids}));
+      case 2:
+        return sometimes_damaged(with({"XTRIM", key()}, 1, {trim(), references}));
+      case 3:
+        return with_fields(with({"XADD", key()}, 1, {references, trim(), {std::to_string(++ms_)}}));
+      case 4:
+        return read({"XREAD"}, "+");
+      case 5:
+        return read({"XREADGROUP", "GROUP", group(), consumer(), "CLAIM", idle_ms}, ">");
+      default:
+        return sometimes_damaged(
+            with(with({"XNACK", key(), group(), one_of({"SILENT", "FAIL", "FATAL"})}, 1, {ids}),
+                 0.2, {{"RETRYCOUNT", count()}, {"FORCE"}}));
+    }
   }
 
   // The others too.
@@ -51,6 +74,14 @@ class RedisStreamMaker {
   }
 
  private:
+  Words sometimes_damaged(Words words) {
+    const size_t name_words = words[0] == "XGROUP" || words[0] == "XINFO" ? 2 : 1;
+    if (random_.chance(0.02)) words.push_back(odd_word());
+    if (random_.chance(0.02) && words.size() > name_words) words.pop_back();
+    if (random_.chance(0.06) && words.size() > name_words)
+      words[name_words + random_.below(words.size() - name_words)] = odd_word();
+    return words;
+  }
   std::string one_of(std::initializer_list<const char*> choices) {
     return choices.begin()[random_.below(choices.size())];
   }

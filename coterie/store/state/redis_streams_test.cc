@@ -1,5 +1,5 @@
 // Differential test of streams: the same commands on a State and on a real redis-server, and the
-// same replies and streams. Coterie follows Redis 7.2; where the server is a 7.0, the few things
+// same replies and streams. Coterie follows Redis 8.8; where the server is a 7.0, the few things
 // that have changed since are evened out here.
 #include <memory>
 #include <string>
@@ -48,11 +48,24 @@ void drop_field(ReplyValue& value, std::string_view name) {
   for (ReplyValue& element : all) drop_field(element, name);
 }
 
+// Redis can report a negative lag for a group that has read on after too high an ENTRIESREAD.
+void excuse_negative_lags(const ReplyValue& ours, ReplyValue& theirs) {
+  auto& all = theirs.elements;
+  for (size_t i = 0; i < std::min(ours.elements.size(), all.size()); ++i) {
+    const bool is_lag = i > 0 && all[i - 1].text == "lag";
+    EXPECT_FALSE(is_lag && ours.elements[i].text.starts_with('-'));
+    if (is_lag && all[i].text.starts_with('-')) all[i] = ours.elements[i];
+    excuse_negative_lags(ours.elements[i], all[i]);
+  }
+}
+
 class RedisStreams : public testing::TestWithParam<int> {
  protected:
+  virtual Oracle oracle() const { return Oracle::debian; }
+
   void SetUp() override {
-    if (!RedisServer::installed()) GTEST_SKIP() << "redis-server is not installed";
-    server_ = RedisServer::start();
+    if (!RedisServer::installed(oracle())) GTEST_SKIP() << RedisServer::why_skipped(oracle());
+    server_ = RedisServer::start(oracle());
     ASSERT_NE(server_, nullptr);
     redis_ = server_->connect();
     ASSERT_NE(redis_, nullptr);
@@ -117,8 +130,13 @@ class RedisStreams : public testing::TestWithParam<int> {
         drop_field(theirs, field);
       }
     }
-    drop_field(ours, "radix-tree-nodes");
-    drop_field(theirs, "radix-tree-nodes");
+    // We show all but the first only for streams that use them.
+    for (const char* field : {"radix-tree-nodes", "idmp-duration", "idmp-maxsize", "pids-tracked",
+                              "iids-tracked", "iids-added", "iids-duplicates", "nacked-count"}) {
+      drop_field(ours, field);
+      drop_field(theirs, field);
+    }
+    excuse_negative_lags(ours, theirs);
     EXPECT_TRUE(alike(ours, theirs))
         << testing::PrintToString(words) << "\nours:   " << ours.shown()
         << "\ntheirs: " << theirs.shown();
@@ -180,7 +198,31 @@ TEST_P(RedisStreams, IdsAtTheEdgeOf64Bits) {
   compare({"XINFO", "STREAM", "s", "FULL"});
 }
 
+class Redis8Streams : public RedisStreams {
+  Oracle oracle() const override { return Oracle::redis_8; }
+};
+
+TEST_P(Redis8Streams, RandomCommands) {
+  constexpr int runs = 20, commands_per_run = 400;
+  Random random(static_cast<uint64_t>(GetParam()));
+  for (int run = 0; run < runs; ++run) {
+    configure("stream-node-max-entries", random.below(12));
+    compare({"FLUSHALL"});
+    compare({"SET", "text", "no stream"});
+    RedisStreamMaker maker(random);
+    for (int i = 0; i < commands_per_run; ++i) {
+      const Words words = maker.next_of_redis_8("5000000");
+      // Redis claims entries of the same time in the order of their delivery, and we by their ids.
+      const auto has = [&](const char* word) { return std::ranges::count(words, word) > 0; };
+      if (words[0] != "XCLAIM" || (!has("IDLE") && !has("TIME"))) compare(words);
+    }
+    for (const char* key : {"x1", "x2"}) compare({"XINFO", "STREAM", key, "FULL", "COUNT", "0"});
+  }
+  EXPECT_LT(errors_, runs * commands_per_run / 2);
+}
+
 INSTANTIATE_TEST_SUITE_P(Protocols, RedisStreams, testing::Values(2, 3));
+INSTANTIATE_TEST_SUITE_P(Protocols, Redis8Streams, testing::Values(2, 3));
 
 }  // namespace
 }  // namespace coterie::state

@@ -11,6 +11,11 @@ namespace coterie::state {
 namespace {
 // One call looks at no more, so that no turn of the node takes long; the cursor goes on from there.
 constexpr int64_t scan_count_max = 10'000;
+
+bool leaves_out_values(const Execution& x, std::string_view option) {
+  if (same_word(option, "NOVALUES")) return x.command().name == "hscan" && x.feature_level() >= 4;
+  return same_word(option, "NOSCORES") && x.command().name == "zscan" && x.feature_level() >= 5;
+}
 }  // namespace
 
 std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first) {
@@ -20,7 +25,7 @@ std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first) {
     return std::nullopt;
   };
   for (size_t i = first; i < x.argc(); ++i) {
-    if (same_word(x.arg(i), "NOVALUES") && x.command().name == "hscan" && x.feature_level() >= 4) {
+    if (leaves_out_values(x, x.arg(i))) {
       options.no_values = true;
       continue;
     }

@@ -19,8 +19,8 @@ struct ScanOptions {
   bool no_values = false;
 };
 
-// The options from argument `first` on; TYPE is one of SCAN alone, NOVALUES of HSCAN. None: the error has been
-// answered.
+// The options from argument `first` on; TYPE is one of SCAN alone, NOVALUES of HSCAN, and NOSCORES
+// of ZSCAN. None: the error has been answered.
 std::optional<ScanOptions> parse_scan_options(Execution& execution, size_t first);
 
 // The cursor of an argument. None: the error has been answered.

@@ -245,7 +245,7 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
   record.deadline_ms = in.get<int64_t>();
   elements_missing = in.get<uint64_t>();
   record.key = Bytes(in.get_bytes());
-  const bool known = type >= 1 && type <= value_types;
+  const bool known = type >= 1 && type <= (state.feature_level >= 5 ? value_classes : value_types);
   if (!in.ok() || db >= databases || !known || elements_missing == 0) {
     return tl::unexpected(malformed("a malformed key"));
   }

@@ -185,8 +185,9 @@ bool read_pending(FrameReader& in, StreamGroup& group) {
   const StreamId id = read_id(in);
   const auto delivered_ms = in.get<int64_t>();
   const auto deliveries = in.get<uint64_t>(), rank = in.get<uint64_t>();
-  if (delivered_ms < 0 || rank >= group.consumers().size() || group.pending().find(id) != nullptr)
-    return false;
+  if (group.pending().find(id) != nullptr) return false;
+  if (delivered_ms < 0) return group.restore_released(id, delivered_ms, deliveries), rank == 0;
+  if (rank >= group.consumers().size()) return false;
   if (COTERIE_MUTANT("snapshot-without-pending")) return true;
   const Bytes consumer = group.consumers().at(rank)->name;
   group.assign(id, group.consumer(consumer.view()), delivered_ms, deliveries);
@@ -220,7 +221,8 @@ uint64_t StreamValue::elements() const {
 
 uint64_t StreamValue::content_bytes() const {
   const Stream& stream = get();
-  return sizeof(Stream) + stream.entries.content_bytes() + stream.groups.content_bytes() +
+  constexpr uint64_t stream_bytes = 136;  // format: scripts can see the estimate
+  return stream_bytes + stream.entries.content_bytes() + stream.groups.content_bytes() +
          stream.producers.content_bytes();
 }
 

@@ -1,6 +1,7 @@
 // See stream_group.h.
 #include "coterie/store/state/stream_group.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace coterie::state {
@@ -31,31 +32,65 @@ StreamConsumer& StreamGroup::consumer(std::string_view consumer_name) {
 }
 
 void StreamGroup::erase_consumer(std::string_view consumer_name) {
-  consumers_.find(consumer_name)->pending.visit(0, [&](StreamId id) { return pending_.erase(id); });
+  consumers_.find(consumer_name)->pending.visit(0, [&](StreamId id) {
+    if (indexes_all_) by_delivery_.erase(Delivery{pending_.find(id)->delivered_ms, id});
+    return pending_.erase(id);
+  });
   consumer_names_bytes_ -= consumer_name.size();
   consumers_.erase(consumer_name);
 }
 
+void StreamGroup::remove_from_indexes(const PendingEntry& entry) {
+  if (is_indexed(entry)) by_delivery_.erase(Delivery{entry.delivered_ms, entry.id});
+  if (!entry.is_released())
+    consumers_.find_for_write(entry.consumer.view())->pending.erase(entry.id);
+}
+
+void StreamGroup::put(const PendingEntry& entry) {
+  const auto [place, is_new] = pending_.insert({entry.id, {}});
+  if (!is_new) remove_from_indexes(*place);
+  *place = entry;
+  if (is_indexed(entry)) by_delivery_.insert({entry.delivered_ms, entry.id});
+}
+
 void StreamGroup::assign(StreamId id, StreamConsumer& to, int64_t delivered_ms,
                          uint64_t deliveries) {
-  const auto [entry, is_new] = pending_.insert({id, {}});
-  if (to.pending.insert(id).second && !is_new)
-    consumers_.find_for_write(entry->consumer.view())->pending.erase(id);
-  *entry = {id, to.name, delivered_ms, deliveries};
+  put({id, to.name, delivered_ms, deliveries});
+  to.pending.insert(id);
+}
+
+void StreamGroup::release(StreamId id, uint64_t deliveries) {
+  const uint64_t before = released();
+  const int64_t latest = before == 0 ? INT64_MIN : by_delivery_.at(before - 1)->ms;
+  put({id, {}, std::min<int64_t>(latest + 1, -1), deliveries});
+}
+
+void StreamGroup::restore_released(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
+  put({id, {}, delivered_ms, deliveries});
 }
 
 bool StreamGroup::acknowledge(StreamId id) {
   const PendingEntry* entry = pending_.find(id);
   if (entry == nullptr) return false;
-  consumers_.find_for_write(entry->consumer.view())->pending.erase(id);
+  remove_from_indexes(*entry);
   return pending_.erase(id);
 }
 
+void StreamGroup::index_deliveries() {
+  if (std::exchange(indexes_all_, true)) return;
+  pending_.visit(0, [&](const PendingEntry& entry) {
+    return by_delivery_.insert({entry.delivered_ms, entry.id}), true;
+  });
+}
+
 uint64_t StreamGroup::content_bytes() const {
-  constexpr uint64_t place_bytes = sizeof(uint64_t);
-  return sizeof(StreamGroup) + place_bytes + name.size() + consumer_names_bytes_ +
-         consumers_.size() * (sizeof(StreamConsumer) + place_bytes) +
-         pending_.size() * (sizeof(PendingEntry) + sizeof(StreamId) + 2 * place_bytes);
+  return group_bytes + name.size() + consumer_names_bytes_ + consumers_.size() * consumer_bytes +
+         pending_.size() * pending_entry_bytes;
+}
+
+uint64_t StreamGroup::growth_by(std::string_view consumer_name, uint64_t entries) const {
+  const bool is_new = consumers_.find(consumer_name) == nullptr;
+  return (is_new ? consumer_bytes + consumer_name.size() : 0) + entries * pending_entry_bytes;
 }
 
 uint64_t StreamGroup::digest() const {

@@ -141,8 +141,8 @@ void write_id(ReplyBuilder& reply, StreamId id) {
   reply.bulk({text, static_cast<size_t>(end - text)});
 }
 
-void write_entry(ReplyBuilder& reply, const StreamEntry& entry) {
-  reply.array(2);
+void write_entry(ReplyBuilder& reply, const StreamEntry& entry, size_t more) {
+  reply.array(2 + more);
   if (reply.too_large()) return;
   write_id(reply, entry.id);
   reply.array(2 * entry.pairs());

@@ -92,8 +92,14 @@ inline int64_t ms_since(int64_t then_ms, int64_t now_ms) {
   return then_ms < now_ms ? now_ms - then_ms : 0;
 }
 
+// One more, but the count that XNACK ... FATAL sets stays as it is.
+inline uint64_t one_more_delivery(const Execution& execution, uint64_t deliveries) {
+  return deliveries >= INT64_MAX && execution.feature_level() >= 5 ? INT64_MAX : deliveries + 1;
+}
+
 void write_id(ReplyBuilder& reply, StreamId id);
-void write_entry(ReplyBuilder& reply, const StreamEntry& entry);
+// The caller writes `more` further elements of the entry's array.
+void write_entry(ReplyBuilder& reply, const StreamEntry& entry, size_t more = 0);
 
 // An array of the first `most` entries of a range.
 class EntriesReply final : public LargeReply {

@@ -20,7 +20,7 @@ constexpr std::array<std::string_view, sizeof...(index)> names_of(std::index_seq
 // Calls call(std::type_identity<Content>) with the class of a type.
 template <size_t index = 0, class Call>
 auto with_class_of(ValueType type, const Call& call) {
-  if constexpr (index + 1 < value_types) {
+  if constexpr (index + 1 < value_classes) {
     if (static_cast<size_t>(type) != index + 1) return with_class_of<index + 1>(type, call);
   }
   return call(std::type_identity<std::variant_alternative_t<index, ValueContent>>());
@@ -34,7 +34,7 @@ auto with_content(MaybeConstValue& value, const Call& call) {
   });
 }
 
-constexpr std::make_index_sequence<value_types> every_type;
+constexpr std::make_index_sequence<value_classes> every_type;
 
 }  // namespace
 

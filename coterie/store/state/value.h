@@ -24,6 +24,7 @@
 #include "coterie/store/state/bytes.h"
 #include "coterie/store/state/value_hash.h"
 #include "coterie/store/state/value_list.h"
+#include "coterie/store/state/value_paged_string.h"
 #include "coterie/store/state/value_set.h"
 #include "coterie/store/state/value_sorted_set.h"
 #include "coterie/store/state/value_stream.h"
@@ -32,12 +33,13 @@
 namespace coterie::state {
 
 // The types in the order of their numbers. Format: snapshots hold the numbers.
-enum class ValueType : uint8_t { string = 1, list, hash, set, sorted_set, stream };
-using ValueContent =
-    std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue, StreamValue>;
+enum class ValueType : uint8_t { string = 1, list, hash, set, sorted_set, stream, paged_string };
+using ValueContent = std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue,
+                                  StreamValue, PagedString>;
 
-inline constexpr uint8_t value_types = std::variant_size_v<ValueContent>;  // the highest number
-std::string_view type_name(ValueType type);                                // as TYPE answers
+inline constexpr uint8_t value_classes = std::variant_size_v<ValueContent>;  // the highest number
+inline constexpr uint8_t value_types = 6;    // the first so many are those that clients tell apart
+std::string_view type_name(ValueType type);  // as TYPE answers
 
 class Value {
  public:

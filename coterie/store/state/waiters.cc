@@ -50,6 +50,13 @@ void Waiters::remove(uint64_t id) {
   waiters_.erase(id);
 }
 
+void Waiters::set_deadline(uint64_t id, int64_t deadline_ms) {
+  Waiter& waiter = *waiters_.find_for_write(id);
+  by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter.deadline_ms), id});
+  by_deadline_.insert({deadline_place(deadline_ms), id, id});
+  waiter.deadline_ms = deadline_ms;
+}
+
 const Waiter* Waiters::next(uint8_t db, std::string_view key, uint64_t after) const {
   const uint64_t rank = by_key_.rank_of(WaiterOfKeyTraits::Probe{db, key, after + 1});
   if (rank >= by_key_.size()) return nullptr;

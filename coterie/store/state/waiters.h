@@ -85,6 +85,7 @@ class Waiters {
   // Puts it at the end of the line of each of its keys. Its id is given here.
   void add(Waiter waiter);
   void remove(uint64_t id);
+  void set_deadline(uint64_t id, int64_t deadline_ms);  // it keeps its place in the lines
   // The first in the line of a key whose id is above `after`. nullptr: none. Valid until the next
   // change.
   const Waiter* next(uint8_t db, std::string_view key, uint64_t after) const;

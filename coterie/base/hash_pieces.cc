@@ -1,0 +1,22 @@
+// See hash_pieces.h.
+#include "coterie/base/hash_pieces.h"
+
+#include <memory>
+
+#include <xxhash.h>
+
+#include "coterie/base/assert.h"
+
+namespace coterie {
+
+uint64_t hash_of_pieces(std::span<const std::string_view> pieces) {
+  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
+                                                                       XXH3_freeState);
+  COTERIE_ASSERT(state != nullptr);
+  XXH3_64bits_reset(state.get());
+  for (const std::string_view piece : pieces)
+    XXH3_64bits_update(state.get(), piece.data(), piece.size());
+  return XXH3_64bits_digest(state.get());
+}
+
+}  // namespace coterie
