@@ -27,7 +27,7 @@ struct Probe {
   std::string_view source;
 };
 
-// Each replacement in lua_core.cc changes the steps or the reply of one of these.
+// If a replacement in Lua is not in effect and that matters, the steps or the reply of one differ.
 constexpr Probe probes[] = {
     {"reading numbers in Lua", 0x16aced9a8493aa1f, R"(
       for _, text in ipairs{'0b101', '0x1F', ' -0x', '1e23', '1,5', '0x1.8p-1074', '1e400', '-1e-400',
@@ -51,7 +51,7 @@ constexpr Probe probes[] = {
              math.fmod(n, 0.3), math.ldexp(n, -1070), ('abc'):sub(n), math.frexp(n))
         show(math.modf(n))
       end)"},
-    {"tables and memory in Lua", 0xa580a101e43e1501, R"(
+    {"tables and memory in Lua", 0x8e08787aefe884c1, R"(
       local t = {}
       for i = 1, 20 do t[i * 1.5], t['k' .. i], t[{}], t[i] = i, -i, 100 + i, 200 + i end
       for _, value in pairs(t) do show(value) end
@@ -59,13 +59,14 @@ constexpr Probe probes[] = {
       show(#t, table.concat(t), tostring(t), gcinfo(), collectgarbage('setpause', 1))
       show(pcall(setmetatable, string, {}))
       show(pcall(rawset, string, 'x', 1))
-      collectgarbage()
-      show(collectgarbage('count')))"},
-    {"calls and the compiler of Lua", 0x531c47b2894dcb0e, R"(
+      for i = 1, 100 do t[1] = ('x'):rep(1000 + i) end
+      show(gcinfo(), collectgarbage(), collectgarbage('count')))"},
+    {"calls and the compiler of Lua", 0xbee699d710067381, R"(
       local function count(...) local n = select('#', ...) return function() return n, arg end end
       show(pcall(count(('abcdef'):byte(1, -1))))
       show(coroutine.resume(coroutine.create(function(a) error(a and a > 1 or a < 0, 2) end), 1))
       show(loadstring('local a, b = ... return a and b or a and 1 + (b or 2) or 3')(1, 2))
+      for i = 1, 3 do if i == 1 then elseif i == 2 then break elseif i == 3 then break end end
       show(loadstring(string.dump(count))))"},
     // The compiler of Lua's archive may have fused the multiplication with the subtraction.
     {"% in Lua", 0, "for i = 1, 20 do show(i % 0.1, (2^60 + i * 1024) % 1000003) end"},

@@ -16,7 +16,7 @@ TEST(Fingerprint, IsThatOfReleasedBuilds) {
 #ifndef __x86_64__
   GTEST_SKIP() << "the fingerprint is known only for x86-64";
 #endif
-  EXPECT_EQ(behaviour_fingerprint(), 15064312054885709487u);
+  EXPECT_EQ(behaviour_fingerprint(), 3640257952715170939u);
 }
 
 }  // namespace
