@@ -128,8 +128,10 @@ Outcome run_config_rewrite(LocalCall& call) {
   std::vector<ParameterValue> values;
   for (const Parameter& parameter : parameters()) {
     if (parameter.fixed()) continue;
-    const std::string text = parameter.value(settings, call.hub.cluster_settings());
-    values.push_back({parameter.name, parameter.alias, text, text == parameter.value({}, {})});
+    const state::ClusterSettings& cluster = call.hub.cluster_settings();
+    const std::string text = parameter.value(settings, cluster);
+    values.push_back(
+        {parameter.name, parameter.alias, text, text == parameter.value({}, cluster.defaults())});
   }
   if (const Result<void> written = settings.rewrite_file(values); !written) {
     call.reply.error("ERR Rewriting config file: " + written.error().message);

@@ -175,6 +175,7 @@ class Application {
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
   if (state.feature_level < 2) state.creations.begin(state.revision);
+  state.settings.raise_to(level);
   state.feature_level = level;
 }
 

@@ -1,6 +1,7 @@
 // See cluster_settings.h.
 #include "coterie/store/state/cluster_settings.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coterie/store/state/keywords.h"
@@ -19,6 +20,10 @@ constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first e
 
 constexpr SettingSyntax fingerprint_bytes = syntax::bytes(4 << 20, int64_t{4} << 30);
 
+constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'000'000);
+// About what Redis does in ten seconds.
+constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
+
 constexpr ClusterSetting table[] = {
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
@@ -27,7 +32,7 @@ constexpr ClusterSetting table[] = {
     {"lfu-log-factor", &ClusterSettings::lfu_log_factor, syntax::integer(0, INT32_MAX)},
     {"lfu-decay-time", &ClusterSettings::lfu_decay_time, syntax::integer(0, INT32_MAX)},
     {"script-steps-max", &ClusterSettings::script_steps_max,
-     syntax::integer(10'000, 1'000'000'000)},
+     syntax::integer(10'000, 20'000'000'000)},
     {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
     {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
     {"stream-idmp-duration", &ClusterSettings::stream_idmp_duration, syntax::integer(1, 86'400)},
@@ -43,7 +48,8 @@ Result<void> add_value(SettingValues& values, std::string_view name, std::string
   const ClusterSetting* setting = find_cluster_setting(name);
   if (setting == nullptr || setting->feature_level > feature_level)
     return fail(Fault::invalid, setting_error(name, "no such setting"));
-  const Result<int64_t> value = setting->syntax.parse(text);
+  const bool narrower = feature_level < 5 && setting->field == &ClusterSettings::script_steps_max;
+  const Result<int64_t> value = (narrower ? script_steps_of_level_4 : setting->syntax).parse(text);
   if (!value) return fail(Fault::invalid, setting_error(name, value.error().message));
   if (!values.emplace(setting->name, setting->syntax.print(*value)).second)
     return fail(Fault::invalid, setting_error(name, "duplicate parameter"));
@@ -74,9 +80,31 @@ std::string_view policy_name(EvictionPolicy policy) {
   return policy_names[static_cast<size_t>(policy)];
 }
 
-const ClusterSettings& default_cluster_settings() {
-  static const ClusterSettings defaults;
-  return defaults;
+const ClusterSettings& default_cluster_settings(uint16_t feature_level) {
+  static const ClusterSettings of_level_4, of_level_5 = [] {
+    ClusterSettings settings;
+    settings.defaults_level = 5;
+    settings.script_steps_max = default_script_steps_of_level_5;
+    return settings;
+  }();
+  return feature_level >= 5 ? of_level_5 : of_level_4;
+}
+
+const ClusterSettings& ClusterSettings::defaults() const {
+  return default_cluster_settings(defaults_level);
+}
+
+void ClusterSettings::raise_to(uint16_t level) {
+  const ClusterSettings& next = default_cluster_settings(level);
+  if (next.defaults_level <= defaults_level) return;
+  for (const ClusterSetting& setting : table) {
+    const bool named = std::ranges::any_of(started_with, [&](const auto& of_node) {
+      return of_node.second.contains(std::string(setting.name));
+    });
+    if (!named && this->*setting.field == defaults().*setting.field)
+      this->*setting.field = next.*setting.field;
+  }
+  defaults_level = next.defaults_level;
 }
 
 std::span<const ClusterSetting> cluster_setting_table() { return table; }
@@ -107,7 +135,7 @@ Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> wor
     if (values.contains(name)) {
       if (values.at(name) == before) changed.erase(name);
     } else if (setting.syntax.print(this->*setting.field) == before) {
-      changed[name] = setting.syntax.print(default_cluster_settings().*setting.field);
+      changed[name] = setting.syntax.print(defaults().*setting.field);
     }
   }
   assign(*this, changed);
@@ -117,11 +145,10 @@ Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> wor
 }
 
 std::string ClusterSettings::encode() const {
-  const ClusterSettings& defaults = default_cluster_settings();
-  if (*this == defaults) return {};
+  if (*this == defaults()) return {};
   std::map<NodeId, SettingValues> all = started_with;  // and as node 0 those in force
   for (const ClusterSetting& setting : table) {
-    if (this->*setting.field != defaults.*setting.field)
+    if (this->*setting.field != defaults().*setting.field)
       all[NodeId(0)].emplace(setting.name, setting.syntax.print(this->*setting.field));
   }
   PayloadBuilder bytes;
@@ -139,8 +166,8 @@ std::string ClusterSettings::encode() const {
   return std::string(bytes.view());
 }
 
-Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes) {
-  ClusterSettings settings;
+Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t level) {
+  ClusterSettings settings = default_cluster_settings(level);
   snapshot::FrameReader in(bytes);
   const auto bits = in.get<uint8_t>();
   settings.out_of_memory = (bits & bit_out_of_memory) != 0;

@@ -44,8 +44,8 @@ struct ClusterSettings {
   int64_t maxmemory_policy = static_cast<int64_t>(EvictionPolicy::noeviction);
   int64_t maxmemory_samples = 5;
   int64_t lfu_log_factor = 10;
-  int64_t lfu_decay_time = 1;  // minutes
-  int64_t script_steps_max = 50'000'000;
+  int64_t lfu_decay_time = 1;             // minutes
+  int64_t script_steps_max = 50'000'000;  // feature level 5 has another default
   int64_t stream_node_max_entries = 100;
   int64_t stream_node_max_bytes = 4'096;
   int64_t stream_idmp_duration = 100;  // seconds
@@ -63,6 +63,13 @@ struct ClusterSettings {
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;
 
+  // The feature level whose defaults apply; at least 4. It follows the state's level and is not encoded.
+  uint16_t defaults_level = 4;
+
+  // Settings that were left at their default take that of the new level.
+  void raise_to(uint16_t level);
+  const ClusterSettings& defaults() const;
+
   EvictionPolicy policy() const { return static_cast<EvictionPolicy>(maxmemory_policy); }
   bool operator==(const ClusterSettings&) const = default;
 
@@ -76,9 +83,9 @@ struct ClusterSettings {
 
   // For snapshots and digests (docs/formats/state-snapshot.md). Empty: all is as by default.
   std::string encode() const;
-  static Result<ClusterSettings> decode(std::string_view bytes);
+  static Result<ClusterSettings> decode(std::string_view bytes, uint16_t level = 4);
 };
-const ClusterSettings& default_cluster_settings();
+const ClusterSettings& default_cluster_settings(uint16_t feature_level = 4);
 
 struct ClusterSetting {
   std::string_view name;

@@ -206,6 +206,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
   state.once.restore_uses(once_uses);
   if (version > 1) {
     state.feature_level = in.get<uint16_t>();
+    state.settings.raise_to(state.feature_level);
     state.creations.begin(Revision(in.get<uint64_t>()));
     if (state.feature_level > feature_level_known) {
       return fail(Fault::invalid,
@@ -221,9 +222,9 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
-  if (state.feature_level < 4 || state.settings != default_cluster_settings())
+  if (state.feature_level < 4 || state.settings != state.settings.defaults())
     return tl::unexpected(malformed("settings out of place"));
-  COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes()));
+  COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes(), state.feature_level));
   state.settings = std::move(settings);
   return {};
 }
