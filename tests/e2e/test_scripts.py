@@ -16,9 +16,23 @@ def resident_mib(node):
 
 class Scripts(ClusterTest):
     def test_they_run_where_addresses_are_limited(self):
-        cluster = self.cluster(1, start=False)
-        cluster[1].started_by = ["prlimit", f"--as={2 << 30}"]
-        self.assertEqual(cluster.start()[1].client().eval("return 6 * 7", 0), 42)
+        for limit in (f"--as={2 << 30}", f"--as={300 << 20}", f"--data={250_000 << 10}"):
+            with self.subTest(limit):
+                cluster = self.cluster(1, start=False)
+                cluster[1].started_by = ["prlimit", limit]
+                client = cluster.start()[1].client()
+                self.assertEqual(client.eval("return 6 * 7", 0), 42)
+                with self.assertRaisesRegex(redis.ResponseError, "bytes of memory"):
+                    client.eval("local t = {} while true do t[#t + 1] = string.rep('x', 2^20 + #t) end", 0)
+                cluster[1].kill()
+                self.assertEqual(cluster.start()[1].client().eval("return 6 * 7", 0), 42)
+
+    def test_one_script_deletes_750000_keys_by_default(self):
+        client = self.cluster(1)[1].client(socket_timeout=120)
+        for first in range(0, 750_000, 50_000):
+            client.eval("for i = ARGV[1] + 1, ARGV[1] + 50000 do redis.call('set', 'cache:views:' .. i, i) end", 0, first)
+        client.eval("for _, key in ipairs(redis.call('keys', ARGV[1])) do redis.call('del', key) end", 0, "cache:*")
+        self.assertEqual(client.dbsize(), 0)
 
     def test_what_was_loaded_at_the_leader_outlives_it(self):
         cluster = self.cluster()
@@ -39,6 +53,7 @@ class Scripts(ClusterTest):
     def test_scripts_without_end_are_undone_and_their_memory_returns(self):
         cluster = self.cluster()
         client = cluster[1].client()
+        client.config_set("script-steps-max", 50_000_000)
         client.set("stock", 4)
         before = resident_mib(cluster[1])
         for rest in ("while true do pcall(function() while true do end end) end",

@@ -2,11 +2,15 @@
 // Redis in store/state/redis_scripts_test.cc.
 #include "coterie/store/script/interpreter.h"
 
+#include <cstdlib>
+#include <fstream>
 #include <future>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "coterie/base/digest.h"
 #include "coterie/store/script/test_script.h"
@@ -195,6 +199,35 @@ TEST(Budget, MemoryIsBoundedAndGivenBack) {
   EXPECT_EQ(reply_of("local t, s = {}, ('x'):rep(2^20) for i = 1, 300 do t[i] = s end return t",
                      UINT64_MAX),
             "memory");
+}
+
+// Leaves this process so many bytes of addresses beyond those that it has.
+void limit_addresses(uint64_t more_bytes) {
+  uint64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages;
+  const rlim_t most = pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) + more_bytes;
+  const rlimit limit{most, most};
+  setrlimit(RLIMIT_AS, &limit);
+}
+
+TEST(BudgetDeathTest, WhatWasReservedIsEnough) {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  GTEST_SKIP() << "sanitizers need addresses of their own";
+#endif
+  const auto with_little_memory = [] {
+    limit_addresses(64u << 20);
+    const Result<void> refused = reserve_memory(Limits::heap_bytes_max);
+    if (refused || !reserve_memory(40u << 20)) std::_Exit(1);
+    limit_addresses(4u << 20);
+    Invocation invocation;
+    invocation.source = "local t = {} while true do t[#t + 1] = ('x'):rep(1e5 + #t) end";
+    invocation.steps_max = UINT64_MAX;
+    invocation.bytes_max = 40u << 20;
+    EchoingHost host;
+    fmt::print(stderr, "{}", refused.error().message);
+    std::_Exit(run(invocation, host).ending == Ending::out_of_memory ? 0 : 2);
+  };
+  EXPECT_EXIT(with_little_memory(), testing::ExitedWithCode(0), "reserve the 256 MiB.*ulimit -v");
 }
 
 TEST(Budget, LoadingHasItsOwn) {

@@ -127,6 +127,10 @@ void script_flush(Execution& x) {
 
 // --- Functions.
 
+uint64_t library_room_bytes(const Execution& x) {
+  return std::min(Libraries::bytes_max, script_bytes_max(x.state()) / 2);
+}
+
 void fcall(Execution& x) {
   const Libraries::Function* found = x.state().libraries.find_function(x.arg(0));
   if (found == nullptr) return x.reply().error("ERR Function not found");
@@ -160,7 +164,7 @@ void function_load(Execution& x) {
     return x.reply().error(fmt::format("ERR Library '{}' already exists", *name));
   const auto add = [&](uint64_t& steps_left) -> Result<void> {
     COTERIE_TRY(library, Library::load(source, steps_left));
-    return changed.add(library);
+    return changed.add(library, library_room_bytes(x));
   };
   if (!within_budget(x, script::Limits::load_steps_max, add)) return;
   x.executor()->libraries() = std::move(changed);
@@ -255,17 +259,28 @@ void function_dump(Execution& x) {
   x.reply().bulk(out.take_payload(rdb::version_of_redis_7_0));
 }
 
-Result<Libraries> libraries_in(std::string_view payload, uint16_t feature_level,
-                               uint64_t& steps_left) {
-  const auto body = rdb::body_of(payload, feature_level);
+// Tells without expanding it, which could take a hundred times the memory of the payload.
+bool is_too_long_source(rdb::Reader in) {
+  constexpr uint8_t compressed = 0xc3;
+  if (in.byte() != compressed) return false;
+  in.length();
+  return in.length() > script::Limits::source_bytes_max;
+}
+
+Result<Libraries> libraries_in(const Execution& x, std::string_view payload, uint64_t& steps_left) {
+  const auto body = rdb::body_of(payload, x.feature_level());
   if (!body) return fail(Fault::invalid, "ERR DUMP payload version or checksum are wrong");
   Libraries libraries;
   for (rdb::Reader in(*body); in.remaining() > 0;) {
     if (in.byte() != rdb_library) return fail(Fault::invalid, "ERR given type is not a function");
+    if (x.feature_level() >= 5 && is_too_long_source(in)) {
+      return fail(Fault::invalid, fmt::format("ERR a library of the payload has more than {} bytes",
+                                              script::Limits::source_bytes_max));
+    }
     const std::string source = in.string();
     if (!in.ok()) return fail(Fault::invalid, "ERR Failed loading library payload");
     COTERIE_TRY(library, Library::load(source, steps_left));
-    COTERIE_CHECK(libraries.add(library));
+    COTERIE_CHECK(libraries.add(library, library_room_bytes(x)));
   }
   return libraries;
 }
@@ -279,10 +294,11 @@ void function_restore(Execution& x) {
   }
   Libraries changed = policy == "flush" ? Libraries() : x.state().libraries;
   const auto add_all = [&](uint64_t& steps_left) -> Result<void> {
-    COTERIE_TRY(given, libraries_in(x.arg(0), x.feature_level(), steps_left));
+    COTERIE_TRY(given, libraries_in(x, x.arg(0), steps_left));
     for (uint64_t rank = 0; policy == "replace" && rank < given.size(); ++rank)
       changed.erase(given.at(rank).name.view());
-    for (uint64_t rank = 0; rank < given.size(); ++rank) COTERIE_CHECK(changed.add(given.at(rank)));
+    for (uint64_t rank = 0; rank < given.size(); ++rank)
+      COTERIE_CHECK(changed.add(given.at(rank), library_room_bytes(x)));
     return {};
   };
   const auto steps =

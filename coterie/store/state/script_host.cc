@@ -8,7 +8,6 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/store/script/shebang.h"
-#include "coterie/store/state/activity.h"
 #include "coterie/store/state/command_table.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/executor.h"
@@ -16,6 +15,7 @@
 #include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/numbers.h"
 #include "coterie/store/state/observer.h"
+#include "coterie/store/state/script_memory.h"
 #include "coterie/store/state/undo.h"
 
 namespace coterie::state {
@@ -66,6 +66,7 @@ class StateHost final : public script::Host {
         may_grow_(may_grow) {}
 
   Answer call(Words words, uint64_t steps_left) override {
+    reply_ = {};
     ReplyBuilder reply(64, script_bytes_max(state_));
     const CommandDefinition* command = find(words);
     uint64_t steps = 50;
@@ -77,13 +78,13 @@ class StateHost final : public script::Host {
       return stop_with(out_of_memory_error(state_));
     } else {
       steps = steps_of(state_, db_, *command, words);
-      if (steps <= steps_left)
-        steps += execute(*command, words.subspan(command->name_words), reply);
+      if (steps <= steps_left) steps += execute(*command, words, reply);
       // A command that finds no room must not leave the script half done.
       if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
-    if (reply.too_large()) return {{}, UINT64_MAX};
+    if (reply.too_large() || memory_.exceeded())
+      return {.reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.feature_level >= 5};
     reply_ = reply.take();
     return {reply_.view(), steps + reply_.size() / 16};
   }
@@ -104,6 +105,7 @@ class StateHost final : public script::Host {
   void roll_back() {
     if (undo_) undo_->roll_back();
   }
+  void finish_accesses(Words keys) { accesses_.finish(keys); }
 
  private:
   static std::string_view error_text(std::string_view reply) {
@@ -138,7 +140,8 @@ class StateHost final : public script::Host {
   }
 
   // Returns the steps that steps_of() could not foresee.
-  uint64_t execute(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
+  uint64_t execute(const CommandDefinition& command, Words words, ReplyBuilder& reply) {
+    const Words args = words.subspan(command.name_words);
     const Observation observation(state_.observer, command, db_, args, reply);
     if (command.run == nullptr) {
       answer(command.name, args, reply);
@@ -153,7 +156,10 @@ class StateHost final : public script::Host {
     may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
     const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
     Execution execution(context, command, db_, args, reply);
+    memory_.before(context, command, db_, words);
     run_function(execution);
+    memory_.after(context, command, words);
+    accesses_.after_command();
     const uint64_t bytes = changes ? state_.keyspace.memory_bytes() : 0;
     return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
   }
@@ -211,15 +217,10 @@ class StateHost final : public script::Host {
   int lines_ = 0;  // of redis.log
   bool may_grow_;
   std::optional<Undo> undo_;  // from the first change on
+  ScriptMemory memory_{state_};
+  ScriptAccesses accesses_{state_};
   Reply reply_;
 };
-
-// A client caches the reply of a script that reads under the keys that it has declared.
-void track_declared_keys(Activity& activity, size_t first_access, Words keys) {
-  const auto accesses = std::span(activity.accesses).subspan(first_access);
-  if (std::ranges::count(accesses, KeyAccess::Kind::read, &KeyAccess::kind) == 0) return;
-  for (std::string_view key : keys) activity.list(KeyAccess::Kind::read, key);
-}
 
 std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
                           uint64_t setting) {
@@ -269,16 +270,13 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   invocation.bytes_max = script_bytes_max(x.state());
   invocation.feature_level = x.feature_level();
   invocation.seed = x.chance().value_or(0);
-  const Activity* activity = x.state().activity;
-  const size_t accesses_before = activity != nullptr ? activity->accesses.size() : 0;
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
   const script::Outcome outcome = script::run(invocation, host);
-  if (activity != nullptr)
-    track_declared_keys(*x.state().activity, accesses_before, invocation.keys);
   const bool exceeded = outcome.ending != script::Ending::answered;
   budget.note(outcome.steps, exceeded);
-  if (!exceeded) return x.reply().raw(outcome.reply.view());
-  if (!COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  if (exceeded && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  host.finish_accesses(invocation.keys);
+  if (!exceeded) return x.reply().share(outcome.reply);
   if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
   x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }

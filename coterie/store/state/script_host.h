@@ -22,14 +22,9 @@ class ScriptBudget {
     overruns_ += exceeded ? 1 : 0;
   }
 
-  // Of messages and notices for waiters, which are held until the entry has been applied.
-  uint64_t effects_bytes() const { return effects_bytes_; }
-  void note_effects(uint64_t bytes) { effects_bytes_ += bytes; }
-
  private:
   uint64_t used_ = 0;
   uint64_t overruns_ = 0;
-  uint64_t effects_bytes_ = 0;
 };
 
 // The memory that a script may use: once for its heap, and once for what it holds outside the heap.

@@ -4,7 +4,10 @@
 #include <gtest/gtest.h>
 
 #include "coterie/store/script/sha1.h"
+#include "coterie/store/state/activity.h"
 #include "coterie/store/state/log_driver.h"
+#include "coterie/store/state/rdb.h"
+#include "coterie/store/state/script_host.h"
 #include "coterie/store/state/state_data.h"
 
 namespace coterie::state {
@@ -44,6 +47,12 @@ class ScriptLimits : public testing::Test, protected LogDriver {
     EXPECT_EQ(loaded->digest(), state.digest());
     state = *std::move(loaded);
   }
+
+  void set_ceiling(uint64_t bytes) {
+    apply(block_of(
+        {}, {encoded({"#" + std::to_string(number::memory_ceiling), std::to_string(bytes)})}));
+  }
+  int64_t steps_max() const { return state.settings().script_steps_max; }
 
   SessionId session_;
 };
@@ -118,6 +127,127 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
         "'sintercard', 2, 's', 's'", "'zrangestore', 'few', 'z', 0, 999",
         "'sort', 'l', 'alpha', 'limit', 0, 3"})
     EXPECT_THAT(often(command), was_undone) << command;
+}
+
+TEST_F(ScriptLimits, TheDefaultBudgetRisesWithLevel5) {
+  const std::string long_script = "for i = 1, 60e6 do end";
+  EXPECT_THAT(eval(long_script), HasSubstr("budget of 50000000 steps"));
+  EXPECT_THAT(ask({"#8", "script-steps-max", "2000000000"}), HasSubstr("10000 and 1000000000 "));
+  restart_from_snapshot();
+  EXPECT_EQ(steps_max(), 50'000'000);
+  upgrade();
+  EXPECT_EQ(eval(long_script), nothing);
+  restart_from_snapshot();
+  EXPECT_EQ(steps_max(), 5'000'000'000);
+  for (const int64_t steps : {int64_t{50'000'000}, int64_t{20'000'000'000}}) {
+    EXPECT_EQ(ask({"#8", "script-steps-max", std::to_string(steps)}), "+OK\r\n");
+    restart_from_snapshot();
+    EXPECT_EQ(steps_max(), steps);
+  }
+}
+
+TEST_F(ScriptLimits, ABudgetThatWasSetOutlastsTheUpgrade) {
+  ask({"#8", "script-steps-max", "70000"});
+  upgrade();
+  EXPECT_EQ(steps_max(), 70'000);
+}
+
+TEST_F(ScriptLimits, TheOldDefaultStaysWhileANodeIsStartedWithIt) {
+  ask({"#9", "1", "script-steps-max", "50000000"});
+  upgrade();
+  restart_from_snapshot();
+  EXPECT_EQ(steps_max(), 50'000'000);
+  ask({"#9", "1"});
+  EXPECT_EQ(steps_max(), 5'000'000'000);
+}
+
+TEST(ScriptBudgetOfAnEntry, DoesNotGrowWithALargeBudget) {
+  constexpr uint64_t usual = 5'000'000'000;
+  ScriptBudget endless, finishing;
+  uint64_t sum = 0;
+  for (int script = 0; script < 10'000; ++script) {
+    const uint64_t steps = endless.next(usual, 5);
+    endless.note(steps, true);
+    sum += steps;
+  }
+  EXPECT_LT(sum, 2.1 * usual);
+  for (int script = 0; script < 3; ++script) {
+    EXPECT_EQ(finishing.next(usual, 5), usual);
+    finishing.note(usual - 1, false);
+  }
+  EXPECT_LT(finishing.next(usual, 5), 50'000u);
+}
+
+TEST_F(ScriptLimits, TheHeapAndRepliesFitTheSmallestNode) {
+  const std::string hungry = "local s = ('x'):rep(2^21)";
+  upgrade();
+  EXPECT_EQ(eval(hungry), nothing);
+  ask({"SET", "k", std::string(100'000, 'v')});
+  set_ceiling(4u << 20);
+  for (const std::string& source :
+       {hungry,
+        std::string("local t, s = {}, ('x'):rep(1e5) for i = 1, 20 do t[i] = s end return t"),
+        std::string("local t = {} for i = 1, 20 do t[i] = 'k' end redis.call('mget', unpack(t))")})
+    EXPECT_THAT(eval(source), HasSubstr("1048576 bytes")) << source;
+}
+
+TEST_F(ScriptLimits, SourcesFitTheSmallestNode) {
+  const std::string comment = " --" + std::string(100'000, ' ');
+  upgrade();
+  set_ceiling(4u << 20);
+  for (uint64_t i = 0; i < 6; ++i) {
+    const std::string name = "n" + std::to_string(i);
+    EXPECT_THAT(ask({"FUNCTION", "LOAD",
+                     "#!lua name=" + name + "\nredis.register_function('" + name +
+                         "', function() end)" + comment}),
+                HasSubstr(i < 5 ? name : "at most 524288 bytes together"));
+    EXPECT_THAT(ask({"SCRIPT", "LOAD", returning(i) + comment}), StartsWith("$40"));
+  }
+  EXPECT_EQ(state.data().scripts.size(), 2u);
+  rdb::Writer payload;  // a library that claims 200 MiB when it is expanded
+  for (const int byte : {245, 0xc3, 1, 0x80, 12, 0x80, 0, 0, 0})
+    payload.byte(static_cast<uint8_t>(byte));
+  EXPECT_THAT(ask({"FUNCTION", "RESTORE", payload.take_payload(rdb::version_of_redis_7_0)}),
+              HasSubstr("more than 1048576 bytes"));
+}
+
+TEST_F(ScriptLimits, WhatIsKeptForUndoingFitsTheSmallestNode) {
+  const auto with_all_keys = [&](const std::string& arguments) {
+    return eval("for i = 1, 3800 do redis.call(" + arguments + ") end");
+  };
+  const std::string fill = "'set', i, ('x'):rep(1000)";
+  upgrade();
+  set_ceiling(4u << 20);
+  ASSERT_EQ(with_all_keys(fill), nothing);
+  const uint64_t digest = state.data().keyspace.digest();
+  EXPECT_THAT(with_all_keys("'setrange', i, 0, 'y'"), HasSubstr("bytes of memory"));
+  EXPECT_THAT(eval("redis.call('flushall') for i = 1, 3800 do redis.call(" + fill + ") end"),
+              HasSubstr("bytes of memory"));
+  EXPECT_EQ(state.data().keyspace.digest(), digest);
+  EXPECT_EQ(with_all_keys("'setrange', i % 100 + 1, 0, 'y'"), nothing);
+  EXPECT_EQ(with_all_keys("'del', i"), nothing);
+  EXPECT_EQ(state.keys(), 0u);
+}
+
+TEST_F(ScriptLimits, NoticesThatWaitForTheEndOfAScriptAreBounded) {
+  const std::string pushes =
+      "for i = 1, 20000 do redis.call('lpush', i % 2, 'x') redis.call('lpop', i % 2) end";
+  const std::string misses = "for i = 1, 20000 do redis.call('get', i) end";
+  upgrade();
+  set_ceiling(4u << 20);
+  Activity activity;
+  activity.lists_accesses = true;
+  state.report_to(&activity);
+  EXPECT_EQ(eval(misses), nothing);
+  ASSERT_EQ(activity.accesses.size(), 1u);
+  EXPECT_EQ(activity.accesses[0].kind, KeyAccess::Kind::all_changed);
+  state.report_to(nullptr);
+
+  EXPECT_EQ(eval(pushes), nothing);
+  ASSERT_EQ(run(open(2), {"BLPOP", "elsewhere", "0"}), "");
+  EXPECT_THAT(eval(pushes), HasSubstr("bytes of memory"));
+  ask({"#8", "notify-keyspace-events", "Em"});
+  EXPECT_THAT(eval(misses), HasSubstr("bytes of memory"));
 }
 
 TEST_F(ScriptLimits, TheLibrariesOfLevel5AreNotSeenBeforeIt) {

@@ -108,13 +108,13 @@ const Libraries::Function* Libraries::find_function(std::string_view name) const
   return functions_.find<std::string_view>(script::lower_case(name));
 }
 
-Result<void> Libraries::add(const Library& library) {
+Result<void> Libraries::add(const Library& library, uint64_t room_bytes) {
   if (find(library.name.view()) != nullptr)
     return fail(Fault::refused, fmt::format("ERR Library {} already exists", library.name.view()));
-  if (bytes_ + library.bytes() > bytes_max) {
+  if (bytes_ + library.bytes() > room_bytes) {
     return fail(Fault::refused, fmt::format("ERR libraries have at most {} bytes together: make "
                                             "room with FUNCTION DELETE",
-                                            bytes_max));
+                                            room_bytes));
   }
   auto all_functions = functions_;
   for (size_t number = 0; number < library.functions->size(); ++number) {

@@ -132,8 +132,9 @@ class Libraries {
 
   const Library* find(std::string_view name) const { return libraries_.find(name); }
   const Function* find_function(std::string_view name) const;  // in any case
-  // Refused, without a change, if its name or that of a function is taken, or there is no room.
-  Result<void> add(const Library& library);
+  // Refused, without a change, if its name or that of a function is taken, or if all libraries
+  // together would take more than `room_bytes`. REQUIRES: room_bytes <= bytes_max
+  Result<void> add(const Library& library, uint64_t room_bytes = bytes_max);
   bool erase(std::string_view name);  // false: there is none
 
   uint64_t size() const { return libraries_.size(); }
