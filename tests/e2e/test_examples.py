@@ -15,7 +15,7 @@ from harness import ClusterTest
 
 EXAMPLES = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "examples"
 COPY = EXAMPLES / "copy_from_redis.py"
-PROGRAMS = sorted(set(EXAMPLES.glob("*.py")) - {COPY})  # it takes a Redis besides
+PROGRAMS = sorted(set(EXAMPLES.glob("*.py")) - {COPY, EXAMPLES / "check_commands.py"})  # they take a Redis besides
 
 
 class Examples(ClusterTest):
