@@ -149,6 +149,8 @@ constexpr MutantDescription descriptions[] = {
     {"unseen-close-sends-again", "node",
      "whose session has ended unseen sends the requests of it again in the next one"},
     {"writers-outrun-follower", "node", "writers are not slowed for a follower that catches up"},
+    {"lost-subscriber-stays-counted", "server/client",
+     "a subscriber whose connection ends is still counted by PUBLISH"},
     {"snapshot-invalidates-nothing", "server/client",
      "an installed snapshot leaves the caches of tracking clients as they are"},
     {"watch-of-first-key-only", "server/client", "EXEC guards the first watched key only"},

@@ -17,6 +17,7 @@
 #include "coterie/trial/script_runner.h"
 #include "coterie/trial/served_node.h"
 #include "coterie/trial/stall.h"
+#include "coterie/trial/subscribers.h"
 #include "coterie/world/sim/simulation.h"
 
 namespace coterie::trial {
@@ -293,7 +294,10 @@ class Trial {
   bool all_come_to_one_state() {
     faults_->heal_all();
     for (auto& runner : runners_) runner->move_to(nodes_);
-    if (run_until([&] { return one_state(); }, options_.patience)) return true;
+    const auto miscounted = [&] { return miscounted_subscribers(simulation_, nodes_); };
+    if (run_until([&] { return one_state() && !miscounted(); }, options_.patience)) return true;
+    if (const auto reason = miscounted(); reason && one_state())
+      return broken(Failure::not_live, *reason);
     return broken(Failure::not_live, fmt::format("the replicas do not come to one state: {}{}",
                                                  diagnose(simulation_, nodes_, nodes_.size()),
                                                  standing(simulation_, nodes_)));

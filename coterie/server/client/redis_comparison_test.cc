@@ -208,6 +208,46 @@ TEST(ComparedWithRedis, AnswersAreTheSame) {
   }
 }
 
+// What Redis 7.0 does not have.
+void expect_same_as(state::Oracle oracle, const Script& script) {
+  const auto server = state::RedisServer::start(oracle);
+  ASSERT_NE(server, nullptr);
+  const auto link = server->connect();
+  StateNode node;
+  TestClient client(node.hub);
+  for (const auto& words : script) {
+    client.ask(words);
+    node.gateway.run_until_idle(node.hub);
+    EXPECT_EQ(client.take(), link->ask(words)) << readable(words);
+  }
+}
+
+TEST(ComparedWithRedis, SoAreThoseOfRedis8ToWhatIsNewer) {
+  if (!state::RedisServer::installed(state::Oracle::redis_8))
+    GTEST_SKIP() << state::RedisServer::why_skipped(state::Oracle::redis_8);
+  expect_same_as(state::Oracle::redis_8,
+                 {{"CLIENT", "KILL", "MAXAGE", "x"},
+                  {"CLIENT", "KILL", "MAXAGE", "0"},
+                  {"CLIENT", "KILL", "MAXAGE", "-1"},
+                  {"CLIENT", "KILL", "MAXAGE", "1000", "SKIPME", "no"},
+                  {"CLIENT", "SETINFO", "lib-name", "a"},
+                  {"CLIENT", "SETINFO", "lib-ver", "a b"},
+                  {"CLIENT", "SETINFO", "what", "a"},
+                  {"CLIENT", "NO-TOUCH", "ON"},
+                  {"CLIENT", "NO-TOUCH", "x"},
+                  {"CONFIG", "GET", "max-new-connections-per-cycle"},
+                  {"HELLO", "4"},
+                  {"EVAL", "return redis.call('publish', 'nobody', 'm')", "0"}});
+}
+
+TEST(ComparedWithRedis, SoAreThoseOfValkeyToClientCapa) {
+  if (!state::RedisServer::installed(state::Oracle::valkey))
+    GTEST_SKIP() << state::RedisServer::why_skipped(state::Oracle::valkey);
+  expect_same_as(
+      state::Oracle::valkey,
+      {{"CLIENT", "CAPA"}, {"CLIENT", "CAPA", "redirect"}, {"CLIENT", "CAPA", "what", "redirect"}});
+}
+
 // Commands of which some have no reply, or several: all that comes is compared.
 const Script streams[] = {
     {{"CLIENT", "REPLY", "OFF"},
