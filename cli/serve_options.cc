@@ -18,7 +18,7 @@
 
 namespace coterie::cli {
 
-const ServeSetting serve_settings[25] = {
+const ServeSetting serve_settings[26] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
      "where the nodes hear each other, this one included; without it a single node"},
@@ -46,6 +46,9 @@ const ServeSetting serve_settings[25] = {
      "(ulimit -n)"},
     {"io-threads", &ServeSettings::io_threads, "N",
      "how many threads receive from clients and send to them, the main one included"},
+    {"memory-limit", &ServeSettings::memory_limit, "SIZE",
+     "the memory that this process may use, as 8gb, if it shares its machine; otherwise that of "
+     "its cgroup, its ulimit or the machine"},
     {"maxmemory", &ServeSettings::maxmemory, "SIZE",
      "the most that keys and values may take, as 2gb; holds for the whole cluster"},
     {"maxmemory-policy", &ServeSettings::maxmemory_policy, "POLICY",
@@ -182,6 +185,17 @@ Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions&
   }
   options.election_timeout = *election;
   return {};
+}
+
+// 0: none was given.
+Result<uint64_t> parse_memory_limit(std::string_view given) {
+  constexpr int64_t least = 64 << 20;
+  const std::string_view text = without_blanks(given);
+  if (text.empty()) return 0;
+  const Result<int64_t> bytes = state::syntax::bytes(least).parse(text);
+  if (bytes) return static_cast<uint64_t>(*bytes);
+  return fail(Fault::invalid,
+              fmt::format("--memory-limit: '{}' is not a size of 64mb or more, such as 8gb", text));
 }
 
 // As typed or written, but for what means nothing: blanks around a value, capital letters in a
@@ -366,6 +380,8 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   options.clients_max = clients_max;
   COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));
   options.io_threads = io_threads;
+  COTERIE_TRY(memory_limit, parse_memory_limit(settings.memory_limit));
+  options.memory_limit_bytes = memory_limit;
   COTERIE_TRY(direct_io,
               one_of<bool>("--disk-io", settings.disk_io, {{"direct", true}, {"buffered", false}}));
   options.direct_io = direct_io;

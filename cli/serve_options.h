@@ -32,6 +32,7 @@ struct ServeSettings {
   std::string election_timeout = "300ms";
   std::string maxclients = "10000";
   std::string io_threads = "1";
+  std::string memory_limit;
   std::string maxmemory;
   std::string maxmemory_policy;
   std::string notify_keyspace_events;
@@ -53,7 +54,7 @@ struct ServeSetting {
   const char* value;
   const char* help;
 };
-extern const ServeSetting serve_settings[25];
+extern const ServeSetting serve_settings[26];
 
 // Puts what the file says into `settings`. REQUIRES: parse_config() gave `config`
 void apply_config(const Settings& config, ServeSettings& settings);

@@ -12,6 +12,7 @@
 #include "cli/exit_codes.h"
 #include "cli/subcommands.h"
 #include "cli/supervisor.h"
+#include "coterie/server/system_memory.h"
 
 namespace coterie::cli {
 
@@ -67,13 +68,26 @@ std::string password_in(const std::vector<std::string>& arguments) {
   return "";
 }
 
+// The nodes share this machine, and each would take all of its memory for its own.
+std::vector<std::string> with_share_of_memory(const UpOptions& options) {
+  std::vector<std::string> arguments = options.serve_arguments;
+  const auto may_set_it = [](const std::string& argument) {
+    return argument.starts_with("--memory-limit") || argument.starts_with("--config");
+  };
+  const uint64_t share = server::shared_memory_bytes() / options.nodes;
+  if (share < server::system_memory_limit().bytes && std::ranges::none_of(arguments, may_set_it))
+    arguments.insert(arguments.end(),
+                     {"--memory-limit", fmt::format("{}mb", std::max<uint64_t>(share >> 20, 64))});
+  return arguments;
+}
+
 int supervise(const ClusterFolder& folder, const UpOptions& options,
               const std::function<void()>& on_ready) {
   Supervisor supervisor(folder, {.nodes = options.nodes,
                                  .port = static_cast<uint16_t>(options.port),
                                  .restart = !options.no_restart,
                                  .nodes_die_with_us = !options.detach,
-                                 .serve_arguments = options.serve_arguments,
+                                 .serve_arguments = with_share_of_memory(options),
                                  .password = password_in(options.serve_arguments)});
   if (const Result<void> free = supervisor.check_ports(); !free)
     return refuse(free.error().message, exit_unavailable);

@@ -6,6 +6,7 @@
 #include <new>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/out_of_memory.h"
 
 namespace coterie {
 
@@ -59,8 +60,7 @@ void* new_memory(size_t bytes) {
     thread_local const OpenFreeLists open;
   }
   const size_t step = recycles ? size_step_bytes : 1;
-  void* memory = std::malloc((bytes + step - 1) / step * step);
-  COTERIE_ASSERT(memory != nullptr);
+  void* memory = allocate_or_stop((bytes + step - 1) / step * step);
   return memory;
 }
 

@@ -18,6 +18,7 @@
 #include "coterie/server/client_stream.h"
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
+#include "coterie/server/memory_guard.h"
 #include "coterie/server/process_memory.h"
 #include "coterie/server/this_process.h"
 #include "coterie/store/state/fingerprint.h"
@@ -33,7 +34,7 @@ constexpr int exit_data = 65;          // EX_DATAERR: the data directory is not 
 constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute wrong results
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
-constexpr int exit_config = 78;        // EX_CONFIG: the process may not open enough files
+constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
 constexpr Duration announce_interval = seconds(1);
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
@@ -93,8 +94,8 @@ node::NodeOptions node_options(const ServeOptions& options) {
 // One node of this process, from its parts to its end.
 class Server {
  public:
-  Server(ServeOptions options, const world::DescriptorShares& shares)
-      : options_(std::move(options)), shares_(shares) {}
+  Server(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard)
+      : options_(std::move(options)), shares_(shares), guard_(guard) {}
 
   Result<void> open() {
     const std::vector<std::string> warnings = settle_addresses(options_);
@@ -113,8 +114,10 @@ class Server {
     hub_ = std::make_unique<Hub>(settings());
     node::NodeOptions node_settings = node_options(options_);
     node_settings.memory_use = [this] { return memory_.use(); };
+    guard_.fit(node_settings.replica);
     COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
     node_ = std::move(node);
+    guard_.start(*world_, options_.data);
     hub_->attach(*node_);
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
                                                {.clients_max = shares_.clients,
@@ -139,6 +142,7 @@ class Server {
                              count_refused();
                              announce_parameters(now.monotonic);
                              memory_.sample(now.monotonic);
+                             guard_.watch(*world_, *node_, now.monotonic);
                              if (hub_->has_work()) world_->want_turn();
                            },
                        .after_process = {}});
@@ -171,6 +175,7 @@ class Server {
           {"port", std::to_string(listener_ ? listener_->port() : options_.listen.port)},
           {"requirepass", options_.password.empty() ? "" : "(hidden)"}};
     };
+    guard_.fit(settings);
     return settings;
   }
 
@@ -253,6 +258,7 @@ class Server {
 
   ServeOptions options_;
   const world::DescriptorShares shares_;
+  MemoryGuard& guard_;
   uint64_t refused_counted_ = 0;
   Instant announce_at_{0};
   ProcessMemory memory_;
@@ -276,11 +282,16 @@ int run_server(const ServeOptions& options) {
     std::fprintf(stderr, "coterie serve: %s\n", shares.error().message.c_str());
     return exit_config;
   }
+  MemoryGuard guard(options.memory_limit_bytes);
+  if (const auto reserved = guard.reserve(); !reserved) {
+    std::fprintf(stderr, "coterie serve: %s\n", reserved.error().message.c_str());
+    return exit_config;
+  }
   if (const auto behaves = state::check_behaviour(); !behaves) {
     std::fprintf(stderr, "coterie serve: %s\n", behaves.error().message.c_str());
     return exit_software;
   }
-  Server server(options, *shares);
+  Server server(options, *shares, guard);
   if (auto opened = server.open(); !opened) {
     std::fprintf(stderr, "coterie serve: %s\n", opened.error().message.c_str());
     return exit_code_of(opened.error().fault);

@@ -40,9 +40,10 @@ struct ServeOptions {
   bool direct_io = true;  // with FsyncMode::always; see DiskLimits
   Duration request_timeout = seconds(10);
   Duration election_timeout = milliseconds(300);  // the shortest; other timeouts follow it
-  size_t clients_max = 10'000;  // fewer where the process may not open so many files
-  size_t io_threads = 1;        // as in ClientLimits
-  std::string password;         // empty: none is asked for, and clients beyond loopback are refused
+  uint64_t memory_limit_bytes = 0;  // that the process may use; 0: what the system allows
+  size_t clients_max = 10'000;      // fewer where the process may not open so many files
+  size_t io_threads = 1;            // as in ClientLimits
+  std::string password;  // empty: none is asked for, and clients beyond loopback are refused
   DebugAccess debug_access = DebugAccess::no;
   // What flags and file say of the parameters of CONFIG SET (client/parameters.h).
   Settings node_parameters;

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/node/memory_ceiling.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
 #include "coterie/server/client/node_facts.h"
@@ -17,6 +18,7 @@
 #include "coterie/server/client/tracking.h"
 #include "coterie/store/state/blocking_counts.h"
 #include "coterie/store/state/cluster_settings.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/script_info.h"
 
@@ -127,6 +129,17 @@ void add_scripts(Fields& out, const state::ScriptCounts& counts) {
   out.add("number_of_libraries", counts.libraries);
 }
 
+void add_memory_limits(Fields& out, const Facts& facts) {
+  if (const uint64_t limit = facts.hub.settings().memory_limit_bytes; limit > 0) {
+    out.bytes("memory_limit_of_node", limit);
+    out.bytes("memory_ceiling_of_node", node::plan_memory(limit).ceiling);
+  }
+  out.bytes("memory_ceiling", facts.hub.cluster_settings().memory_ceiling);
+  constexpr std::string_view levels[] = {"ok", "nearly_full", "full"};
+  if (const state::State* state = facts.hub.gateway().local_state())
+    out.add("memory_level", levels[static_cast<size_t>(state::memory_level(state->data()))]);
+}
+
 std::string memory_section(const Facts& facts) {
   const node::MemoryUse& memory = facts.status.memory;
   const uint64_t used = memory.allocated_bytes, peak = memory.allocated_peak_bytes;
@@ -149,6 +162,7 @@ std::string memory_section(const Facts& facts) {
     add_scripts(out, state::script_counts(*state));
   out.bytes("maxmemory", static_cast<uint64_t>(facts.hub.cluster_settings().maxmemory));
   out.add("maxmemory_policy", parameter(facts, "maxmemory-policy"));
+  add_memory_limits(out, facts);
   if (const ProcessFacts& process = facts.process; process.allocator_active_bytes > 0) {
     out.add("allocator_allocated", used);
     out.add("allocator_active", process.allocator_active_bytes);

@@ -16,6 +16,7 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/errors.h"
 #include "coterie/store/state/eviction.h"
+#include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/nesting.h"
 #include "coterie/store/state/script_info.h"
 #include "coterie/store/state/transaction.h"
@@ -118,8 +119,9 @@ ClientInfo::Use use_after(ClientInfo::Use use, const CommandDefinition& command)
 
 // Not if room has been made, and the leader is about to say so.
 bool is_out_of_memory(Hub& hub) {
-  return hub.cluster_settings().out_of_memory &&
-         state::exceeds_maxmemory(*hub.gateway().local_state());
+  const state::State* state = hub.gateway().local_state();
+  return state != nullptr && state::is_out_of_memory(state->data()) &&
+         state::counted_bytes(state->data()) > state::data_limit_bytes(state->data());
 }
 
 }  // namespace
@@ -195,7 +197,7 @@ Outcome Connection::queue(const CommandDefinition& command, Words words) {
   if (const std::string error = rollback_error(hub_, transaction_, command, args); !error.empty())
     return refuse(error);
   if (is_out_of_memory(hub_) && state::needs_memory(command, args))
-    return reject(command, state::errors::out_of_memory);
+    return reject(command, state::out_of_memory_error(hub_.gateway().local_state()->data()));
   if (sets_only_cluster_settings(command, args)) {
     transaction_.queue_state(*state::command_by_number(state::number::configure), args);
   } else if (is_local(command)) {

@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/node/memory_ceiling.h"
 #include "coterie/server/client/recorder.h"
 #include "coterie/server/client/redirects.h"
 #include "coterie/server/client/tracking.h"
@@ -203,7 +204,9 @@ void Hub::keep_memory_limit() {
   };
   const uint64_t share =
       static_cast<uint64_t>(cluster_settings().maxmemory) / 100 * limits().clients_percent_max;
-  const uint64_t bound = share > 0 ? share : limits().clients_bytes_max;
+  uint64_t bound = share > 0 ? share : limits().clients_bytes_max;
+  if (bound == ConnectionLimits{}.clients_bytes_max && settings_.memory_limit_bytes > 0)
+    bound = std::min(bound, node::plan_memory(settings_.memory_limit_bytes).clients);
   while (memory_bytes_ > bound) {
     Connection* most = nullptr;
     for (const auto& [id, connection] : connections_) {

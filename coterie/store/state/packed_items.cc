@@ -8,6 +8,7 @@
 #include <new>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/out_of_memory.h"
 #include "coterie/store/state/numbers.h"
 #include "coterie/store/state/size_class.h"
 
@@ -41,8 +42,7 @@ unsigned PackedItems::Header::bytes_for(const PackedItem& item) const {
 
 // Within one size class a change needs no new allocation.
 PackedItems::PackedItems(const Header& header) {
-  void* memory = std::malloc(size_class(header.used_bytes()));
-  COTERIE_ASSERT(memory != nullptr);
+  void* memory = allocate_or_stop(size_class(header.used_bytes()));
   header_ = new (memory) Header(header);
   header_->references = 1;
 }

@@ -6,6 +6,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
+#include "coterie/base/out_of_memory.h"
 #include "coterie/store/state/size_class.h"
 
 namespace coterie::state {
@@ -61,8 +62,7 @@ bool Record::fits_value() const {
 
 Record* SharedRecord::allocate(std::string_view key, size_t room_bytes, int64_t deadline_ms,
                                const Record* old) {
-  void* memory = std::malloc(bytes_besides_room(key, deadline_ms) + room_bytes);
-  COTERIE_ASSERT(memory != nullptr);
+  void* memory = allocate_or_stop(bytes_besides_room(key, deadline_ms) + room_bytes);
   auto* record = new (memory) Record(key, room_bytes, deadline_ms);
   if (old != nullptr) {
     record->revision = old->revision;

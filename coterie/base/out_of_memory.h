@@ -1,0 +1,19 @@
+// What happens when the system refuses memory: the process stops, and says why. Limits exist so that
+// this never happens; a half-applied entry cannot be continued or undone.
+#pragma once
+
+#include <cstddef>
+#include <cstdlib>
+
+namespace coterie {
+
+[[noreturn]] void out_of_memory();
+
+// As std::malloc, but never nullptr.
+inline void* allocate_or_stop(size_t bytes) {
+  void* memory = std::malloc(bytes);
+  if (memory == nullptr) out_of_memory();
+  return memory;
+}
+
+}  // namespace coterie
