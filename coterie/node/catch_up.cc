@@ -53,11 +53,17 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
   bool progress = peer.match > follower.has;
   follower.has = std::max(follower.has, peer.match);
   const raft::Progress::Snapshot& sent = peer.snapshot;
+  // The leader's own steps count for a follower, but not for one that has been given up before.
+  const bool trusted =
+      peer.recently_active && (follower.waited_for || follower.patience_factor == 1);
+  bool starts_over = false;
   if (!peer.snapshotting) {
     progress |= peer.match == raft_.last_index();
     if (peer.match >= raft_.commit()) follower.patience_factor = 1;
   } else if (sent.point.index) {
+    progress |= trusted && sent.point.index > follower.has;
     follower.has = std::max(follower.has, sent.point.index);
+    starts_over = sent.total_bytes == 0 && sent.point.index == follower.received.first;
     const std::pair received{sent.point.index, sent.acked_bytes};
     if (sent.acked_bytes > 0 && received > follower.received) {
       const uint64_t before =
@@ -67,7 +73,7 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
       follower.received = received;
       progress = true;
     }
-  } else if (peer.recently_active && own.making_at && own.made_bytes > made_bytes_) {
+  } else if (trusted && own.making_at && own.made_bytes > made_bytes_) {
     follower.has = std::max(follower.has, own.making_at);
     follower.earned_bytes =
         share_of(own.made_bytes - made_bytes_, own.data_bytes, parts_for_making);
@@ -76,7 +82,8 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
   if (progress) follower.progress_at = now;
   // A snapshot that has partly arrived outlasts a broken connection.
   const bool there = peer.recently_active || (peer.snapshotting && sent.acked_bytes > 0);
-  const bool in_time = now - follower.progress_at < patience_ * follower.patience_factor;
+  const bool in_time =
+      !starts_over && now - follower.progress_at < patience_ * follower.patience_factor;
   if (follower.waited_for && !in_time) {
     COTERIE_COVERAGE_MARK("catch-up: a follower without progress is not waited for");
     follower.patience_factor = std::min(follower.patience_factor * 2, patience_factor_max);

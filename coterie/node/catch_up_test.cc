@@ -105,5 +105,15 @@ TEST_F(Returning, AFollowerWithoutProgressDoesNotStopTheWriters) {
   EXPECT_TRUE(write_until([&] { return !progress().snapshotting; }));
 }
 
+// It still answers heartbeats, and snapshots are made for it again and again.
+TEST_F(Returning, AFollowerWhoseDiskHangsHoldsTheWritersUpOnlyOnce) {
+  start_follower(0);
+  ASSERT_TRUE(write_until([&] { return progress().match > machine().first_index(); }));
+  cluster.simulation.stall_disk(NodeId(follower));
+  const uint64_t sent_before = sent;
+  EXPECT_TRUE(
+      write_until([&] { return sent > sent_before + 8 * keys; }, CatchUp::usual_patience * 4));
+}
+
 }  // namespace
 }  // namespace coterie::node::testing

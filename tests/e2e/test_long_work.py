@@ -1,0 +1,169 @@
+"""Commands that take seconds cost no election and no error; a leader that is stuck is replaced; a follower catches up under load."""
+
+import contextlib
+import threading
+import time
+import unittest
+
+import redis
+
+from harness import Background, ClusterTest, wait_until
+
+LOOP = "local n = 0 for i = 1, 2000000 do n = n + 1 end return n"
+MIB = 1 << 20
+
+
+def patient(node):
+    return node.client(retry=None, socket_timeout=300)
+
+
+def loops_for(node, seconds):
+    """How many runs of LOOP take about so long on this machine."""
+    client, times = patient(node), []
+    for _ in range(5):
+        began = time.monotonic()
+        client.execute_command("EVAL_RO", LOOP, 0)
+        times.append(time.monotonic() - began)
+    return int(seconds / min(times)) + 1
+
+
+def send_loops(node, command, count):
+    """Sends them as one transaction, which one turn executes. Returns the connection without waiting."""
+    connection = patient(node).connection_pool.get_connection("MULTI")
+    connection.send_packed_command(connection.pack_commands([("MULTI",), *[(command, LOOP, 0)] * count, ("EXEC",)]))
+    return connection
+
+
+def run_loops(node, command, count):
+    connection = send_loops(node, command, count)
+    return [connection.read_response() for _ in range(count + 2)][-1]
+
+
+def asking(node, value):
+    """Work for a Background: any error fails the test."""
+
+    def work(stop):
+        client = patient(node)
+        while not stop.wait(0.05):
+            client.set(f"key{node.number}", value)
+            assert client.get(f"key{node.number}") == value
+
+    return work
+
+
+class LongWork(ClusterTest):
+    def assert_undisturbed(self, cluster, work, value="small"):
+        def disturbances():
+            return [(n.status()["term"], n.log_text().count("lost the connection")) for n in cluster.nodes]
+
+        before = disturbances()
+        with contextlib.ExitStack() as others:
+            for node in cluster.nodes:
+                others.enter_context(Background(asking(node, value)))
+            work()
+        self.assertEqual(disturbances(), before)
+        cluster.wait_same_state()
+
+    def test_a_long_write_causes_no_election_and_no_error(self):
+        cluster = self.cluster(flags=["--request-timeout", "2s"])
+        count = loops_for(cluster.leader(), 4)
+        self.assert_undisturbed(cluster, lambda: self.assertEqual(len(run_loops(cluster.followers()[0], "EVAL", count)), count))
+
+    def test_a_long_read_at_the_leader_breaks_no_link(self):
+        """The followers' large writes fill the sockets, and the leader reads none for longer than a link may be silent."""
+        cluster = self.cluster(flags=["--request-timeout", "2s"])
+        leader = cluster.leader()
+        reads = patient(leader).pipeline(transaction=False)
+        for _ in range(loops_for(leader, 9)):
+            reads.execute_command("EVAL_RO", LOOP, 0)
+        self.assert_undisturbed(cluster, reads.execute, value="x" * (8 * MIB))
+
+    def test_a_single_node_times_no_request_out_behind_a_long_one(self):
+        cluster = self.cluster(1, flags=["--request-timeout", "500ms"])
+        writes = patient(cluster[1]).pipeline(transaction=False)
+        for _ in range(loops_for(cluster[1], 2)):
+            writes.eval(LOOP, 0)
+        for _ in range(5000):  # more than are given to the log at once
+            writes.incr("count")
+        self.assertEqual(writes.execute()[-1], 5000)
+
+    def wait_for_another_leader(self, cluster, leader):
+        follower = next(n for n in cluster.nodes if n is not leader)
+        wait_until(lambda: follower.status()["leader"] not in (None, 0, leader.number), "another leader")
+
+    def test_a_leader_that_is_blocked_is_replaced(self):
+        cluster = self.cluster(flags=["--enable-debug-command", "yes"])
+        leader = cluster.leader()
+        connection = patient(leader).connection_pool.get_connection("DEBUG")
+        connection.send_command("DEBUG", "SLEEP", "60")
+        self.wait_for_another_leader(cluster, leader)
+
+    def test_a_leader_that_is_stopped_amid_long_work_is_replaced(self):
+        cluster = self.cluster()
+        leader = cluster.leader()
+        connection = patient(leader).connection_pool.get_connection("EVAL_RO")
+        connection.send_packed_command(connection.pack_commands([("EVAL_RO", LOOP, 0)] * loops_for(leader, 30)))
+
+        def answers_nobody():
+            try:
+                return not leader.client(retry=None, socket_timeout=1).ping()
+            except redis.TimeoutError:
+                return True
+
+        wait_until(answers_nobody, "the leader to be busy")
+        leader.pause()
+        self.wait_for_another_leader(cluster, leader)
+
+    def test_a_longer_election_timeout_outlasts_a_pause(self):
+        cluster = self.cluster(flags=["--election-timeout", "4s", "--enable-debug-command", "yes"])
+        leader = cluster.leader()
+        term = leader.status()["term"]
+        patient(leader).execute_command("DEBUG", "SLEEP", "1.5")
+        patient(leader).set("key", "value")
+        self.assertEqual([n.status()["term"] for n in cluster.nodes], [term] * 3)
+
+
+class CatchingUp(ClusterTest):
+    def test_a_slow_follower_catches_up_while_clients_write(self):
+        cluster = self.cluster(flags=["--election-timeout", "1s"])
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        follower.kill()
+        written = threading.Semaphore(0)  # once for each MiB
+
+        def write(stop):
+            client, number = patient(leader), 0
+            while not stop.is_set():
+                batch = client.pipeline(transaction=False)
+                for number in range(number + 1, number + 65):
+                    batch.set(f"key{number % 6000}", b"x" * 16384)
+                batch.execute()
+                written.release()
+
+        def slow_down(stop):
+            """The follower runs a twentieth of the time."""
+            while not stop.wait(0.01):
+                follower.pause()
+                stop.wait(0.2)
+                follower.resume()
+
+        log_bytes = []
+
+        def is_fed_by_log():
+            status = leader.status()
+            log_bytes.append(status["log_bytes"])
+            return status["members"][follower.number - 1]["match"] > returned_at
+
+        with Background(write), Background(write):
+            for _ in range(200):
+                self.assertTrue(written.acquire(timeout=60))
+            returned_at = leader.status()["commit"]
+            follower.start()
+            with Background(slow_down):
+                wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=120, step_s=0.2)
+        self.assertLess(max(log_bytes), 140 * MIB)
+        self.assertEqual(follower.log_text().count("is installed"), 1)
+        cluster.wait_same_state()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
