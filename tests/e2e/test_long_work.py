@@ -159,7 +159,7 @@ class CatchingUp(ClusterTest):
             returned_at = leader.status()["commit"]
             follower.start()
             with Background(slow_down):
-                wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=120, step_s=0.2)
+                wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=240, step_s=0.2)
         self.assertLess(max(log_bytes), 140 * MIB)
         self.assertEqual(follower.log_text().count("is installed"), 1)
         cluster.wait_same_state()

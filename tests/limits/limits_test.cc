@@ -14,6 +14,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/base/test_golden.h"
 #include "coterie/node/key_reports.h"
+#include "coterie/node/replica.h"
 #include "coterie/node/session.h"
 #include "coterie/protocol/raft/io.h"
 #include "coterie/server/client/command_traits.h"
@@ -324,6 +325,22 @@ Group cluster() {
         fmt::format("{}, {} messages", bytes(raft_options.in_flight_bytes_max),
                     raft_options.in_flight_messages_max),
         "later ones wait in the log", "a slow follower must not fill the leader's memory"},
+       {"log in a leader's memory for a follower that catches up",
+        fmt::format("{}, or 1/{} of the data if that is more",
+                    bytes(node::ReplicaOptions().catch_up_log_bytes),
+                    node::CatchUp::data_per_log_byte),
+        "writes are slowed from half of it on, and wait at the limit",
+        "the follower must not have to start again"},
+       {"a follower without progress",
+        fmt::format("{}, doubled each time up to {}", time(node::CatchUp::usual_patience),
+                    time(node::CatchUp::usual_patience * node::CatchUp::patience_factor_max)),
+        "writes no longer wait for it", "a minority must not stop the cluster"},
+       {"work of a node without a break", time(node::ReplicaOptions().busy_limit),
+        "it counts as stuck: a leader is replaced", "an endless loop looks like work"},
+       {"`--election-timeout`",
+        fmt::format("{} ms to {}", cli::election_timeout_least.ms(),
+                    time(cli::election_timeout_most)),
+        "refused", "a failover must end before sessions are closed"},
        {"frames that wait for a peer", bytes(peers.queue_bytes_max),
         "the link is broken and dialled again", "room for the largest frame"},
        {"sessions", count(Limits::sessions_max), "a further one is not opened",
