@@ -53,9 +53,8 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
   bool progress = peer.match > follower.has;
   follower.has = std::max(follower.has, peer.match);
   const raft::Progress::Snapshot& sent = peer.snapshot;
-  // The leader's own steps count for a follower, but not for one that has been given up before.
-  const bool trusted =
-      peer.recently_active && (follower.waited_for || follower.patience_factor == 1);
+  // The leader's own steps count for a follower, unless it is known that they lead nowhere.
+  const bool trusted = peer.recently_active && !follower.stalled;
   bool starts_over = false;
   if (!peer.snapshotting) {
     progress |= peer.match == raft_.last_index();
@@ -80,6 +79,7 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
     progress = true;
   }
   if (progress) follower.progress_at = now;
+  if (progress || !peer.recently_active) follower.stalled = false;
   // A snapshot that has partly arrived outlasts a broken connection.
   const bool there = peer.recently_active || (peer.snapshotting && sent.acked_bytes > 0);
   const bool in_time =
@@ -88,6 +88,7 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
     COTERIE_COVERAGE_MARK("catch-up: a follower without progress is not waited for");
     follower.patience_factor = std::min(follower.patience_factor * 2, patience_factor_max);
     follower.progress_at = Follower().progress_at;
+    follower.stalled = true;
   }
   follower.waited_for = there && (in_time || COTERIE_MUTANT("stalled-follower-holds-writers"));
   if (COTERIE_MUTANT("catch-up-starts-over")) follower.waited_for = false;

@@ -61,6 +61,7 @@ class CatchUp {
     Instant progress_at{INT64_MIN / 2};
     int64_t patience_factor = 1;
     bool waited_for = false;
+    bool stalled = false;       // it answers, but has made no progress since it was given up
     uint64_t earned_bytes = 0;  // for writers, by its progress through a snapshot in this turn
   };
 
