@@ -28,6 +28,7 @@ struct SortOptions {
   int64_t offset = 0, count = -1;
   std::optional<std::string_view> by, destination;
   std::vector<std::string_view> get;
+  uint64_t lookups_bytes_max = WorkLimits::sort_lookups_bytes_max;
 };
 
 size_t values_of_option(std::string_view word) {
@@ -77,7 +78,8 @@ struct Texts {
 // What patterns name: "#" the element, "user:*" a string, "user:*->age" a field of a hash.
 class Lookups {
  public:
-  Lookups(const Execution& x, Texts& texts) : x_(x), texts_(texts) {}
+  Lookups(const Execution& x, Texts& texts, uint64_t bytes_max)
+      : x_(x), texts_(texts), bytes_max_(bytes_max) {}
 
   Result<Found> find(std::string_view pattern, std::string_view element) {
     const Found found = pattern == "#" ? element : value_at(pattern, element);
@@ -118,8 +120,7 @@ class Lookups {
 
   const Execution& x_;
   Texts& texts_;
-  const uint64_t bytes_max_ =
-      std::min(WorkLimits::sort_lookups_bytes_max, working_bytes(x_.state()));
+  const uint64_t bytes_max_;
   std::string key_;
   uint64_t bytes_ = 0;
   bool met_paged_string_ = false;
@@ -212,7 +213,7 @@ Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options
   const Value& value = record->value;
   if (!value.is(ValueType::list) && !value.is(ValueType::set) && !value.is(ValueType::sorted_set))
     return fail(Fault::invalid, std::string(errors::wrong_type));
-  Lookups lookups(x, texts);
+  Lookups lookups(x, texts, options.lookups_bytes_max);
   COTERIE_TRY(items, ordered_items(x, value, options, lookups, texts));
   for (const Item& item : items) {
     if (options.get.empty()) results.emplace_back(item.element);
@@ -225,9 +226,10 @@ Result<std::vector<Found>> sorted(const Execution& x, const SortOptions& options
 }
 
 void sort(Execution& x) {
-  const auto options =
-      parse_sort_options(x.args().subspan(1), x.command().kind == CommandClass::write);
+  auto options = parse_sort_options(x.args().subspan(1), x.command().kind == CommandClass::write);
   if (!options) return reply_error(x, options.error());
+  if (const StateData* state = x.context().state)
+    options->lookups_bytes_max = std::min(options->lookups_bytes_max, working_bytes(*state));
   Texts texts;
   const auto results = sorted(x, *options, texts);
   if (!results) return reply_error(x, results.error());
