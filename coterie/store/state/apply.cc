@@ -42,6 +42,54 @@ class Application {
 
   void time_moved() {
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
+    remove_expired(Limits::expired_removed_per_entry_max,
+                   Limits::expired_fields_removed_per_entry_max);
+    state_.once.expire(state_.now_ms, once_expired_per_entry_max);
+    state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
+    state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
+    executor_.serve_waiters();
+  }
+
+  // An entry of many changes may have set many deadlines. With a fixed number of removals for each
+  // entry, expired keys would pile up for as long as clients keep the log busy.
+  void keep_up_with_expiry(uint64_t changes) {
+    const uint64_t most = 2 * std::min(changes, changes_counted_max);
+    if (state_.feature_level < 5 || most <= Limits::expired_removed_per_entry_max) return;
+    if (state_.activity != nullptr) state_.activity->origin = {};
+    remove_expired(most, most);
+    executor_.serve_waiters();
+  }
+
+  void block(const BlockView& block) {
+    const BlockHeader header = block.header();
+    if (!header.session) {
+      block.each([this](uint64_t, const CommandView& command) { without_session(command); });
+      executor_.serve_waiters();
+      return;
+    }
+    session_id_ = header.session;
+    session_ = state_.sessions.find(header.session);
+    if (session_ == nullptr) {
+      COTERIE_COVERAGE_MARK("apply: a block of a session that is not open");
+      return;
+    }
+    session_->heard_ms = state_.now_ms;
+    session_->acknowledge(header.acknowledged);
+    stopped_ = false;
+    window_bytes_ = session_window_bytes(state_);
+    CommandView group[State::prefetch_commands_max];
+    size_t count = 0;
+    block.each([&](uint64_t number, const CommandView& command) {
+      group[count++] = command;
+      if (count < std::size(group) && number + 1 < header.first_number + header.count) return;
+      requests(number + 1 - count, {group, count});
+      count = 0;
+    });
+    if (state_.observer != nullptr) state_.observer->clear_origin();
+  }
+
+ private:
+  void remove_expired(uint64_t keys_max, uint64_t fields_max) {
     state_.keyspace.remove_expired(
         state_.now_ms, keys_max, [this](uint8_t db, std::string_view key) {
           announce_change(state_, effects_, EventClass::expired, "expired", db, key);
