@@ -158,6 +158,9 @@ Knobs draw_knobs(uint64_t seed) {
   knobs.turn_items = some(random, 0.2, 1, 8);
   knobs.silence_ms = some(random, 0.2, 50, 400);
   if (knobs.snapshot_log_kib != 0) knobs.snapshot_step_bytes = some(random, 0.3, 256, 4'096);
+  // A link whose queue is small drops frames while its receiver is busy.
+  if (knobs.queue_kib == 0) knobs.long_work_ms = some(random, 0.12, 1'000, 12'000);
+  if (knobs.snapshot_log_kib != 0) knobs.catch_up_log_kib = some(random, 0.2, 64, 128);
   return knobs;
 }
 
