@@ -215,9 +215,13 @@ void ClientListener::Impl::decide(ClientConnection& connection, ClientConnection
 
 void ClientListener::Impl::set_timer(ClientConnection& connection, Duration patience) {
   if (connection.timer != 0) return;
+  const Duration worked = world_.long_work();
   connection.timer =
-      world_.call_at(world::monotonic_now() + patience, [this, &connection, patience] {
+      world_.call_at(world::monotonic_now() + patience, [this, &connection, patience, worked] {
         connection.timer = 0;
+        // Nothing was sent to the client while the node was busy.
+        if (connection.has_stream() && world_.long_work() - worked >= patience / 2)
+          return set_timer(connection, patience);
         if (connection.has_stream() && connection.take_progress()) {
           COTERIE_COVERAGE_MARK("a client that reads slowly has its time to the end");
           return set_timer(connection, patience);

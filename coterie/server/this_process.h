@@ -15,6 +15,7 @@ class ThisProcess final : public HostProcess {
 
   Instant monotonic() const override;
   int64_t wall_microseconds() const override;
+  Duration long_work() const override { return world_.long_work(); }
   void want_turn_at(Instant when) override;
   ProcessFacts facts() const override;
   std::optional<uint64_t> random_bits() override { return world_.entropy(); }

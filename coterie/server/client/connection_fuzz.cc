@@ -139,7 +139,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // This node knows no leader, so a question for the primary is answered only when time passes.
   for (size_t i = 0; i < size && !(clients[0]->closed() && clients[1]->closed()); ++i) {
     node.turn();
-    node.hub.turn({.monotonic = Instant() + election_patience, .wall = {}});
+    node.hub.turn({.monotonic = Instant() + Settings().election_patience, .wall = {}});
     node.gateway.run_until_idle(node.hub);
   }
   for (auto& client : clients) {

@@ -36,12 +36,12 @@ bool can_move(const Connection& connection) {
          client.replies == ClientInfo::Replies::on;
 }
 
-Payload failover_message(bool begins, int64_t number) {
+Payload failover_message(bool begins, int64_t number, Duration patience) {
   ReplyBuilder out;
   out.push(begins ? 4 : 3);
   out.bulk(begins ? "FAILING_OVER" : "FAILED_OVER");
   out.integer(number);
-  if (begins) out.integer(election_patience.ns / seconds(1).ns);
+  if (begins) out.integer(patience.ns / seconds(1).ns);
   out.bulk(the_only_shard);
   return out.take();
 }
@@ -74,11 +74,11 @@ void Failovers::turn() {
 
 bool Failovers::electing() const {
   return !hub_.gateway().leader() &&
-         (!lost_at_ || hub_.now().monotonic - *lost_at_ < election_patience);
+         (!lost_at_ || hub_.now().monotonic - *lost_at_ < hub_.settings().election_patience);
 }
 
 bool Failovers::majority_lost() const {
-  return lost_at_ && hub_.now().monotonic - *lost_at_ >= election_patience;
+  return lost_at_ && hub_.now().monotonic - *lost_at_ >= hub_.settings().election_patience;
 }
 
 Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
@@ -93,7 +93,8 @@ Outcome Failovers::reply_about_primary(LocalCall& call, Describe describe) {
 // Libraries count the two messages, so each listener gets both or none. One that moves might leave
 // between the two.
 void Failovers::push_failover(bool begins) {
-  const Payload message = failover_message(begins, ++last_number_);
+  const Payload message =
+      failover_message(begins, ++last_number_, hub_.settings().election_patience);
   for (auto& [client, listener] : listeners_) {
     Connection& connection = *hub_.find(client);
     if (takes_pushes(connection) && !listener.moving &&
@@ -104,7 +105,7 @@ void Failovers::push_failover(bool begins) {
 
 void Failovers::end_failover(Connection& connection, Listener& listener) {
   if (std::exchange(listener.failing_over, false) && takes_pushes(connection))
-    connection.deliver(failover_message(false, ++last_number_));
+    connection.deliver(failover_message(false, ++last_number_, hub_.settings().election_patience));
 }
 
 void Failovers::stop_notifying(Connection& connection) {

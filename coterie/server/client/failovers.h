@@ -14,8 +14,6 @@
 
 namespace coterie::server {
 
-// A node that has known no leader for this long says that the primary is down.
-inline constexpr Duration election_patience = seconds(2);
 // A node that stops serves the clients that were told to move for this long at most.
 inline constexpr int64_t moving_seconds = 3;
 

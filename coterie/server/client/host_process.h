@@ -32,6 +32,8 @@ class HostProcess {
   // Read anew at each call, unlike Hub::now().
   virtual Instant monotonic() const { return {}; }
   virtual int64_t wall_microseconds() const { return 0; }
+  // All the time that the node has spent in long turns, when it served no client.
+  virtual Duration long_work() const { return {}; }
   // Asks for a turn at `when`, instead of the one that was asked for before.
   virtual void want_turn_at(Instant /*when*/) {}
 

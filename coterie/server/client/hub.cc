@@ -187,7 +187,8 @@ void Hub::turn(Now now) {
 
 // Whose turn it is to send when the clients' incomplete requests have reached their bound.
 void Hub::share_input() {
-  const InputBudget::Decision decision = input_.decide(now_.monotonic);
+  // A client cannot complete its request while the node is busy.
+  const InputBudget::Decision decision = input_.decide(now_.monotonic - process().long_work());
   if (Connection* late = find(decision.late)) late->give_up_request();
   if (Connection* reader = find(decision.reader)) reader->touch();
   for (ClientId id : input_.take_released()) {
