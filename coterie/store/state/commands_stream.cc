@@ -363,9 +363,9 @@ Result<void> xcfgset(Execution& x) {
 
 // Redis writes it into its append-only files, so tools that replay those send it.
 Result<void> xidmprecord(Execution& x) {
+  COTERIE_TRY(id, parse_id(x.arg(3)));
   COTERIE_TRY(before, require_stream(x));
   const std::string_view producer = x.arg(1), message = x.arg(2);
-  COTERIE_TRY(id, parse_id(x.arg(3)));
   if (producer.empty()) return refuse("ERR producer ID must be non-empty");
   if (message.empty()) return refuse("ERR idempotent ID must be non-empty");
   COTERIE_CHECK(check_name(producer));
