@@ -24,8 +24,9 @@ NUMERALS = ["0b101", "0B11", "-0b1", "0x1F", "0x", "0x1p-1074", "0x.8p1", "1e308
 EXPRESSIONS = [
     "tonumber(s, b)", "tonumber(s)", "s + 1", "x ^ y", "x % y", "x / y", "0 / 0", "-(0 / 0)", "math.fmod(x, y)", "math.sqrt(x)", "math.exp(y)", "math.log(x)",
     "math.log10(x)", "math.sin(x)", "math.cos(x)", "math.tan(x)", "math.asin(y)", "math.atan2(x, y)", "math.sinh(y)", "math.pow(x, y)", "math.frexp(x)",
-    "math.ldexp(x, b)", "math.floor(x)", "math.random()", "math.random(b)", "string.format('%g %.17g %5.2f %e', x, y, x, y)", "string.format('%d %x %5s', x, y, s)",
-    "string.format('%q', s)", "s:upper() .. s:lower()", "s:find('%a+')", "s:gsub('%p', '_')", "s < tostring(x)", "s:rep(y)", "s:sub(x, y)", "tostring({})",
+    "math.ldexp(x, b)", "math.floor(x)", "math.random()", "math.random(b)", "string.format('%g %.17g %5.2f %e', x, y, x, y)",
+    "string.format('%d %x %5s', x, y, s)", "string.format('%q', s)",
+    "s:upper() .. s:lower()", "s:find('%a+')", "s:gsub('%p', '_')", "s < tostring(x)", "s:rep(y)", "s:sub(x, y)", "tostring({})",
     "cjson.encode({x, y, s})", "cjson.decode(s)", "cmsgpack.pack({x, y, s})", "struct.pack('>dfi4', x, y, b)", "bit.tohex(bit.bxor(x, y))", "redis.sha1hex(s)",
     "(function() local t, all = {[x] = 1, [y] = 2, [s] = 3, [{}] = 4, b}, '' for _, v in pairs(t) do all = all .. v end return all end)()",
     "(function() local t = {s, tostring(x), 'a', 'B', '_'} table.sort(t) return table.concat(t) end)()",
@@ -38,7 +39,8 @@ return redis.call('rpush', KEYS[1], type(result) == 'number' and string.format('
 TEMPLATES = """
     SET string word | SET string numeral | SET string float PX millis | APPEND string word | INCRBYFLOAT string float | INCRBYFLOAT string numeral
     INCRBY string small | SETRANGE string small word | GETDEL string | SETBIT string small 1 | BITOP XOR string string string
-    BITFIELD string OVERFLOW SAT INCRBY i7 small small | HSET hash word float | HINCRBYFLOAT hash word float | HDEL hash word | HPEXPIRE hash millis FIELDS 1 word
+    BITFIELD string OVERFLOW SAT INCRBY i7 small small | HSET hash word float | HINCRBYFLOAT hash word float | HDEL hash word
+    HPEXPIRE hash millis FIELDS 1 word
     RPUSH list float word | LPOP list | LMOVE list list LEFT RIGHT | SORT list ALPHA STORE list | SORT list STORE list | LTRIM list 0 small
     SADD set word small | SPOP set | SUNIONSTORE set set set | SDIFFSTORE set set set | ZADD zset float word | ZADD zset numeral word | ZINCRBY zset float word
     ZUNIONSTORE zset 2 zset zset WEIGHTS float float | ZINTERSTORE zset 2 zset zset AGGREGATE MAX | ZPOPMIN zset | ZREMRANGEBYSCORE zset float float
