@@ -13,6 +13,8 @@ namespace coterie::cli {
 
 namespace {
 
+constexpr int64_t clock_tolerance_ms = 5'000;
+
 int refuse(const Error& error) {
   fmt::print(stderr, "coterie recover: {}\n", error.message);
   return error.fault == Fault::refused     ? exit_unavailable
@@ -28,6 +30,12 @@ void print(const node::DirectoryReport& report) {
   if (report.damaged) fmt::print("its log is damaged: it holds less than it once acknowledged\n");
   if (report.lost_term)
     fmt::print("its term and vote are lost: it may have voted in a term that it does not know\n");
+  if (report.clock_behind_ms > clock_tolerance_ms) {
+    fmt::print(
+        "this machine's clock is {} s behind the last entry. If the clock is wrong, set it before "
+        "you accept the loss: new fencing tokens are derived from it\n",
+        report.clock_behind_ms / 1'000);
+  }
 }
 
 }  // namespace
@@ -71,6 +79,7 @@ int recover(Arguments arguments) {
     if (!done) failure = done.error().message;
     world.finish(done ? exit_done : exit_software);
   });
+  if (!failure.empty()) return refuse({Fault::invalid, failure});
   const world::End end = world.run(survivor);
   if (end.exit_code != exit_done) {
     fmt::print(stderr, "coterie recover: {}\n", failure.empty() ? end.reason : failure);
@@ -79,6 +88,10 @@ int recover(Arguments arguments) {
   fmt::print("accepted: this replica is now cluster {}, alone\n", survivor.new_cluster().text());
   fmt::print("start node {} with the same --cluster, then the others with empty data directories\n",
              report->node);
+  fmt::print("new fencing tokens are above {}\n", survivor.revision_floor().value);
+  fmt::print(
+      "empty the data directories of all former members before they start again: a majority of "
+      "them would go on as a second cluster\n");
   return exit_done;
 }
 

@@ -1,11 +1,14 @@
 // See force_new_cluster.h.
 #include "coterie/node/force_new_cluster.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "coterie/base/codec.h"
 #include "coterie/node/snapshots.h"
 #include "coterie/node/wire.h"
+#include "coterie/store/state/revision_skip.h"
 
 namespace coterie::node {
 
@@ -23,6 +26,18 @@ raft::Membership newest_membership(const store::Recovery& recovery,
   }
   return membership;
 }
+
+namespace {
+int64_t newest_stamp_ms(const store::Recovery& recovery) {
+  int64_t stamp_ms = 0;
+  for (const Entry& entry : recovery.entries) stamp_ms = std::max(stamp_ms, entry.stamp_ms);
+  if (recovery.snapshot) {
+    if (auto point = snapshot_point(*recovery.snapshot))
+      stamp_ms = std::max(stamp_ms, point->stamp_ms);
+  }
+  return stamp_ms;
+}
+}  // namespace
 
 ForceNewCluster::ForceNewCluster(world::World& world) : world_(world) {}
 ForceNewCluster::~ForceNewCluster() = default;
@@ -67,10 +82,20 @@ Result<DirectoryReport> ForceNewCluster::look() {
   for (const raft::Member& member : newest_membership(recovery_, identity_).members) {
     report.members += (report.members.empty() ? "" : " ") + std::to_string(member.node.value);
   }
+  report.clock_behind_ms = std::max<int64_t>(newest_stamp_ms(recovery_) - world_.now().wall.ms, 0);
   return report;
 }
 
 void ForceNewCluster::force(Done done) {
+  // Log time may be somewhat ahead of the clocks, and the old cluster's floor with it.
+  const auto floor =
+      state::revision_floor_at(std::max(world_.now().wall.ms, newest_stamp_ms(recovery_)));
+  if (!floor) {
+    return done(fail(Fault::invalid,
+                     "this machine's clock or the time in the log is not within the years 2020 to "
+                     "2088. New fencing tokens are derived from that time: set the clock first"));
+  }
+  revision_floor_ = *floor;
   done_ = std::move(done);
   if (recovery_.identity) return write_identity();
   // Term and vote are lost: the data are kept under an identity written anew, and are read again.
@@ -94,32 +119,37 @@ void ForceNewCluster::write_identity() {
   });
 }
 
+// The membership comes last: whatever part of the write survives a crash, this replica is not alone
+// with its old revision.
 void ForceNewCluster::write_membership() {
   Index last = recovery_.snapshot ? recovery_.snapshot->index : Index(0);
   Term term = recovery_.hard_state.term;
-  int64_t stamp_ms = 0;
-  uint16_t feature_level = 1;
+  uint16_t feature_level = state::skip_revisions_level;
   for (const Entry& entry : recovery_.entries) {
     feature_level = std::max(feature_level, entry.feature_level);
     last = std::max(last, entry.index);
     term = std::max(term, entry.term);
-    stamp_ms = std::max(stamp_ms, entry.stamp_ms);
   }
-  if (recovery_.snapshot) {
-    term = std::max(term, recovery_.snapshot->term);
-    if (auto point = snapshot_point(*recovery_.snapshot))
-      stamp_ms = std::max(stamp_ms, point->stamp_ms);
-  }
-  const raft::Membership alone{{{identity_.node, identity_.replica, true}}};
-  const Entry entry = make_entry({.group = only_group,
-                                  .kind = EntryKind::membership,
+  if (recovery_.snapshot) term = std::max(term, recovery_.snapshot->term);
+  std::vector<Entry> entries;
+  const auto append = [&](EntryKind kind, std::string_view body) {
+    last = last.next();
+    entries.push_back(make_entry({.group = only_group,
+                                  .kind = kind,
                                   .feature_level = feature_level,
                                   .term = term.next(),
-                                  .index = last.next(),
-                                  .stamp_ms = stamp_ms,
+                                  .index = last,
+                                  .stamp_ms = newest_stamp_ms(recovery_),
                                   .bytes = {}},
-                                 to_wire(alone).view());
-  log_->write(1, HardState{term.next(), {}, false}, {entry});
+                                 body));
+  };
+  PayloadBuilder skip;
+  state::encode_revision_skip(revision_floor_, skip);
+  const raft::Membership alone{{{identity_.node, identity_.replica, true}}};
+  append(EntryKind::level_raised, {});
+  append(EntryKind::commands, skip.view());
+  append(EntryKind::membership, to_wire(alone).view());
+  log_->write(1, HardState{term.next(), {}, false}, entries);
   world_.want_turn();
 }
 

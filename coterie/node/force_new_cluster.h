@@ -2,8 +2,9 @@
 // decides to go on with it. A ForceNewCluster says what this directory holds; and when the loss is
 // accepted, it makes this replica the whole cluster:
 //
-//   - under a new cluster identity, so that members which were only away cannot come back and form
-//   a second majority;
+//   - under a new cluster identity, so that it never mixes with members that were only away. Those
+//     can still form a majority of the old cluster among themselves;
+//   - with a revision above all that the old cluster can have used (store/state/revision_skip.h);
 //   - by an entry behind its log that names it as the only member, in a new term.
 //
 // All entries of its log count from then on, committed or not: what it holds may have been
@@ -31,9 +32,10 @@ struct DirectoryReport {
   Term term;  // if it is lost, the highest that is seen
   Index snapshot, last;
   Term last_term;
-  bool damaged = false;    // its log has a hole: it holds less than it once acknowledged
-  bool lost_term = false;  // its term and vote are lost
-  std::string members;     // "1 2 3", as of the newest membership in its log
+  bool damaged = false;         // its log has a hole: it holds less than it once acknowledged
+  bool lost_term = false;       // its term and vote are lost
+  std::string members;          // "1 2 3", as of the newest membership in its log
+  int64_t clock_behind_ms = 0;  // how far this machine's clock is behind the log's last entry
 };
 
 // The newest membership that a directory holds. REQUIRES: it belongs to a cluster.
@@ -52,6 +54,7 @@ class ForceNewCluster final : public world::Process {
   // Makes this replica the cluster; `done` when that is durable. REQUIRES: look() has succeeded.
   void force(Done done);
   ClusterId new_cluster() const { return identity_.cluster; }
+  Revision revision_floor() const { return revision_floor_; }  // new tokens are above it
 
   void on_frame(NodeId, Payload) override {}
   void on_link(NodeId, world::LinkChange) override {}
@@ -67,6 +70,7 @@ class ForceNewCluster final : public world::Process {
   std::unique_ptr<store::Log> log_;
   store::Recovery recovery_;
   store::ReplicaIdentity identity_;
+  Revision revision_floor_;
   Done done_;
 };
 

@@ -25,6 +25,7 @@ class Surviving : public ::testing::Test {
  protected:
   // Seven entries, a snapshot at 5; nodes 1 to 3 are members.
   void SetUp() override {
+    world.pass(seconds(1'700'000'000));  // its clock begins in 1970
     store::Log log(
         disk, {}, [](uint64_t) {}, [](const Error& error) { ADD_FAILURE() << error.message; });
     ASSERT_TRUE(log.open());
@@ -124,13 +125,24 @@ TEST_F(Surviving, GoesOnAloneWithAllThatItSaid) {
     force();
     const auto after = look();
     ASSERT_TRUE(after);
-    EXPECT_EQ(after->last, before->last.next());
+    EXPECT_EQ(after->last, before->last + 3);
     EXPECT_EQ(after->last_term, before->last_term.next());
     EXPECT_EQ(after->members, "1");
     EXPECT_NE(after->cluster, before->cluster);
     EXPECT_FALSE(after->lost_term || after->damaged);
     survivor.reset();
   }
+}
+
+TEST_F(Surviving, WithAClockThatWasNeverSetItChangesNothing) {
+  world.pass(seconds(-1'700'000'000));
+  ASSERT_TRUE(look());
+  const uint64_t before = disk.counters().submitted;
+  Result<void> forced;
+  survivor->force([&](Result<void> result) { forced = std::move(result); });
+  ASSERT_FALSE(forced);
+  EXPECT_THAT(forced.error().message, ::testing::HasSubstr("set the clock"));
+  EXPECT_EQ(disk.counters().submitted, before);
 }
 
 TEST_F(Surviving, ADirectoryWithoutAnIdentitySaysWhatToDo) {

@@ -1,6 +1,7 @@
 // See key_reports.h.
 #include "coterie/node/key_reports.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace coterie::node {
@@ -29,11 +30,12 @@ void KeyReports::after_apply(const Session& session) {
   }
 }
 
-// Log time stands still between entries, and keys grow idle all the same.
-void KeyReports::before_reads(const state::State& state) {
+// Log time stands still between entries, but keys grow idle and leases run out all the same.
+void KeyReports::before_reads(const state::State& state, std::optional<int64_t> leader_ms) {
   const Instant now = world_.now().monotonic;
   if (std::exchange(log_time_ms_, state.now_ms()) != state.now_ms()) log_time_seen_ = now;
-  activity_.now_ms = log_time_ms_ + (now - log_time_seen_).ms();
+  activity_.now_ms =
+      leader_ms ? std::max(log_time_ms_, *leader_ms) : log_time_ms_ + (now - log_time_seen_).ms();
 }
 
 void KeyReports::after_reads(const raft::Membership& membership, NodeId self) {

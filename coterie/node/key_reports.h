@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 #include "coterie/node/session.h"
 #include "coterie/node/wire.h"
@@ -26,8 +28,8 @@ class KeyReports {
   // Around each entry; after it before the session has seen its replies.
   void before_apply() { first_of_entry_ = activity_.accesses.size(); }
   void after_apply(const Session& session);
-  // Around the reads of a turn.
-  void before_reads(const state::State& state);
+  // Around the reads of a turn. `leader_ms`: log time as the leader has it now, if that is known.
+  void before_reads(const state::State& state, std::optional<int64_t> leader_ms = std::nullopt);
   void after_reads(const raft::Membership& membership, NodeId self);
 
   void on_report(const KeysRead& report, const state::State& state);

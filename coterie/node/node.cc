@@ -34,8 +34,9 @@ void Node::on_frame(NodeId from, Payload frame) {
       if (record && (!former_ || former_ == record->cluster)) adopt(*record);
       return;
     }
-    if (awake() && same_cluster(from)) replica_->on_message(from, std::move(*raft_message));
-    return;
+    if (!awake() || !same_cluster(from)) return;
+    if (stops_for(history_->conflict(*raft_message, replica_->raft()))) return;
+    return replica_->on_message(from, std::move(*raft_message));
   }
   on_message(from, std::get<NodeMessage>(*std::move(message)));
 }
@@ -82,7 +83,9 @@ void Node::excuse_own_work() {
 
 // What the directory held may not be durable yet, when the process before was killed: until it is,
 // this replica says nothing that depends on it.
-bool Node::awake() const { return replica_ && log_->recovered_is_durable(); }
+bool Node::awake() const {
+  return replica_ && log_->recovered_is_durable() && !history_->went_back();
+}
 
 // Others hear of an identity, and of a bootstrap record, when they are durable.
 bool Node::introduces_itself() const {
@@ -132,6 +135,8 @@ void Node::on_hello(NodeId from, const Hello& hello) {
   questions_.on_hello(hello);
   divergence_.on_hello(hello);
   if (bootstrap_) bootstrap_->heard(hello);
+  if (replica_) history_->heard(hello, replica_->raft());
+  if (awake() && stops_for(history_->conflict(hello, replica_->raft()))) return;
   if (replica_) replica_->on_hello(hello);
 }
 
@@ -151,6 +156,14 @@ void Node::stop_if_misplaced() {
                 ", the others are " + cluster.text() +
                 "): use an empty --data, or this directory's own --cluster");
   }
+}
+
+// Going on would discard committed entries, here or on another node.
+bool Node::stops_for(const std::optional<std::string>& conflict) {
+  if (!conflict) return false;
+  misplaced_ = true;
+  world_.stop(*conflict);
+  return true;
 }
 
 void Node::on_link(NodeId peer, world::LinkChange change) {
@@ -186,7 +199,9 @@ Hello Node::own_hello() const {
 }
 
 void Node::say_hello(NodeId to) {
-  world_.network().send(to, encode_frame(NodeMessage{own_hello()}));
+  Hello hello = own_hello();
+  history_->introduce(to, hello);
+  world_.network().send(to, encode_frame(NodeMessage{std::move(hello)}));
 }
 
 void Node::say_hello_to_all() {
@@ -255,6 +270,8 @@ void Node::end_turn() {
   } else {
     log_->flush(world_.now());
   }
+  if (replica_) history_->end_turn(replica_->raft());
+  if (history_->take_news()) hello_at_ = {0};
   if (introduces_itself() && world_.now().monotonic >= hello_at_) say_hello_to_all();
   deliver_answers();
   excuse_own_work();  // before the next turn's messages and clients see the clock
@@ -288,7 +305,7 @@ void Node::set_wake() {
   if (awake())
     next = std::min({next, replica_->next_deadline(), replica_->state_checks().next_deadline()});
   if (shut_down_done_) next = std::min(next, world_.now().monotonic + shut_down_interval);
-  if (!replica_) next = std::min(next, early_.next_deadline());
+  next = std::min(next, replica_ ? history_->next_deadline() : early_.next_deadline());
   world_.wake_at(next);
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "coterie/node/bootstrap.h"
+#include "coterie/node/directory_history.h"
 #include "coterie/node/disk_full_log.h"
 #include "coterie/node/divergence.h"
 #include "coterie/node/early_requests.h"
@@ -87,8 +88,12 @@ class Node : public world::Process, public Gateway {
   // Why linearizable reads cannot be served now; empty: they can.
   std::string not_ready_reason() const;
 
-  // It was stopped because its directory belongs to another cluster than the others are.
+  // It was stopped because its directory belongs to another cluster than the others are, or holds
+  // committed entries that their leader lacks.
   bool misplaced() const { return misplaced_; }
+  // It was stopped because its directory went back in time. When it is started again it gives its
+  // replica up and joins as a new one.
+  bool went_back() const { return history_ && history_->went_back(); }
 
   const Replica* replica() const { return replica_.get(); }  // nullptr: not in a cluster yet
 
@@ -123,6 +128,7 @@ class Node : public world::Process, public Gateway {
   bool introduces_itself() const;
   bool same_cluster(NodeId from) const;
   void stop_if_misplaced();
+  bool stops_for(const std::optional<std::string>& conflict);
   void check_disks();
   void excuse_own_work();
   Duration in_proportion(Duration usual) const;
@@ -140,6 +146,7 @@ class Node : public world::Process, public Gateway {
   ClientSink& sink_;
   Phase phase_ = Phase::empty;
   std::unique_ptr<store::Log> log_;
+  std::optional<DirectoryHistory> history_;  // from open() on
   store::ReplicaIdentity identity_;
   ClusterId former_;  // whose data a directory holds that was given up
   std::unique_ptr<Bootstrap> bootstrap_;

@@ -48,6 +48,7 @@ Result<void> Node::open() {
   log_ = make_log();
   StateTaker taker;
   COTERIE_TRY(recovery, log_->open(&taker));
+  history_.emplace(world_);
   for (const std::string& note : recovery.notes) world_.log(world::LogLevel::warning, note);
   if (!recovery.identity && !recovery.former && !recovery.orphaned) {
     begin_empty();
@@ -75,6 +76,10 @@ Result<void> Node::open() {
   if (!identity_.cluster) {
     bootstrap_ = std::make_unique<Bootstrap>(options_.node, identity_.replica, own_hello().named);
     phase_ = Phase::empty;
+    return {};
+  }
+  if (history_->found_earlier(identity_.cluster, identity_.replica)) {
+    give_up(identity_.cluster, "this data directory went back in time");
     return {};
   }
   auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
@@ -182,7 +187,9 @@ void Node::bootstrapped() {
 
 void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
                          const BootstrapRecord& record) {
+  history_->begin_run(identity_.cluster, identity_.replica);
   ReplicaOptions options = options_.replica;
+  options.resumes = recovery.identity.has_value();
   options.founding_level = record.feature_level;
   options.raft.group = only_group;
   options.raft.node = options_.node;
@@ -225,6 +232,7 @@ void Node::shut_down(std::function<void()> done) {
   shut_down_by_ = world_.now().monotonic + in_proportion(shut_down_time);
   if (replica_ && options_.named.size() > 1) replica_->transfer_leadership(NodeId(0));
   if (!replica_) early_.give_up();
+  history_->save_now();
   world_.want_turn();
 }
 
@@ -238,7 +246,8 @@ void Node::drive_shut_down() {
   const bool late = world_.now().monotonic >= shut_down_by_;
   const bool leads =
       replica_ && replica_->raft().role() == raft::Role::leader && options_.named.size() > 1;
-  if (!late && replica_ && (leads || !replica_->idle() || !questions_.idle())) return;
+  if (!late && replica_ && (leads || !replica_->idle() || !questions_.idle() || !history_->saved()))
+    return;
   phase_ = Phase::closing;
   if (replica_) replica_->retire();
   log_->close(std::exchange(shut_down_done_, nullptr));

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/node/node_test_util.h"
+#include "coterie/store/state/command_table.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -43,6 +44,21 @@ class NodeTime : public ::testing::Test {
       cluster.simulation.unpause(NodeId(id));
     }
   }
+  // A read past the log.
+  std::string read(uint64_t through, const std::vector<std::string_view>& words) {
+    const state::CommandDefinition& command = *state::command_table().find(words);
+    TestNode& node = *cluster.at(through);
+    std::optional<Ticket> ticket;
+    cluster.simulation.poke(NodeId(through), [&] {
+      ticket = node.node()->read(command, 0, std::span(words).subspan(command.name_words), false);
+    });
+    EXPECT_TRUE(cluster.run_until([&] { return ticket && node.replies.contains(*ticket); }));
+    return node.replies[ticket.value_or(0)];
+  }
+  // The first integer of a reply, or the first behind `after`.
+  static double number_in(const std::string& reply, std::string_view after = "") {
+    return std::stod(reply.substr(reply.find(':', reply.find(after)) + 1));
+  }
   int64_t log_ms() { return cluster.replica(cluster.leader())->state().now_ms(); }
 
   NodeCluster cluster{3};
@@ -60,6 +76,45 @@ TEST_F(NodeTime, MoreKeysThanAnEntryRemovesExpireWhileNobodyWrites) {
     EXPECT_GT(state.next_deadline_ms(), state.now_ms()) << "keys are left on node " << id;
   }
   EXPECT_EQ(cluster.ask(1, "blpop", {"queue", "0.05"}), "*-1\r\n");
+}
+
+TEST_F(NodeTime, DurationsAreCurrentOnAQuietCluster) {
+  set_for("lease", seconds(1));
+  cluster.ask(1, "hsetex", {"hash", "px", "1000", "fields", "1", "field", "v"});
+  cluster.ask(1, "xadd", {"jobs", "1-1", "field", "v"});
+  cluster.simulation.poke(NodeId(1), [&] {
+    const std::vector<std::string_view> words{"xgroup", "create", "jobs", "group", "0"};
+    cluster.at(1)->node()->write(*state::command_table().find(words), 0,
+                                 std::span(words).subspan(2));
+  });
+  cluster.ask(1, "xreadgroup", {"group", "group", "worker", "streams", "jobs", ">"});
+  const Index last = cluster.replica(cluster.leader())->raft().last_index();
+  cluster.simulation.run_for(milliseconds(800));
+  for (uint64_t id = 1; id <= 3; ++id) {
+    SCOPED_TRACE(id);
+    EXPECT_NEAR(number_in(read(id, {"pttl", "lease"})), 150, 50);
+    EXPECT_EQ(read(id, {"ttl", "lease"}), ":0\r\n");
+    EXPECT_NEAR(number_in(read(id, {"hpttl", "hash", "fields", "1", "field"})), 150, 50);
+    EXPECT_NEAR(number_in(read(id, {"xinfo", "consumers", "jobs", "group"}), "idle"), 850, 55);
+    EXPECT_TRUE(read(id, {"xpending", "jobs", "group", "idle", "700", "-", "+", "9"})
+                    .starts_with("*1\r\n"));
+  }
+  EXPECT_EQ(cluster.replica(cluster.leader())->raft().last_index(), last) << "reads write nothing";
+}
+
+// It has applied the newest entry only just now, long after the leader stamped it.
+TEST_F(NodeTime, ALeaseLooksNoLongerOnAFollowerThatWasBehind) {
+  const uint64_t leader = cluster.leader();
+  const uint64_t follower = 1 + leader % 3;
+  cluster.simulation.pause(NodeId(follower));
+  ASSERT_EQ(cluster.ask(leader, "set", {"lease", "v", "px", "5000"}), "+OK\r\n");
+  cluster.simulation.run_for(milliseconds(250));
+  cluster.simulation.unpause(NodeId(follower));
+  const double at_leader = number_in(read(leader, {"pttl", "lease"}));
+  const double at_follower = number_in(read(follower, {"pttl", "lease"}));
+  EXPECT_LE(at_leader, 4'755);
+  EXPECT_LE(at_follower, at_leader);
+  EXPECT_GT(at_follower, 4'500);
 }
 
 TEST_F(NodeTime, OfASuspensionOfAllMachinesCounts) {

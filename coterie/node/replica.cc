@@ -12,12 +12,12 @@
 #include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
 #include "coterie/store/state/reclaim.h"
+#include "coterie/store/state/revision_skip.h"
 namespace coterie::node {
 
 namespace {
 constexpr Duration probe_interval = milliseconds(300);
 constexpr Duration pacing_interval = milliseconds(8);
-constexpr Duration housekeeping_interval = seconds(1);
 // Without entries to apply, large structures that were dropped are freed so often, a part of them.
 constexpr Duration reclaim_interval = milliseconds(1);
 constexpr Duration overdue_interval = milliseconds(1);
@@ -134,6 +134,8 @@ void Replica::on_message(NodeId, raft::Message&& message) {
   if (std::holds_alternative<raft::SnapshotChunk>(message.body)) {
     return on_chunk(std::move(message));
   }
+  if (const auto* reply = std::get_if<raft::ReadIndexReply>(&message.body))
+    leader_clock_.heard(message.term, reply->log_time_ms, world_.now().monotonic);
   step(raft::ReceivedMessage{std::move(message)});
 }
 
@@ -343,6 +345,7 @@ Instant Replica::batch_closes_at() const {
 void Replica::propose_batches() {
   if (!proposing()) return;
   raise_feature_level();
+  propose_revision_skip();
   propose_memory_ceiling();
   propose_eviction();
   const Instant now = world_.now().monotonic;
@@ -373,44 +376,6 @@ void Replica::notify_follower(NodeId node) {
 
 void Replica::notify_followers() {
   for (const auto& [node, peer] : raft_.progress()) notify_follower(node);
-}
-
-// One entry removes only so many expired keys. While nobody writes the rest needs entries too, or
-// it would stay, and hide what falls due after it.
-bool Replica::overdue() const {
-  return state_.next_deadline_ms() <= state_.now_ms() && state_.applied() == raft_.last_index();
-}
-
-// A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
-// are closed, but not because log time has leapt.
-void Replica::propose_housekeeping() {
-  if (!proposing()) return;
-  const Now now = world_.now();
-  const int64_t due_ms = state_.next_deadline_ms();
-  const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
-  if ((falls_due || overdue()) && !COTERIE_MUTANT("deadline-waits-for-a-write")) {
-    PayloadBuilder body;
-    reserve_entry_header(body);
-    propose(EntryKind::stamp, body);
-  }
-  if (now.monotonic < housekeeping_at_) return;
-  housekeeping_at_ = now.monotonic + housekeeping_interval;
-  const int64_t now_ms = log_time_.stamp_ms(now);
-  if (now_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
-  for (SessionId silent : state_.silent_sessions(now_ms)) {
-    if (silence_is_excused(silent, now.monotonic)) continue;
-    COTERIE_COVERAGE_MARK("replica: a silent session closed");
-    const std::string text = std::to_string(silent.value);
-    const std::string_view argument = text;
-    PayloadBuilder command;
-    const size_t size_bytes =
-        state::encode_command(command, state::number::close_session, 0, {&argument, 1});
-    PayloadBuilder body;
-    reserve_entry_header(body);
-    state::encode_block_header(body, {SessionId(0), 0, 0, 1}, size_bytes);
-    body.append(command.view());
-    propose(EntryKind::commands, body);
-  }
 }
 
 void Replica::ask_for_reads() {
@@ -448,7 +413,7 @@ void Replica::end_turn() {
   if (group_commit_.advanced(raft_.durable_index(), state_.applied(), proposals_.requests(),
                              now.monotonic))
     world_.want_turn();
-  key_reports_.before_reads(state_);
+  key_reports_.before_reads(state_, leader_time_ms());
   if (!evictor_.holds_reads(state_)) reads_.serve(state_, level_of_all(), now);
   copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
   saves_.answer_up_to(raft_.snapshot().index, now);
@@ -465,7 +430,9 @@ void Replica::end_turn() {
 void Replica::carry_out() {
   if (effects_.empty()) return log_.flush(world_.now());
   raft::Effects effects = std::exchange(effects_, {});
-  for (const raft::Message& message : effects.messages) {
+  for (raft::Message& message : effects.messages) {
+    if (auto* reply = std::get_if<raft::ReadIndexReply>(&message.body); reply && reply->granted)
+      reply->log_time_ms = log_time_.reading_ms(world_.now());
     world_.network().send(message.to_node, encode_frame(message));
   }
   for (raft::Write& write : effects.writes)
@@ -526,6 +493,7 @@ void Replica::apply(const Entry& entry) {
   applied_.replies_of = session_.id();
   if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
   key_reports_.before_apply();
+  const Revision revision_before = state_.revision();
   const int64_t before_ms = state_.now_ms();
   Applying* applying = options_.applying;
   if (applying != nullptr) {
@@ -537,6 +505,9 @@ void Replica::apply(const Entry& entry) {
   if (applying != nullptr) applying->index = 0;
   state_checks_.applied(state_, before_ms);
   key_reports_.after_apply(session_);
+  if (state::is_revision_skip(entry))
+    saves_.skipped(state_.revision().value - revision_before.value);
+  if (entry.kind == EntryKind::commands && entry.term == raft_.term()) cold_ = false;
   if (entry.kind == EntryKind::membership) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))
       applied_membership_ = *membership;

@@ -23,6 +23,7 @@
 #include "coterie/node/gateway.h"
 #include "coterie/node/group_commit.h"
 #include "coterie/node/key_reports.h"
+#include "coterie/node/leader_clock.h"
 #include "coterie/node/long_work.h"
 #include "coterie/node/memory_ceiling.h"
 #include "coterie/node/proposal_queue.h"
@@ -62,7 +63,8 @@ struct ReplicaOptions {
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
-  uint64_t memory_ceiling = 0;                   // of this node (MemoryPlan); 0: it has none
+  bool resumes = false;          // the directory held this replica before this process
+  uint64_t memory_ceiling = 0;   // of this node (MemoryPlan); 0: it has none
   Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
@@ -152,6 +154,8 @@ class Replica {
   void propose_housekeeping();
   uint16_t level_of_all() const;
   void raise_feature_level();
+  void propose_revision_skip();
+  std::optional<int64_t> leader_time_ms() const;
   void propose(EntryKind kind, PayloadBuilder& body);
   void ask_for_reads();
   void carry_out();
@@ -199,6 +203,9 @@ class Replica {
   SnapshotPace snapshot_pace_;
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   clock::LogTime log_time_;
+  LeaderClock leader_clock_;
+  bool cold_ = options_.resumes;  // it has applied no command of a leader that it has met
+  Term skipped_in_;               // the term in which it has proposed to skip revisions
   state::Evictor evictor_{options_.raft.seed};
   CeilingProposer ceiling_{options_.raft.node, options_.memory_ceiling};
   KeyReports key_reports_{world_, options_.activity, options_.raft.seed};

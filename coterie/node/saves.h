@@ -28,6 +28,11 @@ class Saves {
   void ended(const Result<void>& written, Now now);
   // One from the leader.
   void installed(Revision revision, Now now);
+  // The revision has jumped by `count` although nothing has changed.
+  void skipped(uint64_t count) {
+    saved_.value += count;
+    saving_.value += count;
+  }
   // Answers the requests that the durable snapshot at `snapshot` meets.
   void answer_up_to(Index snapshot, Now now);
 

@@ -44,6 +44,16 @@ struct DivergedReplica {
   Index index;
 };
 
+// How far a replica's data directory has come. See directory_history.h.
+struct DirectoryMark {
+  ReplicaId replica;
+  uint64_t run = 0;       // counts its starts; 0: there is no mark
+  uint64_t nonce = 0;     // a random number of that run
+  Index index;            // of a committed entry that is durable there
+  Term term;              // of that entry
+  uint32_t checksum = 0;  // its CRC; 0: not known
+};
+
 // Sent first on every new connection and again when something in it has changed.
 struct Hello {
   uint32_t version = wire_version;
@@ -62,7 +72,9 @@ struct Hello {
   uint64_t fingerprint = 0;  // of the build's behaviour; 0: not known
   std::vector<StateDigest> digests;       // its newest
   std::vector<DivergedReplica> diverged;  // all that it knows of
-  uint64_t memory_ceiling = 0;  // what the data may take there (memory_ceiling.h); 0: not known
+  uint64_t memory_ceiling = 0;     // what the data may take there (memory_ceiling.h); 0: not known
+  DirectoryMark mark;              // the sender's own
+  DirectoryMark mark_of_receiver;  // the newest that the sender has heard from it
 
   // Whose data it holds.
   ClusterId belongs_to() const { return cluster ? cluster : former; }

@@ -135,6 +135,7 @@ struct ReadIndexReply {
   uint64_t number = 0;
   bool granted = false;
   Index index;
+  int64_t log_time_ms = 0;  // the leader's when it answered; its node fills it in. 0: not known
 };
 
 using Body =
