@@ -247,7 +247,8 @@ void DirectoryHistory::write_slot(uint64_t slot, const Payload& bytes, bool sync
           return;
         }
         if (synced && !std::exchange(run_is_durable_, true)) news_ = true;
-        if (synced && went_back)
+        stopped_to_rejoin_ = synced && went_back;
+        if (stopped_to_rejoin_)
           world_.stop("this replica is given up, because its data directory went back in time");
       });
 }

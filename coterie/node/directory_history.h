@@ -44,6 +44,7 @@ class DirectoryHistory {
   // The replica must do nothing more. When that is durable, this class stops the process; the next
   // one gives the replica up.
   bool went_back() const { return running_ && record_.went_back; }
+  bool stopped_to_rejoin() const { return stopped_to_rejoin_; }
 
   // Why following the sender of this message would discard committed entries; none: it would not.
   std::optional<std::string> conflict(const raft::Message& message, const raft::Raft& raft) const;
@@ -73,6 +74,7 @@ class DirectoryHistory {
   bool run_is_durable_ = false;
   std::set<NodeId> checked_;  // peers whose mark of this replica was compared in this run
   bool news_ = false;
+  bool stopped_to_rejoin_ = false;
   bool changed_ = false;  // since the last write began
   bool sync_wanted_ = false;
   bool writing_ = false;

@@ -93,7 +93,7 @@ class Node : public world::Process, public Gateway {
   bool misplaced() const { return misplaced_; }
   // It was stopped because its directory went back in time. When it is started again it gives its
   // replica up and joins as a new one.
-  bool went_back() const { return history_ && history_->went_back(); }
+  bool rejoins() const { return history_ && history_->stopped_to_rejoin(); }
 
   const Replica* replica() const { return replica_.get(); }  // nullptr: not in a cluster yet
 

@@ -152,6 +152,9 @@ class Server {
     return node_->misplaced() ? exit_data : end.exit_code;
   }
 
+  // After run(): the node has given its replica up, and joins as a new one when it starts again.
+  bool starts_again() const { return !ending_ && node_->rejoins(); }
+
  private:
   Settings settings() {
     Settings settings = options_.node_parameters;
@@ -291,12 +294,15 @@ int run_server(const ServeOptions& options) {
     std::fprintf(stderr, "coterie serve: %s\n", behaves.error().message.c_str());
     return exit_software;
   }
-  Server server(options, *shares, guard);
-  if (auto opened = server.open(); !opened) {
-    std::fprintf(stderr, "coterie serve: %s\n", opened.error().message.c_str());
-    return exit_code_of(opened.error().fault);
+  while (true) {
+    Server server(options, *shares, guard);
+    if (auto opened = server.open(); !opened) {
+      std::fprintf(stderr, "coterie serve: %s\n", opened.error().message.c_str());
+      return exit_code_of(opened.error().fault);
+    }
+    const int exit_code = server.run();
+    if (!server.starts_again()) return exit_code;
   }
-  return server.run();
 }
 
 }  // namespace coterie::server
