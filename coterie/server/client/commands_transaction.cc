@@ -123,6 +123,7 @@ Outcome run_watch(LocalCall& call) {
   if (connection.watched().size() + plan.keys.size() > limits.watched_max ||
       bytes > limits.watched_bytes_max) {
     COTERIE_COVERAGE_MARK("a client watches too many keys");
+    connection.fail_watch();  // a pipelined EXEC must not run without its guards
     call.reply.error(fmt::format("ERR too many watched keys: at most {} of {} bytes together",
                                  limits.watched_max, limits.watched_bytes_max));
     return Outcome::done;

@@ -198,6 +198,7 @@ class Connection {
   const Watched& watched() const { return watched_; }
   size_t watched_bytes() const { return watched_bytes_; }
   bool watch_failed() const { return watch_failed_; }
+  void fail_watch() { watch_failed_ = true; }
   void unwatch();
 
   using Names = std::set<std::string, std::less<>>;

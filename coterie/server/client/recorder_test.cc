@@ -87,6 +87,9 @@ TEST(CommandStatistics, InventedErrorCodesAreBounded) {
   for (int i = 0; i < 200; ++i) statistics.count_error("E" + std::to_string(i) + " text");
   EXPECT_EQ(statistics.errors().size(), CommandStatistics::error_codes_max);
   EXPECT_EQ(statistics.errors().at("ERR"), 5u + 200 - 127);
+  for (int i = 0; i < 3; ++i) statistics.count_error("OOM text");
+  statistics.count_error("E200 text");
+  EXPECT_EQ(statistics.errors().at("OOM"), 3u) << "invented codes do not keep real ones out";
 }
 
 TEST(LatencySpikes, KeepTheHighestOfEachSecondAndDropTheOldest) {

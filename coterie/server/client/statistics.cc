@@ -49,8 +49,15 @@ CommandCounts& CommandStatistics::find_by_name(const state::CommandDefinition& c
 void CommandStatistics::count_error(std::string_view error) {
   const size_t end = error.substr(0, error_code_bytes_max + 1).find(' ');
   std::string_view code = error.substr(0, end == error.npos ? 0 : end);
-  if (!is_error_code(code) || (errors_.size() >= error_codes_max && !errors_.contains(code)))
-    code = "ERR";
+  if (!is_error_code(code)) code = "ERR";
+  while (errors_.size() >= error_codes_max && code != "ERR" && !errors_.contains(code)) {
+    const auto rarest = std::ranges::min_element(errors_, {}, [](const auto& counted) {
+      return counted.first == "ERR" ? UINT64_MAX : counted.second;
+    });
+    const uint64_t count = rarest->second;
+    errors_.erase(rarest);
+    errors_["ERR"] += count;
+  }
   ++errors_[std::string(code)];
 }
 

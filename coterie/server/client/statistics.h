@@ -63,7 +63,8 @@ class CommandStatistics {
     const bool known = command.number < by_number_.size() && by_number_[command.number] != nullptr;
     return known ? *by_number_[command.number] : find_by_name(command);
   }
-  // `error`: its code first. One without a code, or with one too many, counts as ERR.
+  // `error`: its code first. One without a code counts as ERR. To make room for a new code, the
+  // count of the rarest one is moved to ERR.
   void count_error(std::string_view error);
   void reset();
 

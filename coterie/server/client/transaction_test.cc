@@ -288,6 +288,10 @@ TEST(TransactionLimits, RefusesTooManyWatchedKeys) {
   client.call({"UNWATCH"});
   EXPECT_EQ(client.call({"WATCH", "eleven-byte"}),
             "-ERR too many watched keys: at most 2 of 10 bytes together\r\n");
+  client.call({"MULTI"});
+  client.call({"SET", "eleven-byte", "unguarded"});
+  EXPECT_EQ(client.call({"EXEC"}),
+            "-EXECABORT Transaction discarded because WATCH could not be answered.\r\n");
 }
 
 TEST(TransactionLimits, FitIntoAnEntry) {
