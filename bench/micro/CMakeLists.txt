@@ -8,3 +8,6 @@ target_link_libraries(simulator_bench PRIVATE coterie_raft_cluster)
 
 add_executable(hardware_bench EXCLUDE_FROM_ALL hardware.cc)
 target_link_libraries(hardware_bench PRIVATE coterie_node coterie_sim)
+
+add_executable(names_bench EXCLUDE_FROM_ALL names.cc)
+target_link_libraries(names_bench PRIVATE coterie_state)
