@@ -281,12 +281,13 @@ TEST(Config, NamesTheFlags) {
   EXPECT_EQ(settings.fsync, "always");
 }
 
+Result<server::ServeOptions> options_of(const std::string& text) {
+  ServeSettings settings;
+  apply_config(parse_config(text, "c.toml").value(), settings);
+  return check_serve_settings(settings);
+}
+
 TEST(Config, NumbersAreReadAsTheyAreWritten) {
-  const auto options_of = [](const std::string& text) {
-    ServeSettings settings;
-    apply_config(parse_config(text, "c.toml").value(), settings);
-    return check_serve_settings(settings);
-  };
   for (const char* written : {"5000", "5_000", "5e3", "5000.0", "'5 000'", "'5,000'"})
     EXPECT_EQ(options_of(std::string("maxclients = ") + written)->clients_max, 5'000u) << written;
   EXPECT_EQ(options_of("maxclients = '5.000'").error().message,
