@@ -69,6 +69,8 @@ world::NetOptions net_options(const ServeOptions& options, const world::Descript
   net.disk.open_files_max = shares.files;
   net.disk.direct_io = options.direct_io && options.fsync == store::FsyncMode::always;
   net.peers.unidentified_max = static_cast<int>(shares.peers_unidentified);
+  net.peers.attempt_timeout = std::max(net.peers.attempt_timeout, options.election_timeout * 2);
+  net.peers.silent_timeout = std::max(net.peers.silent_timeout, options.election_timeout * 4);
   net.self = options.node;
   for (const auto& [node, address] : options.cluster) net.nodes[node] = address.text();
   if (options.peer_listen) net.listen = options.peer_listen->text();
@@ -88,6 +90,7 @@ node::NodeOptions node_options(const ServeOptions& options) {
   node.fingerprint = state::behaviour_fingerprint();
   node.log.fsync = options.fsync;
   node.replica.request_timeout = options.request_timeout;
+  node::set_election_timeout(node.replica.raft, options.election_timeout);
   return node;
 }
 
@@ -166,6 +169,8 @@ class Server {
     settings.listen = options_.listen.text();
     settings.personality = options_.personality;
     settings.sentinel_name = options_.sentinel_name;
+    settings.election_patience =
+        node::in_proportion(settings.election_patience, options_.election_timeout);
     settings.want_turn = [this] { world_->want_turn(); };
     settings.warn = [this](const std::string& line) {
       world_->log(world::LogLevel::warning, line);
