@@ -6,6 +6,7 @@
 
 #include "cli/exit_codes.h"
 #include "cli/subcommands.h"
+#include "coterie/base/written_number.h"
 #include "coterie/node/force_new_cluster.h"
 #include "coterie/world/net/net_world.h"
 
@@ -38,17 +39,34 @@ void print(const node::DirectoryReport& report) {
   }
 }
 
+int skip_entry(node::ForceNewCluster& survivor, const std::string& text) {
+  const auto wrong = [](const Error& error) {
+    fmt::print(stderr, "coterie recover: --skip-entry: {}\n", error.message);
+    return exit_usage;
+  };
+  const Result<uint64_t> index = read_whole_number(text);
+  if (!index) return wrong(index.error());
+  const auto requests = survivor.skip(Index(*index));
+  if (!requests) return wrong(requests.error());
+  fmt::print("these requests of entry {} are to be taken out:\n", *index);
+  for (const auto& [command, count] : *requests) fmt::print("  {} {}\n", count, command);
+  return exit_done;
+}
+
 }  // namespace
 
 int recover(Arguments arguments) {
   std::string data;
   bool accept = false;
+  std::string skip;
   Flags flags("coterie recover",
               "When a majority of a cluster's disks is lost: says what a remaining one holds; with "
               "--accept-loss makes it the cluster.");
   flags.text("--data", "FOLDER", data, "the data directory of a node that is stopped");
   flags.on("--accept-loss", accept,
            "go on with this replica alone: what only the lost disks held is gone");
+  flags.text("--skip-entry", "INDEX", skip,
+             "also take the requests of this entry out of the log, if it kills every node");
   flags.epilogue(
       "Without --accept-loss nothing is changed. Take the node whose last entry has the highest "
       "term; "
@@ -69,6 +87,8 @@ int recover(Arguments arguments) {
   const auto report = survivor.look();
   if (!report) return refuse(report.error());
   print(*report);
+  if (const int code = skip.empty() ? exit_done : skip_entry(survivor, skip); code != exit_done)
+    return code;
   if (!accept) {
     fmt::print(
         "nothing was changed; with --accept-loss this replica alone becomes a new cluster\n");

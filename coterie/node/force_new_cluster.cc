@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/base/codec.h"
+#include "coterie/node/skip_entry.h"
 #include "coterie/node/snapshots.h"
 #include "coterie/node/wire.h"
 #include "coterie/store/state/revision_skip.h"
@@ -86,6 +87,12 @@ Result<DirectoryReport> ForceNewCluster::look() {
   return report;
 }
 
+Result<std::map<std::string, uint64_t>> ForceNewCluster::skip(Index index) {
+  COTERIE_TRY(skipped, skip_entry(recovery_.entries, index));
+  rewritten_ = std::move(skipped.entries);
+  return std::move(skipped.requests);
+}
+
 void ForceNewCluster::force(Done done) {
   // Log time may be somewhat ahead of the clocks, and the old cluster's floor with it.
   const auto floor =
@@ -131,7 +138,7 @@ void ForceNewCluster::write_membership() {
     term = std::max(term, entry.term);
   }
   if (recovery_.snapshot) term = std::max(term, recovery_.snapshot->term);
-  std::vector<Entry> entries;
+  std::vector<Entry> entries = std::move(rewritten_);
   const auto append = [&](EntryKind kind, std::string_view body) {
     last = last.next();
     entries.push_back(make_entry({.group = only_group,

@@ -13,9 +13,11 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/result.h"
@@ -51,6 +53,9 @@ class ForceNewCluster final : public world::Process {
 
   // Reads the directory; changes nothing. Before the first turn.
   Result<DirectoryReport> look();
+  // Has force() take the requests of this entry out of the log (skip_entry.h), and returns how many
+  // there are of each command. REQUIRES: look() has succeeded.
+  Result<std::map<std::string, uint64_t>> skip(Index index);
   // Makes this replica the cluster; `done` when that is durable. REQUIRES: look() has succeeded.
   void force(Done done);
   ClusterId new_cluster() const { return identity_.cluster; }
@@ -71,6 +76,7 @@ class ForceNewCluster final : public world::Process {
   store::Recovery recovery_;
   store::ReplicaIdentity identity_;
   Revision revision_floor_;
+  std::vector<Entry> rewritten_;  // the end of the log, from the skipped entry on
   Done done_;
 };
 

@@ -15,6 +15,7 @@
 #include <type_traits>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/out_of_memory.h"
 #include "coterie/store/state/reclaim.h"
 #include "coterie/store/state/size_class.h"
 
@@ -118,15 +119,13 @@ struct Nodes {
     const size_t room = size_class(leaf_bytes(least)) - sizeof(Node);
     const size_t capacity =
         std::min<size_t>(room / (place_bytes + sizeof(Element)), Traits::leaf_max);
-    void* memory = std::malloc(leaf_bytes(capacity));
-    COTERIE_ASSERT(memory != nullptr);
+    void* memory = allocate_or_stop(leaf_bytes(capacity));
     Node* leaf = new (memory) Node;
     leaf->capacity = static_cast<uint16_t>(capacity);
     return leaf;
   }
   static Inner* new_inner(unsigned height) {
-    void* memory = std::malloc(sizeof(Inner));
-    COTERIE_ASSERT(memory != nullptr);
+    void* memory = allocate_or_stop(sizeof(Inner));
     Inner* node = new (memory) Inner;
     node->height = static_cast<uint16_t>(height);
     COTERIE_ASSERT(node->height == height);
