@@ -87,8 +87,10 @@ void Bytes::append(std::string_view more) {
     return;
   }
   if (is_long() && new_size <= own_room()) return write_from(old_size, more);
-  // Half as much again, so that many small appends cost little each.
-  Bytes larger = with_room_for(new_size + (old_size > 0 ? new_size / 2 : 0));
+  // With spare room, so that many small appends cost little each. The memory estimate does not count
+  // that room, so a large string gets less of it.
+  const size_t spare = new_size / (new_size < (64u << 10) ? 2 : 8);
+  Bytes larger = with_room_for(new_size + (old_size > 0 ? spare : 0));
   larger.write_from(0, view());
   larger.write_from(old_size, more);  // it may lie within the old bytes
   swap(larger);

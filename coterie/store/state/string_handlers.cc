@@ -70,8 +70,12 @@ uint64_t string_bytes_max(const Execution& x) {
 }
 
 bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
-  if (end <= string_bytes_max(x))
-    return end <= size || x.may_grow(estimate_of_string(end) - estimate_of_string(size));
+  if (end <= string_bytes_max(x)) {
+    if (end <= size) return true;
+    // The new part of a string in one piece is first built beside it.
+    if (end <= Limits::value_bytes_max && !x.may_use(end - size)) return false;
+    return x.may_grow(estimate_of_string(end) - estimate_of_string(size));
+  }
   if (x.feature_level() < 5) {
     x.reply().error(errors::too_large);
   } else {
