@@ -91,6 +91,7 @@ def commands(source: Any, key: bytes, name: str, payload: bytes) -> Iterable[Com
 def copy_in_parts(source: Any, target: Any, key: bytes, payload: bytes, left_ms: int) -> None:
     """Under another name first, so that nobody sees the key half copied."""
     partial = f"partial-copy:{uuid.uuid4()}"
+    target.set_response_callback("XCLAIM", lambda reply, **_: reply)  # the library would expect entries, not ids
     try:
         for chunk in chunks(commands(source, key, partial, payload)):
             batch = target.pipeline(transaction=False)

@@ -297,7 +297,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "geo",
-     .summary = "The members within a circle or a box.",
+     .summary = "The members within a circle, a box or a polygon.",
      .arguments =
          "key FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius unit | BYBOX width "
          "height unit | BYPOLYGON vertices longitude latitude [longitude latitude ...] [ASC | "
