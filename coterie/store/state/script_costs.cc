@@ -41,14 +41,13 @@ struct Rate {
 
 constexpr Rate rates[] = {
     {" linsert lpos lrem ", Extent::values, 1, true},
-    {" zrangestore ", Extent::values, 4, true},
-    {" bitcount bitpos ", Extent::values, 4},
+    {" bitcount bitpos zrangestore ", Extent::values, 4, true},
     {" bitop copy digest ", Extent::values, 4},
     {" geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro ",
      Extent::keys, 1'000},
     {" sunion sunionstore zunion zunionstore ", Extent::values, 40},
-    {" sinter sintercard sinterstore ", Extent::smallest_value, 20, true},
-    {" zinter zintercard zinterstore ", Extent::smallest_value, 20},
+    {" sinter sintercard sinterstore zintercard ", Extent::smallest_value, 20, true},
+    {" zinter zinterstore ", Extent::smallest_value, 20},
     {" sdiff sdiffstore zdiff zdiffstore ", Extent::first_value, 20},
     {" sort sort_ro ", Extent::value_per_word, 20, true},
     {" lcs ", Extent::product, 1'000},

@@ -101,6 +101,7 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
   eval(
       "for i = 1, 10000 do redis.call('rpush', 'l', i <= 300 and 'x' or i > 9700 and 'y' or i) "
       "redis.call('sadd', 's', i) redis.call('zadd', 'z', i, i) end");
+  ask({"SET", "bits", std::string(100'000, 'a')});
   ask({"#8", "script-steps-max", "1000000"});
   const auto often = [&](const std::string& command) {
     return eval("for i = 1, 300 do redis.call(" + command + ") end");
@@ -112,6 +113,9 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
                             "'lrem', 'l', 1, 'x'",
                             "'lrem', 'l', -1, 'y'",
                             "'sintercard', 2, 's', 's', 'limit', 3",
+                            "'zintercard', 2, 'z', 'z', 'limit', 3",
+                            "'bitcount', 'bits', 5, 9",
+                            "'bitpos', 'bits', 1",
                             "'zrangestore', 'few', 'z', 0, 3",
                             "'sort', 'l', 'by', 'nosort', 'limit', 0, 3"};
   for (const std::string& command : short_ones) EXPECT_THAT(often(command), was_undone) << command;
@@ -124,8 +128,8 @@ TEST_F(ScriptLimits, CommandsThatStopEarlyCostOnlyWhatTheyHaveDone) {
     EXPECT_EQ(often(command), nothing) << command;
   for (const char* command :
        {"'lpos', 'l', 'absent'", "'linsert', 'l', 'after', 'absent', 'x'", "'lrem', 'l', -1, 'no'",
-        "'sintercard', 2, 's', 's'", "'zrangestore', 'few', 'z', 0, 999",
-        "'sort', 'l', 'alpha', 'limit', 0, 3"})
+        "'sintercard', 2, 's', 's'", "'zintercard', 2, 'z', 'z'", "'bitcount', 'bits'",
+        "'zrangestore', 'few', 'z', 0, 999", "'sort', 'l', 'alpha', 'limit', 0, 3"})
     EXPECT_THAT(often(command), was_undone) << command;
 }
 

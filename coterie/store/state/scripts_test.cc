@@ -125,6 +125,14 @@ TEST_F(Scripts, ALongStringIsChangedInPlaceAndUndone) {
   const void* const address_before = address();
   eval("redis.call('setbit', 's', 7, 0)");
   EXPECT_EQ(address(), address_before);
+  // For very many changes, a copy takes less memory than what would be saved of each.
+  const std::string many_changes = "for i = 1, 1000 do redis.call('setbit', 's', i, i % 2) end";
+  const auto at_first = keys();
+  ASSERT_THAT(eval(many_changes + too_hungry), was_undone);
+  ASSERT_EQ(keys(), at_first);
+  const void* const address_after_undoing = address();
+  eval(many_changes);
+  EXPECT_NE(address(), address_after_undoing);
   const auto before = keys();
   for (int round = 0; round < 300; ++round) {
     std::vector<Words> commands;

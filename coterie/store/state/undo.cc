@@ -43,6 +43,10 @@ void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_
       record->value.string().size() < long_bytes_least)
     return save(db, place);
   const std::string_view string = record->value.string();
+  // Once the saved pieces take about as much as the string, one copy of it ends their growth.
+  const uint64_t piece_bytes = sizeof(SavedBytes) + place.key.size() + count;
+  if (saved_bytes_.size() >= 8 && saved_bytes_.size() > string.size() / piece_bytes)
+    return save(db, place);
   first = std::min<uint64_t>(first, string.size());
   saved_bytes_.push_back({db, Bytes(place.key), record->revision, string.size(),
                           static_cast<size_t>(first), Bytes(string.substr(first, count))});
