@@ -20,6 +20,7 @@
 #include "coterie/server/client/command_traits.h"
 #include "coterie/server/client/other_nodes.h"
 #include "coterie/server/client/recorder.h"
+#include "coterie/server/client/redirects.h"
 #include "coterie/server/client/settings.h"
 #include "coterie/server/client/tracking.h"
 #include "coterie/server/client_listener.h"
@@ -32,6 +33,7 @@
 #include "coterie/store/state/scripts.h"
 #include "coterie/store/state/state.h"
 #include "coterie/store/state/stream.h"
+#include "coterie/store/state/subscriber_counts.h"
 #include "coterie/store/state/value_paged_string.h"
 #include "coterie/store/state/work_limits.h"
 #include "coterie/world/net/net_options.h"
@@ -104,7 +106,7 @@ Group requests() {
        {"a question to another node, or its answer (`PUBSUB`, `CLIENT LIST`)",
         bytes(node::question_bytes_max), "error", "the link carries the log too"},
        {"different ones in a transaction", count(server::questions_per_transaction_max),
-        "the rest counts this node's clients only", "all nodes work on them at once"},
+        "each further one is answered with an error", "all nodes work on them at once"},
        {"watched keys",
         fmt::format("{}, {} of names", count(clients.watched_max),
                     bytes(clients.watched_bytes_max)),
@@ -186,6 +188,17 @@ Group connections() {
         fmt::format("{}, {} bytes for each beside its name", bytes(clients.subscription_bytes_max),
                     server::subscription_overhead),
         "`SUBSCRIBE` is refused", "about a million"},
+       {"different channels and patterns of a node",
+        fmt::format("{}, {} bytes for each beside its name",
+                    bytes(clients.subscribed_names_bytes_max),
+                    state::SessionSubscribers::overhead_bytes),
+        "`SUBSCRIBE` to a new one is refused", "every node keeps those of all nodes"},
+       {"steps of matching a channel against the patterns, at worst",
+        count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
+        "every node does it"},
+       {"invalidations that wait for a client of another node",
+        bytes(server::Redirects::waiting_bytes_max), "one for all keys replaces them",
+        "the link carries the log too"},
        {"keys tracked for clients' caches",
         fmt::format("{}, {}", count(server::Settings{}.tracking_table_max_keys),
                     bytes(server::Settings{}.tracking_table_bytes_max)),
