@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "coterie/base/mutant.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/store/state/commands_publish.h"
 #include "coterie/store/state/numbers.h"
@@ -31,7 +30,6 @@ bool SubscriptionReports::in_use() const {
 }
 
 void SubscriptionReports::changed(Subscription kind, std::string_view name, Connection* client) {
-  if (client == nullptr && COTERIE_MUTANT("lost-subscriber-stays-counted")) return;
   ++changes_;
   if (withdrawn_ || hub_.gateway().local_state() == nullptr || (caught_up_ && !in_use())) return;
   if (begun_) mark({kind, std::string(name)});

@@ -205,7 +205,7 @@ class Application {
     if (!COTERIE_MUTANT("closed-session-still-waits")) {
       for (uint64_t waiter : state_.waiters.of_session(id)) state_.waiters.remove(waiter);
     }
-    state_.subscribers.drop(id);
+    if (!COTERIE_MUTANT("closed-session-still-subscribes")) state_.subscribers.drop(id);
     effects_.closed.push_back(id);
   }
 
