@@ -29,6 +29,7 @@
 #include "coterie/store/state/batch.h"
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/eviction.h"
+#include "coterie/store/state/fence.h"
 #include "coterie/store/state/geo_query.h"
 #include "coterie/store/state/scripts.h"
 #include "coterie/store/state/state.h"
@@ -110,7 +111,7 @@ Group requests() {
        {"watched keys",
         fmt::format("{}, {} of names", count(clients.watched_max),
                     bytes(clients.watched_bytes_max)),
-        "`WATCH` is refused", "`EXEC` carries them into the log"},
+        "`WATCH` is refused, and so is the `EXEC` behind it", "`EXEC` carries them into the log"},
        {"keys evicted by one entry",
         fmt::format("{}, {} of names", count(state::Evictor::keys_max),
                     bytes(state::Evictor::key_bytes_max)),
@@ -259,6 +260,7 @@ Group work() {
 
 Group data() {
   using state::Limits;
+  const state::ClusterSettings& defaults = state::default_cluster_settings();
   return {
       "Data that are kept for clients",
       "",
@@ -268,19 +270,32 @@ Group data() {
         "its replies go: `ONCEEXPIRED`", "longer than clients ask again"},
        {"`ONCE`: replies of all clients", bytes(Limits::once_bytes_max),
         "the client silent longest loses its", "they are in memory and in snapshots"},
-       {"`ONCE`: clients", count(Limits::once_clients_max), "the one silent longest is forgotten",
+       {"`ONCE`: clients with replies", count(Limits::once_clients_max),
+        "the one silent longest loses its replies: `ONCEEXPIRED`",
         "they are in memory and in snapshots"},
+       {"`ONCE`: names that are remembered",
+        bytes(static_cast<uint64_t>(defaults.once_memory)) + ", 11 to 19 bytes each",
+        fmt::format(
+            "the oldest is forgotten if it is older than {} s; else a new name gets `ONCEFULL`",
+            defaults.once_retention),
+        "`once-memory` and `once-retention` set them; a quarter of the memory limit at most"},
        {"`ONCE`: a client's name", bytes(Limits::once_client_bytes_max), "refused",
         "they are in memory and in snapshots"},
-       {"`FENCE`: resources", count(Limits::fence_resources_max), "new resources are refused",
-        "a forgotten one would let an old token pass"},
+       {"`FENCE`: resources kept one by one",
+        bytes(static_cast<uint64_t>(defaults.fence_memory)) + ", 11 to 19 bytes each",
+        "the token of the oldest becomes the least that unknown resources with its prefix need",
+        "`fence-memory` sets it; an eighth of the memory limit at most"},
+       {"`FENCE`: prefixes with such a floor of their own", count(state::FenceTable::families_max),
+        "further ones share one floor", "they are never dropped"},
        {"`FENCE`: a resource's name", bytes(Limits::fence_resource_bytes_max), "refused",
         "they are in memory and in snapshots"},
-       {"expired keys removed with one entry", count(Limits::expired_removed_per_entry_max),
+       {"expired keys removed with one entry",
+        count(Limits::expired_removed_per_entry_max) + ", and two for each change of a large entry",
         "the rest with later entries", "an entry must not take long; they count as absent"},
        {"expired fields of hashes removed with one entry",
-        count(Limits::expired_fields_removed_per_entry_max), "the rest with later entries",
-        "an entry must not take long; they count as absent"},
+        count(Limits::expired_fields_removed_per_entry_max) +
+            ", and two for each change of a large entry",
+        "the rest with later entries", "an entry must not take long; they count as absent"},
        {"a snapshot", bytes(store::snapshot_body_bytes_max), "none is written",
         "more than any machine's memory"}}};
 }
@@ -317,7 +332,7 @@ Group statistics() {
        {"spikes of an event of `LATENCY`", count(server::LatencySpikes::samples_max),
         "the oldest is dropped", "as in Redis"},
        {"codes in `INFO errorstats`", count(server::CommandStatistics::error_codes_max),
-        "counted as `ERR`", "scripts can invent codes"},
+        "the rarest is counted as `ERR`", "scripts can invent codes"},
        {"names in `COMMAND INFO` and `DOCS`", count(server::commands_named_max), "refused",
         "each brings kilobytes; there are fewer commands"}}};
 }
