@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/trial/plan_generated.h"
+
 namespace coterie::trial {
 
 namespace {
@@ -161,6 +163,8 @@ Knobs draw_knobs(uint64_t seed) {
   // A link whose queue is small drops frames while its receiver is busy.
   if (knobs.queue_kib == 0) knobs.long_work_ms = some(random, 0.12, 1'000, 12'000);
   if (knobs.snapshot_log_kib != 0) knobs.catch_up_log_kib = some(random, 0.2, 64, 128);
+  if (knobs.snapshot_log_kib != 0 && knobs.queue_kib == 0)
+    knobs.slow_apply_ms = some(random, 0.25, 3, 20);
   return knobs;
 }
 
@@ -241,6 +245,7 @@ Plan draw_plan(const PlanOptions& options) {
   draw_clients(random, options, plan);
   draw_job_clients(plan);
   draw_pipelines(Random(mix_seed(options.seed, 80)), plan);
+  draw_generated_clients(plan);
   if (options.pause_mean.ns == 0 && Random(mix_seed(options.seed, 81)).chance(share_of_idle))
     plan.pause_us *= 20;
   if (options.hostile) plan.knobs = draw_knobs(mix_seed(options.seed, 78));

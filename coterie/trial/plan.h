@@ -43,6 +43,7 @@ struct Knobs {
   uint64_t wall_offset_ms = 0;     // each wall clock starts that far off at most, either way
   uint64_t long_work_ms = 0;       // about what a long entry takes to apply; see long_work.h
   uint64_t catch_up_log_kib = 0;   // the leader's bound for a follower that catches up; the same
+  uint64_t slow_apply_ms = 0;      // what each entry takes at one follower; see slow_apply.h
 
   bool operator==(const Knobs&) const = default;
 };
@@ -66,6 +67,7 @@ void for_each_knob(KnobsType& knobs, Visit visit) {
   visit("turn-items", knobs.turn_items);
   visit("silence-ms", knobs.silence_ms);
   visit("wall-offset-ms", knobs.wall_offset_ms);
+  visit("slow-apply-ms", knobs.slow_apply_ms);
   visit("long-work-ms", knobs.long_work_ms);
   visit("catch-up-log-kib", knobs.catch_up_log_kib);
 }

@@ -72,6 +72,10 @@ void ScriptRunner::begin(const workload::Step& first) {
 void ScriptRunner::send(const workload::Step& step) {
   if (script_->conversations() != conversation_) begin(step);
   asked_at_ = simulation_.now();
+  for (const std::vector<std::string>& words : step.ahead) {
+    connection_->command({{}, {}, words, step.patience, step.same_connection},
+                         [](const workload::Answer&) {});
+  }
   connection_->command(step, [this, called = *asked_at_](const workload::Answer& answer) {
     if (done_) return;
     take(answer, called);

@@ -87,6 +87,7 @@ void SimClient::connect() {
 
 void SimClient::connected(uint64_t connection) {
   connected_ = true;
+  if (make_tap_) tap_ = make_tap_(at_);
   sent_until_ = simulation_.now() + hop;
   const auto receive = [this, connection, node = at_](std::string bytes, bool closed) {
     const node::Node* answering = static_cast<ServedNode*>(simulation_.process(node))->node();
@@ -103,6 +104,7 @@ void SimClient::connected(uint64_t connection) {
 void SimClient::send(Command& command) {
   if (under_way_.size() > 1) COTERIE_COVERAGE_MARK("simulated client sends a pipeline");
   command.sent = true;
+  if (tap_) tap_->sent(command.words);
   if (promises_ != nullptr) command.asked = promises_->asked(command.words);
   sent_until_ = std::max(sent_until_, simulation_.now() + hop);
   std::string bytes = encode(command.words);
@@ -144,11 +146,13 @@ bool SimClient::same_incarnation() const {
 void SimClient::received(uint64_t connection, std::string_view bytes, bool closed, Index applied) {
   if (connection != connection_) return;
   parser_.feed(bytes);
+  if (tap_) tap_->arrived(applied);
   while (connection == connection_) {
     auto value = parser_.next();
     COTERIE_ASSERT(value.has_value());
     if (!*value) break;
     if (workload::is_message(**value)) {
+      if (tap_) tap_->pushed(**value);
       if (pushed_.size() < pushed_max) pushed_.push_back(std::move(**value));
     } else if (!under_way_.empty()) {
       answer(std::move(**value), applied);
@@ -161,6 +165,7 @@ void SimClient::received(uint64_t connection, std::string_view bytes, bool close
 void SimClient::answer(resp::Value value, Index applied) {
   const Command command = std::move(under_way_.front());
   under_way_.pop_front();
+  if (tap_) tap_->answered(value);
   if (promises_ != nullptr) promises_->answered(at_, applied, command.words, command.asked, value);
   command.done({std::move(value), true, connection_, std::exchange(pushed_, {})});
 }

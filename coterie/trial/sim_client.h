@@ -8,8 +8,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/random.h"
@@ -22,6 +24,17 @@
 
 namespace coterie::trial {
 
+// Is told what passes over one connection, in order.
+class Wiretap {
+ public:
+  virtual ~Wiretap() = default;
+  virtual void sent(const std::vector<std::string>& words) = 0;
+  // Bytes that the node sent when it had applied the log so far. What they hold follows.
+  virtual void arrived(Index applied) = 0;
+  virtual void pushed(const resp::Value& value) = 0;
+  virtual void answered(const resp::Value& value) = 0;
+};
+
 class SimClient {
  public:
   using Done = std::function<void(workload::Answer)>;
@@ -30,6 +43,8 @@ class SimClient {
   SimClient(sim::Simulation& simulation, uint32_t number, std::vector<NodeId> nodes, uint64_t seed,
             Promises* promises = nullptr);
 
+  // `make` is called for each connection from now on.
+  void tap(std::function<std::unique_ptr<Wiretap>(NodeId)> make) { make_tap_ = std::move(make); }
   // Sends a command. `done` is called once, at a later virtual time.
   void command(const workload::Step& step, Done done);
   // What comes now is conversation `number`, which draws from a stream of its own, and begins at
@@ -80,6 +95,8 @@ class SimClient {
   std::deque<Command> under_way_;
   resp::ReplyParser parser_;
   std::vector<resp::Value> pushed_;
+  std::function<std::unique_ptr<Wiretap>(NodeId)> make_tap_;
+  std::unique_ptr<Wiretap> tap_;
 };
 
 }  // namespace coterie::trial

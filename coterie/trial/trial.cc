@@ -11,11 +11,15 @@
 #include "coterie/checker/check_history.h"
 #include "coterie/protocol/raft/invariants.h"
 #include "coterie/store/state/reclaim.h"
+#include "coterie/trial/connection_audit.h"
+#include "coterie/trial/data_commands.h"
 #include "coterie/trial/long_work.h"
+#include "coterie/trial/plan_generated.h"
 #include "coterie/trial/plan_settings.h"
 #include "coterie/trial/promises.h"
 #include "coterie/trial/script_runner.h"
 #include "coterie/trial/served_node.h"
+#include "coterie/trial/slow_apply.h"
 #include "coterie/trial/stall.h"
 #include "coterie/trial/subscribers.h"
 #include "coterie/world/sim/simulation.h"
@@ -36,7 +40,9 @@ class Trial {
       nodes_.push_back(NodeId(i));
       simulation_.add_node(NodeId(i), [this, i](world::World& world) {
         return std::make_unique<ServedNode>(
-            world, long_work_.prepare(node_options(plan_, NodeId(i))), connection_limits(plan_));
+            world,
+            with_slow_apply(long_work_.prepare(node_options(plan_, NodeId(i))), plan_, simulation_),
+            connection_limits(plan_));
       });
     }
     faults_.emplace(simulation_, plan_, simulation_.options().link);
@@ -50,7 +56,8 @@ class Trial {
     const bool live = begin() && work() && majority_lives() && all_come_to_one_state();
     if (live) read_all();
     for (auto& runner : runners_) runner->abandon();
-    if (failure_ == Failure::none) check_history();
+    if (failure_ == Failure::none) audit_.finish();
+    if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
     if (failure_ == Failure::none) check_long_work();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
@@ -77,7 +84,13 @@ class Trial {
 
   std::shared_ptr<SimClient> connect(uint32_t number, const std::vector<NodeId>& nodes,
                                      uint64_t seed) {
-    return std::make_shared<SimClient>(simulation_, number, nodes, seed, &promises_);
+    // What locks promise does not hold for keys that anybody may overwrite.
+    auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed,
+                                              generated_ ? nullptr : &promises_);
+    client->tap([this, number](NodeId node) {
+      return std::make_unique<ConnectionAudit>(audit_, number, node);
+    });
+    return client;
   }
 
   // One that begins when the others have ended.
@@ -99,6 +112,9 @@ class Trial {
     script.pause_mean = microseconds(static_cast<int64_t>(plan_.pause_us));
     script.keys = plan_.keys;
     script.value_bytes = plan_.value_bytes;
+    script.commands = data_commands();
+    script.run_seed = plan_.seed;
+    script.epoch_ms = simulation_.options().clock.start.ms;
     return script;
   }
 
@@ -108,7 +124,13 @@ class Trial {
     if (!simulation_.touched().empty() && !look()) return false;
     if (!seen_.surprise.empty()) return broken(Failure::surprise, seen_.surprise);
     narrate();
-    return true;
+    return audit_holds();
+  }
+
+  bool audit_holds() {
+    const auto& found = audit_.broken();
+    return !found ||
+           broken(found->states_differ ? Failure::differ : Failure::judged, found->reason);
   }
 
   // At the machines that may have changed.
@@ -136,6 +158,7 @@ class Trial {
     if (auto held = invariants_.observe(touched_); !held)
       return broken(Failure::invariant, held.error().message);
     promises_.observe(touched_);
+    for (const raft::Raft* raft : touched_) audit_.look(*raft, state_of(raft->node()));
     return !promises_.broken() || promise_broken(*promises_.broken());
   }
 
@@ -376,13 +399,14 @@ class Trial {
     report.by_kind = faults_->by_kind();
     report.events = simulation_.events();
     report.digest = simulation_.digest();
-    report.acknowledged = seen_.acknowledged;
+    report.acknowledged = generated_ ? audit_.answers_checked : seen_.acknowledged;
+    report.commands = audit_.counts();
     report.unknown = seen_.unknown;
     report.refused = seen_.refused;
     report.leaders = leaders_;
     report.virtual_time = simulation_.now() - Instant{0};
     // What is in the history is little, or nothing of what was planned has struck.
-    report.vacuous = seen_.acknowledged < 5 * plan_.clients.size() ||
+    report.vacuous = report.acknowledged < 5 * plan_.clients.size() ||
                      (!plan_.faults.empty() && report.injected == 0);
     report.history = std::move(seen_.history);
     report.nodes = std::move(seen_.nodes);
@@ -397,6 +421,8 @@ class Trial {
   Seen seen_;
   raft::Invariants invariants_;
   Promises promises_{invariants_};
+  Audit audit_;
+  const bool generated_ = has_generated_clients(plan_);
   std::vector<NodeId> nodes_;
   std::map<uint32_t, std::shared_ptr<SimClient>> connections_;  // by client
   std::vector<std::unique_ptr<ScriptRunner>> runners_;

@@ -5,6 +5,8 @@
 //              have its answer, and get new ones, within a bound of virtual time;
 //   one state  all is healed: every replica must come to the same state;
 //   history    coterie/checker checks what the clients saw.
+//
+// All the while an audit (audit.h) compares replicas and replies with a reference model.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +19,7 @@
 #include "coterie/base/time.h"
 #include "coterie/checker/history.h"
 #include "coterie/trial/fault_injector.h"
+#include "coterie/trial/judged_state.h"
 #include "coterie/trial/plan.h"
 #include "coterie/trial/situations.h"
 #include "coterie/world/sim/simulation.h"
@@ -32,7 +35,7 @@ enum class Failure : uint8_t {
   not_live,          // a client waits, or a node does not come back
   differ,            // two replicas hold different states at one index
   surprise,          // a reply that no store of this kind should give
-  judged,            // the history is violated
+  judged,            // the history is violated, or the audit finds a wrong reply or wrong data
   bound_met,         // a checker met a bound before it knew
 };
 inline constexpr size_t failures = static_cast<size_t>(Failure::bound_met) + 1;
@@ -50,7 +53,8 @@ struct TrialReport {
   uint64_t events = 0;
   uint64_t digest = 0;  // of all events: the same plan gives the same
   uint64_t acknowledged = 0, unknown = 0, refused = 0;
-  uint64_t leaders = 0;  // terms in which somebody led
+  CommandCounts commands;  // executed in the log, or read
+  uint64_t leaders = 0;    // terms in which somebody led
   Duration virtual_time;
   bool vacuous = false;  // too little happened for the verdict to mean anything
   checker::History history;

@@ -40,7 +40,7 @@ std::string joined(const std::vector<std::string>& words) {
 
 bool is_message(const resp::Value& value) {
   return value.kind == resp::Value::Kind::push && !value.elements.empty() &&
-         value.elements[0].text == "message";
+         (value.elements[0].text.ends_with("message") || value.elements[0].text == "invalidate");
 }
 
 std::optional<Step> Conversation::next() {
@@ -83,7 +83,7 @@ Step Conversation::step(Words words, Duration pause, bool same) {
   under_way_ = std::move(words);
   const bool hurried = random_.chance(options_.hurry);
   const Duration hurry = milliseconds(random_.between(1, 50));
-  return {pause, {}, under_way_, hurried ? hurry : patience(), same};
+  return {pause, {}, under_way_, hurried ? hurry : patience(), same, take_ahead()};
 }
 
 void Conversation::answered(const Answer& answer, int64_t called_ns, int64_t returned_ns) {

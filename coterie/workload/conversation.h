@@ -59,6 +59,8 @@ class Conversation : public Script {
   virtual Duration patience() const { return options_.patience; }
   // Whether the words that heard() gave belong to the connection of what was heard.
   virtual bool same_connection() const { return false; }
+  // The commands that go out in a pipeline ahead of the words that were just given.
+  virtual std::vector<Words> take_ahead() { return {}; }
 
   const ScriptOptions& options() const { return options_; }
   Random& random() { return random_; }  // of this conversation

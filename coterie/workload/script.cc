@@ -10,8 +10,9 @@ namespace coterie::workload {
 
 namespace {
 constexpr std::array<std::string_view, kinds> names = {
-    "strings", "sets",   "hashes", "queue",   "once",       "lock", "transfer",
-    "expiry",  "pubsub", "watch",  "streams", "priorities", "lua",  "mixed"};
+    "strings",  "sets",   "hashes",    "queue",    "once",       "lock", "transfer",
+    "expiry",   "pubsub", "watch",     "streams",  "priorities", "lua",  "mixed",
+    "commands", "cache",  "publisher", "listener", "memory"};
 }
 
 std::string_view kind_name(Kind kind) { return names[static_cast<size_t>(kind)]; }
@@ -24,11 +25,13 @@ std::optional<Kind> kind_of(std::string_view name) {
 }
 
 bool offered(Kind kind, bool plain_redis) {
+  if (is_generated(kind)) return false;
   return !plain_redis || (kind != Kind::once && kind != Kind::lock && kind < Kind::streams);
 }
 
 std::unique_ptr<Script> make_script(const ScriptOptions& options) {
-  COTERIE_ASSERT(offered(options.kind, options.plain_redis));
+  COTERIE_ASSERT(is_generated(options.kind) ? !options.commands.empty()
+                                            : offered(options.kind, options.plain_redis));
   switch (options.kind) {
     case Kind::strings:
       return strings_script(options);
@@ -56,6 +59,12 @@ std::unique_ptr<Script> make_script(const ScriptOptions& options) {
       return lua_script(options);
     case Kind::mixed:
       return mixed_script(options);
+    case Kind::commands:
+    case Kind::cache:
+    case Kind::publisher:
+    case Kind::listener:
+    case Kind::memory:
+      return generated_script(options);
     case Kind::pubsub:
       return options.client % 2 == 0 ? publisher_script(options) : subscriber_script(options);
   }

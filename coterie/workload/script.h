@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,8 @@ struct Step {
   // On the connection of the last answer or not at all: when that has ended, the answer is not
   // sent.
   bool same_connection = false;
+  // Sent just before `words`, as a pipeline; the script is not told their answers.
+  std::vector<std::vector<std::string>> ahead = {};
 };
 
 // What came of a command.
@@ -43,7 +46,7 @@ struct Answer {
   std::vector<resp::Value> pushed;  // messages (is_message) that came before it on this connection
 };
 
-// A message of a subscription, which answers no command. Subscribers speak RESP3.
+// A message of a subscription, or an invalidation: it answers no command. These clients speak RESP3.
 bool is_message(const resp::Value& value);
 
 class Script {
@@ -87,10 +90,23 @@ enum class Kind : uint8_t {
   priorities,  // ZADD of unique items, ZPOPMIN, BZPOPMIN
   lua,         // EVAL, EVALSHA and EVAL_RO on two counters; some scripts are undone
   mixed,       // many other commands, after which the replicas must be alike
+  // The rest record no history, and work in the simulator only, which judges them by the log.
+  commands,   // any command of the table: alone, in pipelines, in transactions and in scripts
+  cache,      // CLIENT TRACKING, and commands that read
+  publisher,  // pipelines of PUBLISH and SPUBLISH
+  listener,   // subscribes to channels, patterns, shard channels and keyspace events
+  memory,     // sets maxmemory and its policy; writes keys that gain and lose deadlines
 };
-inline constexpr size_t kinds = static_cast<size_t>(Kind::mixed) + 1;
+inline constexpr size_t kinds = static_cast<size_t>(Kind::memory) + 1;
+constexpr bool is_generated(Kind kind) { return kind >= Kind::commands; }
 std::string_view kind_name(Kind kind);
 std::optional<Kind> kind_of(std::string_view name);
+
+// A row of the command table.
+struct CommandSyntax {
+  std::string_view name, group, arguments;
+  bool reads = false;
+};
 
 struct ScriptOptions {
   Kind kind = Kind::strings;
@@ -107,11 +123,15 @@ struct ScriptOptions {
   // When there are some, just these conversations are held, each at its time since the client began
   // or as soon as the one before it is over; the two above count for nothing.
   std::map<uint64_t, Duration> starts;
+  // For the kinds whose commands are generated.
+  std::span<const CommandSyntax> commands = {};
+  uint64_t run_seed = 0;  // the same for all clients of a run
+  int64_t epoch_ms = 0;   // the Unix time at which the clock of answered() began
 };
 
-// Whether there are clients of this kind with those options: some need more than every Redis has.
+// Whether clients of this kind work against real processes: some need more than every Redis has.
 bool offered(Kind kind, bool plain_redis);
-// REQUIRES: offered(options.kind, options.plain_redis)
+// REQUIRES: offered(options.kind, options.plain_redis), or a generated kind and options.commands
 std::unique_ptr<Script> make_script(const ScriptOptions& options);
 
 // Reads all that the other scripts may have written, once; for the end, when all is quiet: what was

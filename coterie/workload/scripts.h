@@ -22,6 +22,7 @@ std::unique_ptr<Script> streams_script(const ScriptOptions& options);
 std::unique_ptr<Script> priorities_script(const ScriptOptions& options);
 std::unique_ptr<Script> lua_script(const ScriptOptions& options);
 std::unique_ptr<Script> mixed_script(const ScriptOptions& options);
+std::unique_ptr<Script> generated_script(const ScriptOptions& options);
 
 // The names of the keys, so that closing_reads() finds them.
 std::string once_counter(uint32_t client);

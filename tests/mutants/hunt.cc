@@ -6,8 +6,10 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <functional>
 #include <numeric>
+#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -16,6 +18,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
+#include "coterie/base/test_paths.h"
+#include "coterie/trial/mutants.h"
 #include "coterie/trial/trial.h"
 #include "tests/sim/chosen_seeds.h"
 
@@ -97,6 +101,12 @@ std::optional<Found> first_failing(const std::string& mutant, const Plans& next)
   return found_in(said, status);
 }
 
+std::vector<uint64_t> seeds_from(uint64_t first, size_t count) {
+  std::vector<uint64_t> seeds(count);
+  std::iota(seeds.begin(), seeds.end(), first);
+  return seeds;
+}
+
 }  // namespace
 
 std::optional<Found> try_plan(const std::string& mutant, const Plan& plan) {
@@ -123,15 +133,50 @@ std::optional<Found> hunt(const std::string& mutant, const std::vector<uint64_t>
   return {};
 }
 
-std::optional<Found> hunt_in_test_run(const std::string& mutant,
-                                      const std::vector<uint64_t>& seeds) {
-  PlanOptions options = chosen_plan();
-  if (auto found = hunt(mutant, seeds, options)) return found;
-  constexpr size_t of_five_nodes = 100;  // sim.five_nodes
-  options.nodes = 5;
-  std::vector<uint64_t> more(of_five_nodes);
-  std::iota(more.begin(), more.end(), 1);
-  return hunt(mutant, more, options);
+std::vector<Runs> test_run() {
+  PlanOptions five_nodes = chosen_plan();
+  five_nodes.nodes = 5;
+  return {{read_chosen_seeds(source_path("tests/sim/seeds.txt")).seeds, chosen_plan()},
+          {seeds_from(1, 100), five_nodes},
+          {seeds_from(2'001, 40), chosen_plan()}};
+}
+
+std::optional<Found> hunt_in_test_run(const std::string& mutant) {
+  for (const Runs& runs : test_run()) {
+    if (auto found = hunt(mutant, runs.seeds, runs.options)) return found;
+  }
+  return {};
+}
+
+// The table's rows: | name | module | mistake | seed | shows as | virtual s |
+// The seed may be followed by "(5 nodes)".
+std::map<std::string, Found> documented_seeds() {
+  std::ifstream file(source_path(table_path));
+  std::map<std::string, Found> seeds;
+  for (std::string line; std::getline(file, line);) {
+    std::istringstream row(line);
+    std::vector<std::string> cells;
+    for (std::string cell; std::getline(row, cell, '|');) {
+      const size_t first = cell.find_first_not_of(' ');
+      const size_t last = cell.find_last_not_of(' ');
+      cells.push_back(first == std::string::npos ? "" : cell.substr(first, last - first + 1));
+    }
+    if (cells.size() != 7 || described_mutant(cells[1]) == nullptr) continue;
+    seeds[cells[1]].seed = std::strtoull(cells[4].c_str(), nullptr, 10);
+    seeds[cells[1]].nodes = cells[4].ends_with("(5 nodes)") ? 5 : 3;
+  }
+  return seeds;
+}
+
+std::optional<Found> hunt_anywhere(const std::string& mutant) {
+  const auto documented = documented_seeds();
+  if (const auto known = documented.find(mutant); known != documented.end()) {
+    PlanOptions options = chosen_plan();
+    options.nodes = known->second.nodes;
+    if (auto found = hunt(mutant, {known->second.seed}, options)) return found;
+  }
+  if (auto found = hunt_in_test_run(mutant)) return found;
+  return hunt(mutant, seeds_from(3'001, 2'000), chosen_plan());
 }
 
 }  // namespace coterie::trial

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "coterie/trial/plan.h"
@@ -27,8 +29,20 @@ std::optional<Found> try_plan(const std::string& mutant, const Plan& plan);
 std::optional<Found> hunt(const std::string& mutant, const std::vector<uint64_t>& seeds,
                           PlanOptions options);
 
-// The same with all that the test run has: these seeds, then those of clusters of five nodes.
-std::optional<Found> hunt_in_test_run(const std::string& mutant,
-                                      const std::vector<uint64_t>& seeds);
+// The runs of the test run (tests/sim/CMakeLists.txt): the chosen seeds, those of clusters of five
+// nodes, and the quick ones.
+struct Runs {
+  std::vector<uint64_t> seeds;
+  PlanOptions options;
+};
+std::vector<Runs> test_run();
+std::optional<Found> hunt_in_test_run(const std::string& mutant);
+
+// What the table of planted bugs says of each: the seed that found it, and the number of nodes.
+inline constexpr std::string_view table_path = "docs/testing/planted-bugs.md";
+std::map<std::string, Found> documented_seeds();
+// The documented seed first. Every change in the code shifts what a seed does, so the test run
+// follows, and then some thousand seeds that are not in it.
+std::optional<Found> hunt_anywhere(const std::string& mutant);
 
 }  // namespace coterie::trial

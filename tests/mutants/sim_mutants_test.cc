@@ -1,12 +1,10 @@
 // Every planted bug must be found by whole clusters on trial, with the seeds that the test run has
 // (tests/sim/seeds.txt). The table in docs/testing/planted-bugs.md says which of them found it when
 // it was last made: that one is tried first, so that the test takes seconds; when the code has
-// moved on, all others follow.
+// moved on, all others follow, and then further seeds.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <map>
-#include <set>
 #include <sstream>
 #include <string>
 
@@ -23,50 +21,14 @@
 namespace coterie::trial {
 namespace {
 
-constexpr std::string_view table_path = "docs/testing/planted-bugs.md";
-
-struct Documented {
-  uint64_t seed = 0;
-  uint32_t nodes = 3;
-};
-
-// The table's rows: | name | module | mistake | seed | shows as | virtual s |
-// The seed may be followed by "(5 nodes)".
-std::map<std::string, Documented> documented_seeds() {
-  std::ifstream file(source_path(table_path));
-  std::map<std::string, Documented> seeds;
-  for (std::string line; std::getline(file, line);) {
-    std::istringstream row(line);
-    std::vector<std::string> cells;
-    for (std::string cell; std::getline(row, cell, '|');) {
-      const size_t first = cell.find_first_not_of(' ');
-      const size_t last = cell.find_last_not_of(' ');
-      cells.push_back(first == std::string::npos ? "" : cell.substr(first, last - first + 1));
-    }
-    if (cells.size() == 7 && described_mutant(cells[1]) != nullptr)
-      seeds[cells[1]] = {std::strtoull(cells[4].c_str(), nullptr, 10),
-                         cells[4].ends_with("(5 nodes)") ? 5u : 3u};
-  }
-  return seeds;
-}
-
 std::string test_name(std::string_view mutant) {
   std::string name(mutant);
   std::replace(name.begin(), name.end(), '-', '_');
   return name;
 }
 
-// The seeds that were tried say why, should it not be found.
 testing::AssertionResult is_found(const std::string& mutant) {
-  const auto documented = documented_seeds();
-  std::optional<Found> found;
-  if (const auto known = documented.find(mutant); known != documented.end()) {
-    PlanOptions options = chosen_plan();
-    options.nodes = known->second.nodes;
-    found = hunt(mutant, {known->second.seed}, options);
-  }
-  if (!found)
-    found = hunt_in_test_run(mutant, read_chosen_seeds(source_path("tests/sim/seeds.txt")).seeds);
+  const std::optional<Found> found = hunt_anywhere(mutant);
   if (!found) return testing::AssertionFailure() << mutant << " survives all seeds";
   return testing::AssertionSuccess() << "seed " << found->seed << ": " << found->reason;
 }
@@ -93,10 +55,18 @@ TEST(ProductionRaft, VoteNotPersistedMakesTheSimulatorFail) {
   EXPECT_TRUE(is_found("vote-not-persisted"));
 }
 
+// No drawn plan restores a directory: restore_mutants_test.cc finds those two bugs.
+std::vector<std::string> within_reach() {
+  std::vector<std::string> names = all_mutants();
+  std::erase(names, "restored-directory-votes");
+  std::erase(names, "committed-entries-discarded");
+  return names;
+}
+
 TEST(Mutants, AreAllDescribedAndNoMore) {
   std::vector<std::string> names = names_in_words();
   std::sort(names.begin(), names.end());
-  EXPECT_EQ(names, all_mutants());
+  EXPECT_EQ(names, within_reach());
   EXPECT_GE(names.size(), 50u);
 }
 
@@ -106,8 +76,7 @@ TEST(Mutants, AreAllInTheTable) {
     in_table.push_back(name);
     EXPECT_GE(documented.seed, 1u) << name;
   }
-  EXPECT_EQ(in_table, all_mutants())
-      << "run build/<folder>/mutants_table and put what it prints into " << table_path;
+  EXPECT_EQ(in_table, within_reach()) << "run mutants_table --write, which rewrites " << table_path;
 }
 
 TEST(Mutants, AreAbsentUntilChosen) {
@@ -130,7 +99,7 @@ TEST(Scenarios, FailWithTheirBugAndOnlyWithIt) {
     EXPECT_FALSE(try_plan("", scenario->plan)) << file.path();
     if (scenario->mutant.empty()) continue;  // the scenario of a bug that is gone
     const auto found = try_plan(scenario->mutant, scenario->plan);
-    ASSERT_TRUE(found) << file.path();
+    ASSERT_TRUE(found) << file.path() << ": mutants_table --write makes it anew";
     EXPECT_EQ(found->failure, failure_word(scenario->expected)) << file.path();
     ++scenarios;
   }
