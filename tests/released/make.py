@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Writes the data of a released version, for every later one to open.
 
-  make.py COTERIE FOLDER     COTERIE: the released program; FOLDER: named after its commit
+  make.py COTERIE FOLDER [LEVEL]     COTERIE: the released program; FOLDER: named after its commit; LEVEL: its feature level, if 4 or more
 
 FOLDER gets data.tar.xz, the data directory of a single node with a snapshot and a log behind it, and expected.json: up to which entry it
-was applied, and the digest of the state there. What is in it is said by fill() and expected() alone; test_released.py checks it.
+was applied, and the digest of the state there. What is in it is said by fill() and expected(), and with a LEVEL by
+newer_types.py, whose answers are recorded too; test_released.py checks it.
 Needs python3-redis."""
 
 import contextlib
@@ -17,8 +18,10 @@ import redis
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
 import harness  # noqa: E402
+import newer_types  # noqa: E402
 
 LATE = 4102444800  # 2100
+PREFIXES = ("in_snapshot", "in_log")
 
 
 def connect(port):
@@ -49,7 +52,9 @@ def fill(r):
         r.delete("visited")
         watcher.multi()
         watcher.incr("executed")
-        watcher.execute()
+        with contextlib.suppress(redis.WatchError):  # from feature level 2 on
+            watcher.execute()
+    r.setnx("executed", 1)
     with r.pipeline() as reads:
         reads.execute_command("SCAN", 0, "COUNT", 7)
         reads.execute_command("RANDOMKEY")
@@ -81,13 +86,20 @@ def main():
     cluster = harness.Cluster(1)
     try:
         r = connect(cluster.start()[1].resp_port)
+        level = int(sys.argv[3]) if len(sys.argv) > 3 else 1
+        do = newer_types.connect(cluster[1].resp_port)
+        if level >= 4:
+            newer_types.fill(do, level, PREFIXES[0])
         fill(r)
+        if level >= 4:
+            newer_types.fill(do, level, PREFIXES[1])
+        answers = newer_types.answers(do, PREFIXES) if level >= 4 else []
         wrong = [name for name, got, want in expected(r) if got != want]
         assert not wrong, wrong
         status = cluster[1].status("DIGEST")
         cluster[1].kill()  # the log stays as a loss of the process leaves it
-        about = {"applied": status["applied"], "digest": status["state_digest"]}
-        (folder / "expected.json").write_text(json.dumps(about) + "\n")
+        about = {"applied": status["applied"], "digest": status["state_digest"], "answers": answers}
+        (folder / "expected.json").write_text(json.dumps(about, indent=1) + "\n")
         with tarfile.open(folder / "data.tar.xz", "w:xz", preset=9) as archive:
             archive.add(cluster[1].data, "data")
     finally:

@@ -30,9 +30,14 @@ class Released(unittest.TestCase):
             with self.subTest(folder.name):
                 yield cluster, json.loads((folder / "expected.json").read_text())
 
+    def check_newer_types(self, node, recorded):
+        if recorded.get("answers"):
+            self.assertEqual(make.newer_types.answers(make.newer_types.connect(node.resp_port), make.PREFIXES), recorded["answers"])
+
     def test_the_data_are_all_there(self):
-        for cluster, _ in self.each():
+        for cluster, recorded in self.each():
             cluster.start()
+            self.check_newer_types(cluster[1], recorded)
             client = make.connect(cluster[1].resp_port)
             for name, got, want in make.expected(client):
                 self.assertEqual(got, want, name)
@@ -45,8 +50,10 @@ class Released(unittest.TestCase):
                 watcher.incr("executed")
                 self.assertRaises(harness.redis.WatchError, watcher.execute)
             # And again from what this version has made of them.
+            client.save()
             cluster[1].kill()
             cluster.start()
+            self.check_newer_types(cluster[1], recorded)
             for name, got, want in make.expected(client):
                 self.assertEqual(got, want, name)
 

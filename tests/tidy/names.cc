@@ -19,11 +19,12 @@ constexpr std::string_view both_worlds =
 // Where the machine's own sockets, threads and clocks are used.
 constexpr std::string_view surroundings =
     "coterie/world/net/ coterie/server/ coterie/client/ cli/ tests/ bench/";
-// Memory that waits to be freed belongs to the thread, as the counts of references and the heap of
-// scripts do; no result depends on it.
+// Memory that waits to be freed belongs to the thread, as the counts of references, the heap of
+// scripts and the allowance for one step of a digest do; no result depends on it.
 constexpr std::string_view thread_memory =
     "coterie/world/net/ coterie/server/ coterie/client/ cli/ tests/ bench/ coterie/base/payload.cc "
-    "coterie/store/state/reclaim.cc coterie/store/script/interpreter.cc coterie/store/script/run.h";
+    "coterie/store/state/reclaim.cc coterie/store/script/interpreter.cc coterie/store/script/run.h "
+    "coterie/store/state/tree_digest.h";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/ labs/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name
