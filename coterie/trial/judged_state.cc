@@ -188,13 +188,15 @@ void JudgedState::count(const Command& command, const resp::Value& reply, bool j
 }
 
 void JudgedState::judge(const Command& command, const resp::Value& reply) {
-  // Neither is executed. That their keys stay as they were is seen at the end of the entry.
-  if (says(reply, "OOM") || (reply.is_error() && reply.text.ends_with("run this version"))) return;
+  if (command.name == "eval" || command.name == "eval_ro")
+    model_.data().scripts_seen.insert(command.args[0]);
+  // Refused for lack of memory, or because a new cluster does not have the command or option yet.
+  // That its keys stay as they were is seen at the end of the entry.
+  if (says(reply, "OOM") || (reply.is_error() && state_.feature_level() < feature_level_known))
+    return;
   const model::Verdict verdict = model_.judge(command, reply);
   fail(verdict.wrong);
   count(command, reply, verdict.judged);
-  if (command.name == "eval" || command.name == "eval_ro")
-    model_.data().scripts_seen.insert(command.args[0]);
 }
 
 void JudgedState::judge_read(const Command& command, std::string_view reply) {
