@@ -94,6 +94,21 @@ uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
   return std::max(most - std::min(most, beyond_window), bytes_least);
 }
 
+// A client has one waiting request at most, so the small ones are bounded by the number of clients.
+bool has_room_to_wait(const StateData& state, const CommandView& request, size_t keys) {
+  constexpr uint64_t small_bytes_max = 4'096, bytes_of_any_key = 128;
+  const auto cost = [](size_t request_bytes, size_t count) {
+    return 2 * request_bytes + count * bytes_of_any_key;
+  };
+  uint64_t bytes = cost(request.size_bytes(), keys);
+  if (state.feature_level < feature_level_of_memory_limits || bytes <= small_bytes_max) return true;
+  state.waiters.visit(0, [&](const Waiter& waiter) {
+    bytes += cost(waiter.command.size(), waiter.keys.size());
+    return true;
+  });
+  return bytes <= working_bytes(state);
+}
+
 bool answers_with_data(const CommandDefinition& command) {
   const auto is_read = [](const KeySpecification& keys) { return (keys.flags & key_access) != 0; };
   return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
@@ -206,10 +221,12 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
     with_leave.may_block = true;
     Execution execution(with_leave, *command, request.db(), args_, reply);
     run_write(execution);
-    if (execution.block_request()) {
-      wait(session, number, request, *execution.block_request());
+    const auto& asked = execution.block_request();
+    if (asked && has_room_to_wait(state_, request, asked->keys.size())) {
+      wait(session, number, request, *asked);
       return {};
     }
+    if (asked) reply.error("OOM too many large requests are waiting: wait for fewer keys at once");
   } else {
     run(*command, request.db(), args_, reply);
   }

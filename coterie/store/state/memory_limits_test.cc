@@ -167,6 +167,22 @@ TEST_F(MemoryLimits, OneWriteThatWakesManyReadersKeepsABoundedSumOfReplies) {
   EXPECT_LT(log.state.session(session)->kept_bytes, 6 * mib);
 }
 
+TEST_F(MemoryLimits, LargeRequestsWaitOnlyWhileThereIsRoomForThem) {
+  set_ceiling(16 * mib);
+  const Words large{"BLPOP", std::string(mib / 2, 'k'), "0"};
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(run(large), "");
+  EXPECT_THAT(run(large), StartsWith("-OOM "));
+  EXPECT_EQ(run({"BLPOP", "small", "0"}), "");
+}
+
+TEST_F(MemoryLimits, TheRepliesThatOnceKeepsFitTheCeiling) {
+  set_ceiling(32 * mib);
+  run({"SET", "k", std::string(mib, 'v')});
+  for (int i = 0; i < 20; ++i) run({"ONCE", std::to_string(i), "1", "GET", "k"});
+  EXPECT_THAT(run({"ONCE", "0", "1", "GET", "k"}).substr(0, 20), StartsWith("-ONCEEXPIRED"));
+  EXPECT_THAT(run({"ONCE", "19", "1", "GET", "k"}).substr(0, 20), StartsWith("$1048576"));
+}
+
 TEST_F(MemoryLimits, AScriptMayNotPublishWithoutBound) {
   set_ceiling(16 * mib);
   const std::string script = "for i=1,tonumber(ARGV[1]) do redis.call('publish','c',ARGV[2]) end";

@@ -81,7 +81,14 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   client->kept.insert({number, std::move(reply)});
   ++replies_;
   trim(*client);
-  while (bytes_ > Limits::once_bytes_max) {
+  // From feature level 5 on, the replies may take as much as the names, and each counts with what
+  // it costs to keep it. So they fit a small node, however many short ones there are.
+  constexpr uint64_t bytes_of_any_reply = 128;
+  const auto too_many = [&] {
+    return bytes_ > Limits::once_bytes_max ||
+           (retention && bytes_ + replies_ * bytes_of_any_reply > retention->table_bytes);
+  };
+  while (too_many()) {
     COTERIE_COVERAGE_MARK("once: replies dropped for their bytes");
     const Bytes longest_silent = with_replies_.at(0)->client;
     forget_replies(*clients_.find_for_write(longest_silent.view()));
