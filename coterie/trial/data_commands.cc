@@ -17,14 +17,15 @@ bool is_data_command(const state::CommandDefinition& command) {
 std::span<const workload::CommandSyntax> data_commands() {
   static const std::vector<workload::CommandSyntax> all = [] {
     std::vector<workload::CommandSyntax> found;
-    const auto add = [&](const state::CommandDefinition& command) {
+    const auto add = [&](const state::CommandDefinition& command, std::string_view group) {
       if (!is_data_command(command)) return;
-      found.push_back({command.name, command.group, command.arguments,
-                       command.kind == state::CommandClass::read});
+      found.push_back(
+          {command.name, group, command.arguments, command.kind == state::CommandClass::read});
     };
     for (const state::CommandDefinition* command : state::all_commands()) {
-      add(*command);
-      for (const state::CommandDefinition& subcommand : command->subcommands) add(subcommand);
+      add(*command, command->group);
+      for (const state::CommandDefinition& subcommand : command->subcommands)
+        add(subcommand, command->group);
     }
     return found;
   }();
