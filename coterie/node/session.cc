@@ -180,12 +180,13 @@ size_t Session::may_send() const {
 // block.
 Payload Session::turn_block() {
   PayloadBuilder header(state::block_header_bytes);
-  state::encode_block_header(header,
-                             {.session = id_,
-                              .first_number = next_number(),
-                              .acknowledged = acknowledged(),
-                              .count = static_cast<uint32_t>(requests_.size() - sent_)},
-                             turn_.size() - state::block_header_bytes);
+  state::encode_block_header(
+      header,
+      {.session = id_,
+       .first_number = next_number(),
+       .acknowledged = acknowledged() + (COTERIE_MUTANT("acknowledges-one-too-many") ? 1 : 0),
+       .count = static_cast<uint32_t>(requests_.size() - sent_)},
+      turn_.size() - state::block_header_bytes);
   turn_.overwrite(0, header.view());
   sent_bytes_ += turn_.size() - state::block_header_bytes;
   sent_ = requests_.size();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
 #include "coterie/server/client/local_command.h"
@@ -83,7 +84,8 @@ Outcome unsubscribe(LocalCall& call, const Kind& kind) {
     if (const auto found = names.find(name); found != names.end()) {
       connection.subscription_bytes -= name.size() + subscription_overhead;
       call.hub.subscriptions().remove(kind.table, name, connection.info().id);
-      call.hub.subscription_reports().changed(kind.table, name, &connection);
+      if (!COTERIE_MUTANT("unsubscribe-not-counted"))
+        call.hub.subscription_reports().changed(kind.table, name, &connection);
       names.erase(found);
     }
     confirm(connection, kind, kind.unsubscribed, &name);

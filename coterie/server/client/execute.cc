@@ -8,6 +8,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/client/connection.h"
 #include "coterie/server/client/errors.h"
 #include "coterie/server/client/hub.h"
@@ -245,7 +246,7 @@ Outcome Connection::answer_locally(const CommandDefinition& command, Words words
 }
 
 Outcome Connection::read(const CommandDefinition& command, Words args) {
-  if (replies_.log_under_way() > 0) {
+  if (replies_.log_under_way() > 0 && !COTERIE_MUTANT("read-overtakes-write")) {
     ask_log(command, info_.db, args);
     return Outcome::done;
   }
@@ -259,7 +260,8 @@ Outcome Connection::write(const CommandDefinition& command, Words args) {
   if (state::holds_a_command(command)) {
     if (const std::string error = check_nested(command, args); !error.empty()) return refuse(error);
   }
-  if (replies_.reads_under_way() > 0) return Outcome::held;
+  if (replies_.reads_under_way() > 0 && !COTERIE_MUTANT("write-overtakes-read"))
+    return Outcome::held;
   if (class_of_request(command, args) != CommandClass::blocking) {
     std::unique_ptr<ReplyPlan> plan;
     if (counts_receivers_here(hub_, command))

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/store/state/commands_publish.h"
 #include "coterie/store/state/glob.h"
@@ -41,10 +42,10 @@ void move_key(Execution& x, std::string_view from, std::string_view to) {
   const bool string = value.is(ValueType::string);
   x.erase(from);
   if (x.peek(to) != nullptr) x.notify(EventClass::new_key, "new", to);  // as if it had been deleted
-  x.put(to, std::move(value), deadline);
+  x.put(to, std::move(value), COTERIE_MUTANT("rename-drops-deadline") ? no_deadline : deadline);
   x.notify(EventClass::generic, "rename_from", from);
   x.notify(EventClass::generic, "rename_to", to);
-  if (!string) x.pushed(to);
+  if (!string && !COTERIE_MUTANT("rename-wakes-nobody")) x.pushed(to);
 }
 
 // A longer name takes memory, although Redis does not count these commands among those that do.

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/store/state/activity.h"
 #include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/undo.h"
@@ -235,7 +236,7 @@ void Execution::flush(uint8_t db) {
   prepare_to_change_all();
   if (writable().size(db, now_ms()) > 0) take_revision();
   writable().flush(db);
-  changed_all_keys();
+  if (!COTERIE_MUTANT("flush-invalidates-nothing")) changed_all_keys();
 }
 
 void Execution::swap_databases(uint8_t db, uint8_t other) {

@@ -150,7 +150,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
     }
     if (own.view().starts_with('-') && !own.too_large()) {
       undo.roll_back();
-      tables = std::move(tables_before);
+      if (!COTERIE_MUTANT("rollback-keeps-tables")) tables = std::move(tables_before);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
                       own.view().substr(1, own.size() - 3)));
@@ -173,7 +173,7 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
   if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before) &&
       needs_memory(*command, args) && !COTERIE_MUTANT("transaction-grows-without-bound"))
     return reply.error(out_of_memory_error(state_));
-  run(*command, queued.db(), args, reply);
+  run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
 }
 
 void Executor::run_once(const CommandDefinition& once, uint8_t db,

@@ -127,6 +127,7 @@ StreamId read_id(FrameReader& in) { return {in.get<uint64_t>(), in.get<uint64_t>
 bool read_counters(FrameReader& in, Stream& stream) {
   stream.last_id = read_id(in);
   stream.highest_deleted = read_id(in);
+  if (COTERIE_MUTANT("snapshot-without-highest-deleted")) stream.highest_deleted = {};
   stream.entries_added = in.get<uint64_t>();
   const StreamProducers::Retention retention{in.get<uint32_t>(), in.get<uint32_t>()};
   stream.producers.set_retention(retention);

@@ -91,7 +91,8 @@ void Undo::restore_bytes() {
   // The oldest first, so that each string is cut once.
   for (const SavedBytes& saved : saved_bytes_) {
     Record& record = record_of(saved);
-    if (record.value.string().size() <= saved.size) continue;
+    if (record.value.string().size() <= saved.size || COTERIE_MUTANT("undo-keeps-appended-bytes"))
+      continue;
     const uint64_t bytes_before = record.value.content_bytes();
     record.value = Value(record.value.string().substr(0, saved.size));
     state_.keyspace.update_size(saved.db, record, bytes_before);
@@ -117,7 +118,7 @@ void Undo::roll_back() {
   saved_.clear();
   restore_bytes();
   state_.revision = revision_;
-  effects_.published.resize(published_count_);
+  if (!COTERIE_MUTANT("undo-keeps-messages")) effects_.published.resize(published_count_);
   pushed_.resize(pushed_count_);
   if (state_.activity != nullptr) state_.activity->accesses.resize(accesses_count_);
 }
