@@ -46,7 +46,7 @@ void CeilingProposer::propose(uint64_t ceiling, Index index, PayloadBuilder& bod
   const std::string_view argument = text;
   PayloadBuilder command;
   state::encode_command(command, state::number::memory_ceiling, 0, {&argument, 1});
-  state::encode_block_header(body, {.count = 1}, command.size());
+  state::encode_block_header(body, {SessionId(0), 0, 0, 1}, command.size());
   body.append(command.view());
 }
 
