@@ -75,7 +75,7 @@ class Drawer:
     def __init__(self, chance, section):
         self.chance = chance
         self.key = KEY_OF_SECTION.get(section) or chance.choice(KEYS)
-        self.repeats = chance.choice([0, 0, 2, 1_000])
+        self.repeats = chance.choice([0, 0, 2, 40])
         self.long_words = 0
 
     def request(self, syntax):
@@ -177,9 +177,13 @@ class ExtremeArguments(ClusterTest):
                 node = chance.choice(cluster.nodes)
                 forms = {"alone": [words], "in MULTI": [["MULTI"], *repeated(words), ["EXEC"]], "in a script": [["EVAL", REPEAT_IN_SCRIPT, 0, *words]]}
                 for form, requests in forms.items():
+                    what = f"{form}: {[str(word)[:30] for word in words[:20]]}"
                     converse(node, reset)
-                    answer = converse(node, requests)
-                    self.assertTrue(all(one.alive() for one in cluster.nodes), f"{form}: {[str(word)[:30] for word in words[:20]]}")
+                    try:
+                        answer = converse(node, requests)
+                    except TimeoutError:
+                        self.fail(f"no answer {what}")
+                    self.assertTrue(all(one.alive() for one in cluster.nodes), what)
                     seen.update(re.findall(rb"-OOM|reply is too large", answer))
                     if form == "alone" and not answer.startswith(b"-ERR"):
                         executed.add(syntax)

@@ -15,6 +15,8 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/memory_limits.h"
 #include "coterie/store/state/observer.h"
+#include "coterie/store/state/reclaim.h"
+#include "coterie/store/state/reclaim_pace.h"
 #include "coterie/store/state/stream_claims.h"
 #include "coterie/store/state/transaction.h"
 
@@ -126,10 +128,18 @@ void run_function(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
   const CommandDefinition& command = execution.command();
+  const Keyspace* changed = execution.context().writable;
+  const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
+  const size_t pieces_before = reclaim_backlog();
   if (command.run != nullptr) {
     command.run(execution);
   } else {
     reply.error(fmt::format("ERR unknown command '{}'", command.name));
+  }
+  if (reclaim_backlog() > 0 && execution.context().state != nullptr) {
+    const uint64_t bytes = changed != nullptr ? changed->memory_bytes() : 0;
+    pace_reclaiming(pieces_before, static_cast<int64_t>(bytes - bytes_before),
+                    working_bytes(execution.state()));
   }
   COTERIE_ASSERT(reply.size() > before || execution.replies_later());
 }

@@ -5,6 +5,7 @@
 
 #include "coterie/store/state/cluster_settings.h"
 #include "coterie/store/state/log_driver.h"
+#include "coterie/store/state/reclaim.h"
 
 namespace coterie::state {
 namespace {
@@ -165,6 +166,26 @@ TEST_F(MemoryLimits, OneWriteThatWakesManyReadersKeepsABoundedSumOfReplies) {
   run({"XADD", "x", "*", "f", std::string(mib, 'v')});
   EXPECT_EQ(log.effects.replies.size(), 101u);
   EXPECT_LT(log.state.session(session)->kept_bytes, 6 * mib);
+}
+
+TEST_F(MemoryLimits, WhatOneEntryMakesAndDropsDoesNotPileUp) {
+  set_ceiling(8 * mib);
+  Words members{"SADD", "s"};
+  for (int i = 0; i < 20'000; ++i) members.push_back(std::to_string(i) + std::string(50, 'm'));
+  run(members);
+  reclaim_all();
+  transaction(std::vector<Words>(20, {"SINTERCARD", "1", "s"}));
+  EXPECT_EQ(reclaim_backlog(), 0u);
+
+  run({"SUNIONSTORE", "t", "s"});
+  transaction({{"DEL", "t"}});
+  const size_t of_one_set = reclaim_backlog();
+  EXPECT_GT(of_one_set, 0u);
+  std::vector<Words> commands;
+  for (int i = 0; i < 20; ++i)
+    commands.insert(commands.end(), {{"SUNIONSTORE", "t", "s"}, {"DEL", "t"}});
+  transaction(commands);
+  EXPECT_LE(reclaim_backlog(), 2 * of_one_set);
 }
 
 TEST_F(MemoryLimits, LargeRequestsWaitOnlyWhileThereIsRoomForThem) {

@@ -1,7 +1,9 @@
-// See reclaim.h.
+// See reclaim.h and reclaim_pace.h.
 #include "coterie/store/state/reclaim.h"
 
 #include <vector>
+
+#include "coterie/store/state/reclaim_pace.h"
 
 namespace coterie::state {
 
@@ -73,6 +75,16 @@ void reclaim_some() {
 
 void reclaim_all() {
   while (backlog.free_one()) continue;
+}
+
+void pace_reclaiming(size_t pieces_before, int64_t growth, uint64_t growth_max) {
+  constexpr int64_t large_bytes_least = 1 << 20;
+  thread_local uint64_t grown_bytes = 0;
+  if (pieces_before == 0) grown_bytes = 0;
+  if (growth > 0) grown_bytes += static_cast<uint64_t>(growth);
+  if (grown_bytes > growth_max) return reclaim_all();
+  if (growth <= -large_bytes_least) return;
+  while (backlog.pieces.size() > pieces_before) backlog.free_one();
 }
 
 size_t reclaim_backlog() { return backlog.pieces.size(); }
