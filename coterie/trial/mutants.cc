@@ -105,8 +105,6 @@ constexpr MutantDescription descriptions[] = {
     {"rename-wakes-nobody", "store/state",
      "a list that is renamed to a key does not wake the clients that wait for that key"},
     {"linsert-always-before", "store/state", "LINSERT AFTER inserts before the pivot"},
-    {"waiter-of-other-database", "store/state",
-     "a push also asks the waiters of a key of that name in the next database"},
     {"snapshot-without-highest-deleted", "store/state",
      "a stream forgets its highest deleted id in a snapshot"},
     {"undo-keeps-messages", "store/state", "the messages of an undone script are delivered"},

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/mutant.h"
 
 namespace coterie::state {
 
@@ -62,9 +61,7 @@ const Waiter* Waiters::next(uint8_t db, std::string_view key, uint64_t after) co
   const uint64_t rank = by_key_.rank_of(WaiterOfKeyTraits::Probe{db, key, after + 1});
   if (rank >= by_key_.size()) return nullptr;
   const WaiterOfKey& of = *by_key_.at(rank);
-  return (of.db == db || COTERIE_MUTANT("waiter-of-other-database")) && of.key.view() == key
-             ? waiters_.find(of.id)
-             : nullptr;
+  return of.db == db && of.key.view() == key ? waiters_.find(of.id) : nullptr;
 }
 
 std::optional<uint64_t> Waiters::of_request(SessionId session, uint64_t number) const {
