@@ -11,6 +11,7 @@
 #include "coterie/store/state/eviction.h"
 #include "coterie/store/state/transaction.h"
 #include "coterie/trial/data_commands.h"
+#include "coterie/trial/memory_rules.h"
 #include "coterie/workload/command_generator.h"
 
 namespace coterie::trial {
@@ -150,6 +151,8 @@ void JudgedState::follow_eviction(const Entry& entry) {
 
 void JudgedState::begin(state::ObservedCall& call) {
   if (frames_.empty()) catch_up();
+  if (frames_.empty() || (frames_.size() == 1 && frames_[0].command.name == "transaction"))
+    fail(wrongly_admitted(state_, call.command, !frames_.empty()));
   Frame frame{model_command(call.command, call.db, call.args)};
   frame.guard_changes = guard_undo_.size();
   if (call.command.number == state::number::exec || runs_script(frame.command))
@@ -289,6 +292,8 @@ void JudgedState::catch_up() {
     const state::SessionReply& given = effects_.replies[replies_seen_];
     const Request request{given.session, given.number};
     listener_.replied(request, given.reply.view());
+    if (replies_seen_ + 1 == effects_.replies.size())
+      fail(wrongly_refused(state_, given.reply.view()));
     const auto waiter = std::ranges::find(waiters_, request, &Waiter::request);
     if (waiter != waiters_.end())
       end_waiting(static_cast<size_t>(waiter - waiters_.begin()), as_received(given.reply.view()),

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/trial/long_work.h"
+#include "coterie/trial/memory_rules.h"
 
 namespace coterie::trial {
 
@@ -92,6 +93,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   if (knobs.snapshot_log_kib == 1) options.replica.snapshot_log_percent = 0;
   set(options.replica.keep_log_bytes, knobs.keep_log_kib << 10);
   set(options.replica.snapshot_step_bytes_max, knobs.snapshot_step_bytes);
+  options.replica.memory_ceiling = planned_ceiling(plan, node);
   set(options.replica.entry_bytes, knobs.entry_bytes);
   set(options.replica.apply_bytes_a_turn, knobs.apply_bytes_a_turn);
   set(options.replica.raft.snapshot_chunk_bytes, knobs.snapshot_chunk_bytes);

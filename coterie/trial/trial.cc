@@ -14,6 +14,7 @@
 #include "coterie/trial/connection_audit.h"
 #include "coterie/trial/data_commands.h"
 #include "coterie/trial/long_work.h"
+#include "coterie/trial/memory_rules.h"
 #include "coterie/trial/plan_generated.h"
 #include "coterie/trial/plan_settings.h"
 #include "coterie/trial/promises.h"
@@ -317,9 +318,13 @@ class Trial {
   bool all_come_to_one_state() {
     faults_->heal_all();
     for (auto& runner : runners_) runner->move_to(nodes_);
-    const auto miscounted = [&] { return miscounted_subscribers(simulation_, nodes_); };
-    if (run_until([&] { return one_state() && !miscounted(); }, options_.patience)) return true;
-    if (const auto reason = miscounted(); reason && one_state())
+    // What nodes report of themselves must have reached the state, too.
+    const auto outdated = [&] {
+      const auto subscribers = miscounted_subscribers(simulation_, nodes_);
+      return subscribers ? subscribers : wrong_ceiling(plan_, state_of(nodes_[0]));
+    };
+    if (run_until([&] { return one_state() && !outdated(); }, options_.patience)) return true;
+    if (const auto reason = one_state() ? outdated() : std::nullopt)
       return broken(Failure::not_live, *reason);
     return broken(Failure::not_live, fmt::format("the replicas do not come to one state: {}{}",
                                                  diagnose(simulation_, nodes_, nodes_.size()),

@@ -184,7 +184,7 @@ class Memory final : public Pipelines {
     const std::string key = "volatile:" + number(0, 2);
     const uint64_t chosen = random().below(100);
     if (chosen < 1) return {{"CONFIG", "SET", "maxmemory", "0"}};
-    if (chosen < 4) return new_limit();
+    if (chosen < 4) return random().chance(0.15) ? outgrow_limit() : new_limit();
     if (chosen < 35)
       return {{"PERSIST", "volatile:0"}, {"PERSIST", "volatile:1"}, {"PERSIST", "volatile:2"}};
     if (chosen < 65) return {{"PEXPIRE", key, number(100, 5'000)}};
@@ -193,6 +193,19 @@ class Memory final : public Pipelines {
   }
 
  private:
+  // Far more than the limit in one transaction, which leaves nothing of it behind.
+  static Pipeline outgrow_limit() {
+    Pipeline pipeline = {{"CONFIG", "SET", "maxmemory", "200000", "maxmemory-policy", "noeviction"},
+                         {"MULTI"}};
+    Words remove = {"DEL"};
+    for (int i = 0; i < 6; ++i) {
+      remove.push_back(fmt::format("large{}", i));
+      pipeline.push_back({"SETRANGE", remove.back(), "400000", "x"});
+    }
+    pipeline.insert(pipeline.end(), {remove, {"EXEC"}});
+    return pipeline;
+  }
+
   // Data without deadlines would soon leave a volatile policy nothing to do.
   Pipeline new_limit() {
     const std::string among = one_of({"volatile-", "volatile-", "allkeys-"});
