@@ -28,6 +28,16 @@ bool has_free_reply(const std::vector<std::string>& words) {
   });
 }
 
+// An error that the connection or the node gives, without the command having been executed.
+bool may_come_from_node(std::string_view error) {
+  constexpr std::string_view starts[] = {"CLUSTERDOWN", "UNKNOWN",  "UNBLOCKED", "DISKFULL",
+                                         "LOADING",     "TRYAGAIN", "EXECABORT"};
+  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "cannot be",
+                                        "ONERROR"};
+  return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); }) ||
+         std::ranges::any_of(parts, [&](auto part) { return error.find(part) != error.npos; });
+}
+
 }  // namespace
 
 void ConnectionAudit::fail(const std::string& what) {
@@ -132,8 +142,7 @@ void ConnectionAudit::answered(const resp::Value& value) {
   ++audit_.answers_checked;
   look_at_backlog();
   settling_ = applied_;
-  // Other errors may come from the connection or the node.
-  const bool from_state = !value.is_error() || value.text.starts_with("WRONGTYPE");
+  const bool from_state = !value.is_error() || !may_come_from_node(value.text);
   if (!request.name.empty() && request.name != "exec " && from_state) {
     const std::optional<Span> span = explain(request, value);
     if (!span) {

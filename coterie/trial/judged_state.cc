@@ -351,7 +351,9 @@ void JudgedState::report_changes() {
     if (change.command == "pfcount" || change.command == "pfdebug") continue;
     listener_.changed(change);
     if (is_compared_at_once(change.key.second)) named_.insert(change.key);
-    if (change.cause == model::Change::Cause::command) announced_.push_back(std::move(change));
+    if (change.cause == model::Change::Cause::command ||
+        change.cause == model::Change::Cause::expiry)
+      announced_.push_back(std::move(change));
   }
   const auto classes = state::parse_event_classes("KA").value();
   announces_ = announces_ && (state_.settings().notify_keyspace_events & classes) == classes;
@@ -371,8 +373,8 @@ void JudgedState::look_at_messages(const std::vector<model::Message>& messages) 
       return one.channel == channel && (!event || one.text == *event);
     });
     if (announces_ && !sent)
-      fail(fmt::format("{} changes {} without its keyspace event", change.command,
-                       change.key.second));
+      fail(fmt::format("{} changes {} without its keyspace event",
+                       change.command.empty() ? "expiry" : change.command, change.key.second));
   }
 }
 

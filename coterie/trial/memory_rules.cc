@@ -39,6 +39,16 @@ std::optional<std::string> wrong_ceiling(const Plan& plan, const state::State& s
                      state.settings().memory_ceiling, smallest);
 }
 
+std::optional<std::string> eviction_stands_still(const state::State& state) {
+  const std::string_view policy = state::policy_name(state.settings().policy());
+  uint64_t evictable = 0;
+  for (uint8_t db = 0; db < state::databases && policy != "noeviction"; ++db)
+    evictable += policy.starts_with("volatile") ? state.expiring_in(db) : state.keys_in(db);
+  if (state.settings().maxmemory == 0 || used_bytes(state) <= limit_bytes(state) || evictable == 0)
+    return {};
+  return fmt::format("the data stay above maxmemory although {} keys could be evicted", evictable);
+}
+
 // While keys can be evicted, commands go on above the limit. ONCE and FENCE are judged by the
 // command that they hold.
 std::optional<std::string> wrongly_admitted(const state::State& state,

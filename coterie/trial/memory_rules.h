@@ -15,8 +15,9 @@ namespace coterie::trial {
 
 // In plans with clients of the kind `memory`, each node has another ceiling. 0: it has none.
 uint64_t planned_ceiling(const Plan& plan, NodeId node);
-// For a cluster at rest, in which all nodes vote.
+// Both for a cluster at rest, in which all nodes vote.
 std::optional<std::string> wrong_ceiling(const Plan& plan, const state::State& state);
+std::optional<std::string> eviction_stands_still(const state::State& state);
 
 // The command is about to be executed, by itself or as part of a transaction.
 std::optional<std::string> wrongly_admitted(const state::State& state,

@@ -318,10 +318,11 @@ class Trial {
   bool all_come_to_one_state() {
     faults_->heal_all();
     for (auto& runner : runners_) runner->move_to(nodes_);
-    // What nodes report of themselves must have reached the state, too.
+    // What nodes report of themselves must have reached the state too, and so must evictions.
     const auto outdated = [&] {
-      const auto subscribers = miscounted_subscribers(simulation_, nodes_);
-      return subscribers ? subscribers : wrong_ceiling(plan_, state_of(nodes_[0]));
+      auto reason = miscounted_subscribers(simulation_, nodes_);
+      if (!reason) reason = wrong_ceiling(plan_, state_of(nodes_[0]));
+      return reason ? reason : eviction_stands_still(state_of(nodes_[0]));
     };
     if (run_until([&] { return one_state() && !outdated(); }, options_.patience)) return true;
     if (const auto reason = one_state() ? outdated() : std::nullopt)

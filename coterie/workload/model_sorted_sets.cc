@@ -226,8 +226,9 @@ Reply zrange(Call& c) {
   return listed(rows, chosen.contains("WITHSCORES"));
 }
 
-// The members of a plain set count as 1.
+// The members of a plain set count as 1, and so do all members with AGGREGATE COUNT.
 Scores weighted(Call& c, const std::string& key, double weight) {
+  const bool counts = std::ranges::count(c.command.args, "COUNT") > 0;
   const Item* item = c.find(key);
   Scores scores;
   if (item != nullptr && item->type == Type::set) {
@@ -236,6 +237,7 @@ Scores weighted(Call& c, const std::string& key, double weight) {
     scores = c.read(key, Type::zset).scores;
   }
   for (auto& [member, score] : scores) {
+    if (counts) score = 1;
     score = std::isnan(score * weight) ? 0 : score * weight;
     // The sum of such numbers depends on the order in which they are added.
     if (std::isfinite(score) && (std::abs(score) > 1e12 || std::fmod(score * 1'024, 1) != 0))
@@ -255,7 +257,8 @@ Reply zcombine(Call& c) {
     if (i == 0) first = scores;
     for (const auto& [member, score] : scores) all[member].push_back(score);
   }
-  const auto how = c.option("AGGREGATE") ? c.options({"SUM", "MIN", "MAX"}) : c.options({});
+  const auto how =
+      c.option("AGGREGATE") ? c.options({"SUM", "MIN", "MAX", "COUNT"}) : c.options({});
   Scores result;
   for (const auto& [member, scores] : all) {
     if (c.name_has("inter") && scores.size() < keys.size()) continue;

@@ -58,6 +58,7 @@ struct Trim {
   std::optional<size_t> length;
   std::optional<Id> least;
   bool roughly = false;
+  bool drops_pending = false;
 };
 
 Trim take_trim(Call& c) {
@@ -82,6 +83,9 @@ size_t trim_entries(Call& c, const std::string& key, Stream& stream, const Trim&
   while (stream.entries.size() > kept &&
          (trim.length ? stream.entries.size() > *trim.length
                       : trim.least && stream.entries.begin()->first < *trim.least)) {
+    for (auto& [name, group] : stream.groups) {
+      if (trim.drops_pending) group.pending.erase(stream.entries.begin()->first);
+    }
     stream.entries.erase(stream.entries.begin());
     ++removed;
   }
@@ -91,10 +95,11 @@ size_t trim_entries(Call& c, const std::string& key, Stream& stream, const Trim&
 Reply xadd(Call& c) {
   const std::string key = c.word();
   const bool must_exist = c.option("NOMKSTREAM");
-  c.option("KEEPREF");
+  const bool drops_pending = c.options({"KEEPREF", "DELREF"}).contains("DELREF");
   const size_t producer_words = c.option("IDMP") ? 2 : c.option("IDMPAUTO") ? 1 : 0;
   c.words(producer_words);
-  const Trim trim = take_trim(c);
+  Trim trim = take_trim(c);
+  trim.drops_pending = drops_pending;
   const std::string wanted = c.word();
   const Words fields = c.rest();
   const bool any_sequence = wanted.ends_with('*');
@@ -119,8 +124,8 @@ Reply xadd(Call& c) {
 
 Reply xtrim(Call& c) {
   const std::string key = c.word();
-  const Trim trim = take_trim(c);
-  c.option("KEEPREF");
+  Trim trim = take_trim(c);
+  trim.drops_pending = c.options({"KEEPREF", "DELREF"}).contains("DELREF");
   if (c.find(key) == nullptr) return integer(0);
   return integer(trim_entries(c, key, c.write(key, Type::stream).stream, trim));
 }
@@ -251,6 +256,7 @@ struct Reading {
   std::string group, consumer;
   size_t count = SIZE_MAX;
   bool acknowledged = true;
+  std::optional<int64_t> claim_ms = {};
 };
 
 Replies entries_after(const Stream& stream, const Id& id, size_t count) {
@@ -261,6 +267,39 @@ Replies entries_after(const Stream& stream, const Id& id, size_t count) {
   return all;
 }
 
+// For CLAIM: those that have been idle longest come first.
+std::vector<Id> idle_entries(const Call& c, const Stream& stream, const Group& group,
+                             const Reading& reading) {
+  std::vector<Id> ids;
+  for (const auto& [id, pending] : group.pending) {
+    if (reading.claim_ms && stream.entries.contains(id) &&
+        c.now_ms - pending.delivered_ms >= *reading.claim_ms)
+      ids.push_back(id);
+  }
+  std::ranges::stable_sort(ids, {},
+                           [&](const Id& id) { return group.pending.at(id).delivered_ms; });
+  ids.resize(std::min(ids.size(), reading.count));
+  return ids;
+}
+
+Replies deliver(Call& c, const Stream& stream, Group& group, const Reading& reading) {
+  Replies all;
+  for (const Id& id : idle_entries(c, stream, group, reading)) {
+    Pending& pending = group.pending[id];
+    all.push_back(entry_of(stream, id));
+    all.back().elements.push_back(integer(c.now_ms - pending.delivered_ms));
+    all.back().elements.push_back(integer(pending.deliveries));
+    pending = {reading.consumer, c.now_ms, once_more(pending.deliveries)};
+  }
+  for (Reply& entry : entries_after(stream, group.last, reading.count - all.size())) {
+    group.last = parse_id(c, entry.elements[0].text);
+    if (reading.acknowledged) group.pending[group.last] = {reading.consumer, c.now_ms, 1};
+    if (reading.claim_ms) entry.elements.resize(4, integer(0));
+    all.push_back(std::move(entry));
+  }
+  return all;
+}
+
 // None: the stream is left out of the reply.
 std::optional<Replies> read_as_group(Call& c, const std::string& key, const std::string& from,
                                      const Reading& reading) {
@@ -268,18 +307,15 @@ std::optional<Replies> read_as_group(Call& c, const std::string& key, const std:
     const Stream& stream = c.read(key, Type::stream).stream;
     const auto group = stream.groups.find(reading.group);
     const bool any =
-        group != stream.groups.end() && !entries_after(stream, group->second.last, 1).empty();
+        group != stream.groups.end() && (!entries_after(stream, group->second.last, 1).empty() ||
+                                         !idle_entries(c, stream, group->second, reading).empty());
     return any ? std::optional(Replies()) : std::nullopt;
   }
   Stream& stream = existing_stream(c, key);
   Group& group = existing_group(c, stream, reading.group);
   group.consumers.insert(reading.consumer);
   if (from == ">") {
-    const Replies all = entries_after(stream, group.last, reading.count);
-    for (const Reply& entry : all) {
-      group.last = parse_id(c, entry.elements[0].text);
-      if (reading.acknowledged) group.pending[group.last] = {reading.consumer, c.now_ms, 1};
-    }
+    const Replies all = deliver(c, stream, group, reading);
     return all.empty() ? std::nullopt : std::optional(all);
   }
   const Id seen = parse_id(c, from);
@@ -300,6 +336,7 @@ Reply xread(Call& c) {
     if (const int64_t count = c.option("COUNT") ? c.count() : 0; count > 0)
       reading.count = static_cast<size_t>(count);
     if (c.option("BLOCK")) c.count();
+    if (c.option("CLAIM")) reading.claim_ms = c.count();
     if (c.option("NOACK")) reading.acknowledged = false;
   }
   if (!c.option("STREAMS") || c.left() % 2 != 0) return c.abstain();

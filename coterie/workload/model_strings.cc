@@ -113,20 +113,27 @@ Reply increment(Call& c) {
   return add_integer(c, value, c.name_has("decr") ? -amount : amount);
 }
 
-// Without bounds.
+// Only with integers.
 Reply increx(Call& c) {
   const std::string key = c.word();
   const int64_t amount = c.option("BYINT") ? c.number() : 1;
+  const bool saturates = c.option("SATURATE");
+  const int64_t lowest = c.option("LBOUND") ? c.number() : INT64_MIN;
+  const int64_t highest = c.option("UBOUND") ? c.number() : INT64_MAX;
   const auto deadline_ms = c.option("PERSIST") ? std::optional(never) : c.deadline_option();
   const bool only_first_deadline = c.option("ENX");
-  if (c.left() > 0 || (only_first_deadline && deadline_ms.value_or(never) == never))
-    return c.abstain();
-  if (c.find(key) == nullptr) set_text(c, key, "0", never);
+  if (c.left() > 0) return c.abstain();
+  const auto old = to_integer(c.find(key) == nullptr ? "0" : c.read(key, Type::string).text);
+  if (!old || lowest > highest || (only_first_deadline && deadline_ms.value_or(never) == never))
+    return c.refuse();
+  if (*old > INT64_MAX / 2 || *old < INT64_MIN / 2) return c.abstain();
+  const int64_t value = std::clamp(*old + amount, lowest, highest);
+  if (value != *old + amount && !saturates) return array({integer(*old), integer(0)});
   Item& item = c.write(key, Type::string);
-  if (to_integer(item.text).value_or(0) > INT64_MAX / 2) return c.abstain();
+  item.text = std::to_string(value);
   if (deadline_ms && (!only_first_deadline || item.deadline_ms == never))
     item.deadline_ms = *deadline_ms;
-  return array({add_integer(c, item.text, amount), integer(amount)});
+  return array({integer(value), integer(value - *old)});
 }
 
 Reply append(Call& c) {
