@@ -32,7 +32,7 @@ bool has_free_reply(const std::vector<std::string>& words) {
 bool may_come_from_node(std::string_view error) {
   constexpr std::string_view starts[] = {"CLUSTERDOWN", "UNKNOWN",  "UNBLOCKED", "DISKFULL",
                                          "LOADING",     "TRYAGAIN", "EXECABORT"};
-  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "cannot be",
+  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "cannot ",
                                         "ONERROR"};
   return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); }) ||
          std::ranges::any_of(parts, [&](auto part) { return error.find(part) != error.npos; });
