@@ -66,6 +66,27 @@ std::optional<std::string_view> event_of(const std::string& command) {
   return other == others.end() ? std::nullopt : std::optional(other->second);
 }
 
+// A waiting XREADGROUP that is tried again makes its consumer anew if that was deleted, even when it
+// finds nothing. No reply tells of that, so the store is asked.
+void follow_consumer(const model::Command& waiting, state::State& state, model::Data& data) {
+  if (waiting.name != "xreadgroup") return;
+  const std::string &name = waiting.args[1], &consumer = waiting.args[2];
+  for (const std::string& key : waiting.keys) {
+    const auto item = data.keys[waiting.db].find(key);
+    if (item == data.keys[waiting.db].end()) continue;
+    const auto group = item->second->stream.groups.find(name);
+    if (group == item->second->stream.groups.end() || group->second.consumers.contains(consumer))
+      continue;
+    state::Observer* const observer = state.observer();
+    state.observe_by(nullptr);
+    const Reply all = read_from(state, waiting.db, {"XINFO", "CONSUMERS", key, name});
+    state.observe_by(observer);
+    for (const resp::Value& one : as_received(all.view()).elements) {
+      if (one.elements.at(1).text == consumer) group->second.consumers.insert(consumer);
+    }
+  }
+}
+
 }  // namespace
 
 Reply read_from(const state::State& state, size_t db, const std::vector<std::string>& words) {
@@ -287,6 +308,7 @@ void JudgedState::begin_waiting(Command command) {
 // Between requests. The observer is not told of the waiters that are answered; their replies are
 // found among the effects.
 void JudgedState::catch_up() {
+  for (const Waiter& waiter : waiters_) follow_consumer(waiter.command, state_, model_.data());
   bool known = true;
   for (; replies_seen_ < effects_.replies.size(); ++replies_seen_) {
     const state::SessionReply& given = effects_.replies[replies_seen_];

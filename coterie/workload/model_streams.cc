@@ -342,12 +342,13 @@ Reply xread(Call& c) {
   if (!c.option("STREAMS") || c.left() % 2 != 0) return c.abstain();
   const Words keys = c.words(c.left() / 2);
   const size_t first_id = c.command.args.size() - c.left();
-  // As in Redis, nothing is claimed if the history of one of the streams is asked for.
-  if (std::cmp_less(std::ranges::count(c.rest(), ">"), keys.size())) reading.claim_ms.reset();
+  c.rest();
   Replies all;
   for (size_t i = 0; i < keys.size(); ++i) {
-    if (c.only_key != nullptr && keys[i] != *c.only_key) continue;
     std::string& from = c.command.args[first_id + i];
+    // As in Redis, nothing is claimed from the first stream on whose history is asked for.
+    if (from != ">") reading.claim_ms.reset();
+    if (c.only_key != nullptr && keys[i] != *c.only_key) continue;
     std::optional<Replies> found;
     if (c.is("xreadgroup")) {
       found = read_as_group(c, keys[i], from, reading);
