@@ -68,11 +68,12 @@ std::optional<std::string> wrongly_admitted(const state::State& state,
 
 std::optional<std::string> wrongly_refused(const state::State& state, std::string_view reply) {
   // A script that was undone has given back what it took.
-  if (!reply.starts_with("-OOM") || reply.find("undone") != std::string_view::npos ||
+  if (!reply.starts_with("-OOM command not allowed") ||
+      reply.find("undone") != std::string_view::npos ||
       state.feature_level() < checked_from_level || used_bytes(state) > limit_bytes(state))
     return {};
-  return fmt::format("a command is refused for lack of memory although only {} bytes are used",
-                     used_bytes(state));
+  return fmt::format("a command is answered {:.120} although {} bytes are used and the limit is {}",
+                     reply.substr(0, reply.find('\r')), used_bytes(state), limit_bytes(state));
 }
 
 }  // namespace coterie::trial
