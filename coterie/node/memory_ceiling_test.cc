@@ -53,7 +53,8 @@ TEST_F(MemoryCeiling, IsThatOfTheSmallestVoterEvenWhileItIsDown) {
   for (const uint64_t id : {3, 2, 1}) cluster.simulation.crash(NodeId(id));
   for (const uint64_t id : {1, 2}) cluster.simulation.start(NodeId(id));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
-  EXPECT_EQ(cluster.ask(1, "setbit", {"a", "17000000", "1"}), ":0\r\n");
+  for (const char* key : {"1", "2", "3", "4", "5"})
+    EXPECT_EQ(cluster.ask(1, "setbit", {key, "3600000", "1"}), ":0\r\n");
   EXPECT_THAT(cluster.ask(1, "set", {"b", "1"}).value_or(""), ::testing::StartsWith("-OOM"));
 
   cluster.simulation.start(NodeId(3));
