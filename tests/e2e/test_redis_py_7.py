@@ -9,7 +9,7 @@ from harness import ClusterTest
 PYTHON = os.environ.get("COTERIE_PYTHON_REDIS_7")
 
 CACHING = """
-import sys, time
+import sys
 import redis
 from redis.cache import CacheConfig
 
@@ -20,7 +20,7 @@ assert [reader.get("price") for _ in range(5)] == [b"1"] * 5
 assert reader.info("commandstats")["cmdstat_get"]["calls"] == 1, "the other four come from the cache"
 writer.set("price", 2)
 while reader.get("price") != b"2":
-    time.sleep(0.01)
+    writer.ping()
 """
 
 

@@ -104,15 +104,17 @@ TEST(AllCommands, AreToldAsRedisTellsThem) {
   ASSERT_NE(redis, nullptr);
   FakeNode node;
   TestClient client(node.hub);
-  const std::set<std::string> of_redis_7_2 = {"client|no-touch", "client|setinfo", "client|capa",
-                                              "client|maint_notifications", "cluster|myshardid"};
+  const std::set<std::string> of_redis_7_2 = {"client|no-touch",   "client|setinfo",
+                                              "client|capa",       "client|maint_notifications",
+                                              "cluster|myshardid", "script|show"};
   for (const CommandDefinition* command : command_table().all()) {
     if (command->kind == state::CommandClass::internal || command->group == "coterie") continue;
     if (command->name == "waitaof" || command->name == "sentinel") continue;  // not in that server
     // Newer than Redis 7.0: fields that expire, and the arity that WITHSCORE gives ZRANK.
     if (command->group == "hash" && command->feature_level >= 4) continue;
     if (command->exact_arity_below != 0) continue;
-    if (command->name == "xcfgset") continue;  // of Redis 8.6
+    if (command->name == "xcfgset") continue;   // of Redis 8.6
+    if (command->feature_level >= 5) continue;  // of Redis 8.2 to 8.8
     if (command->name == "digest" || command->name == "delex" || command->name == "msetex")
       continue;  // of Redis 8.4
     const std::vector<std::string> words = {"COMMAND", "INFO", std::string(command->name)};
