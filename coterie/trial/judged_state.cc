@@ -66,6 +66,22 @@ std::optional<std::string_view> event_of(const std::string& command) {
   return other == others.end() ? std::nullopt : std::optional(other->second);
 }
 
+// A transaction names the database of each of its commands. The other commands that hold commands
+// pass on their own, since no script of the workload calls SELECT.
+bool is_held_by(const model::Command& outer, const state::ObservedCall& call) {
+  if (outer.name != "transaction") return call.db == outer.db;
+  std::vector<std::string_view> args;
+  for (std::string_view rest = outer.args.at(1); !rest.empty();) {
+    const state::CommandView queued = state::CommandView::trusted(rest);
+    queued.args(args);
+    if (queued.command() == call.command.number && queued.db() == call.db &&
+        std::ranges::equal(args, call.args))
+      return true;
+    rest.remove_prefix(queued.size_bytes());
+  }
+  return false;
+}
+
 // A waiting XREADGROUP that is tried again makes its consumer anew if that was deleted, even when it
 // finds nothing. No reply tells of that, so the store is asked.
 void follow_consumer(const model::Command& waiting, state::State& state, model::Data& data) {
@@ -175,6 +191,10 @@ void JudgedState::begin(state::ObservedCall& call) {
   if (frames_.empty() || (frames_.size() == 1 && frames_[0].command.name == "transaction"))
     fail(wrongly_admitted(state_, call.command, !frames_.empty()));
   Frame frame{model_command(call.command, call.db, call.args)};
+  if (!frames_.empty() && !is_held_by(frames_.back().command, call)) {
+    fail(fmt::format("{} executes {} in database {}, which was not asked of it",
+                     frames_.back().command.name, frame.command.name, call.db));
+  }
   frame.guard_changes = guard_undo_.size();
   if (call.command.number == state::number::exec || runs_script(frame.command))
     frame.before = model_.data();
