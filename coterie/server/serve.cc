@@ -120,7 +120,6 @@ class Server {
     guard_.fit(node_settings.replica);
     COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
     node_ = std::move(node);
-    guard_.start(*world_, options_.data);
     hub_->attach(*node_);
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
                                                {.clients_max = shares_.clients,
@@ -134,6 +133,7 @@ class Server {
       http_ = std::move(http);
     }
     advertise();
+    guard_.start(*world_, options_.data);
     return {};
   }
 
