@@ -147,7 +147,7 @@ TEST(Campaign, BadResultsAreRefusedWithTheirLine) {
       {"not json", "line 1: column 1: no JSON (syntax error"},
       {"{\"campaign\":1}", "line 1: \"campaign\" is missing or wrong"},
       {"[]", "not complete"},
-      {"[7]", "line 1: no JSON object"},
+      {"[7]", "line 1: found '7', expected '{'"},
       {"{\"campaign\":\"x\",\"format\":null}", "line 1: \"format\" is missing or wrong"},
       {"{\"campaign\":\"x\",\"format\":2}", "have format 2, this program reads 1"},
       {"{\"campaign\":\"x\",\"flags\":\"\",\"shards\":1,\"merged\":[1]}\n", "not complete"},
