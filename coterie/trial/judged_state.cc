@@ -156,6 +156,7 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   }
   over_limit_ = over_limit_ || state::exceeds_maxmemory(state_);
   std::vector<model::Message> messages;
+  messages.reserve(effects_.published.size());
   for (const state::Published& one : effects_.published)
     messages.push_back(
         {std::string(one.channel.view()), std::string(one.message.view()), one.sharded});

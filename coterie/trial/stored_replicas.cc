@@ -98,6 +98,9 @@ void StoredReplicas::renamed(Directory& directory, std::string_view to) {
                  {store::segment_header_bytes, content.substr(store::segment_header_bytes)});
     Stored& stored = replicas_[directory.replica];
     stored.newest_segment = std::max(stored.newest_segment, anew.newest_segment);
+    // Reading ends at a damaged sector. Below the snapshot a start passes over it, and what stands
+    // behind it still counts.
+    if (anew.first + anew.entries.size() <= stored.snapshot().next()) return;
     for (size_t i = 0; i < anew.entries.size(); ++i) put(stored, anew.first + i, anew.entries[i]);
   }
 }

@@ -39,8 +39,11 @@ std::string joined(const std::vector<std::string>& words) {
 }  // namespace
 
 bool is_message(const resp::Value& value) {
-  return value.kind == resp::Value::Kind::push && !value.elements.empty() &&
-         (value.elements[0].text.ends_with("message") || value.elements[0].text == "invalidate");
+  if (value.elements.empty()) return false;
+  // A client that has subscribed before its HELLO stays with RESP2, where a message is an array.
+  const std::string& kind = value.elements[0].text;
+  return kind == "message" || kind == "pmessage" || kind == "smessage" ||
+         (kind == "invalidate" && value.kind == resp::Value::Kind::push);
 }
 
 std::optional<Step> Conversation::next() {
