@@ -47,6 +47,9 @@ void Log::Impl::sync_segments(std::function<void()> done) {
 
 // What every state says besides: up to where the log is durable.
 void Log::Impl::refresh(StateRecord& record) {
+  // A write that waited behind the mark of a clean end must name the same end: a start cuts the log
+  // there.
+  if (phase == Phase::ended) return;
   const bool all_synced = options.fsync == FsyncMode::always && phase == Phase::ready;
   record.end = all_synced ? segments.end() : synced_end;
   record.open_segment = segments.is_open() ? segments.sequence() : 0;

@@ -302,6 +302,32 @@ TEST(Log, ClosedFromWithinOnDurableItEndsBehindTheWrite) {
 }
 
 // A replica may know what it needs no more before what it found is settled.
+// A snapshot that is completed while the node stops writes the state once more, behind the mark.
+TEST(Log, CompactDuringACleanEndLosesNothing) {
+  sim::SimDisk disk(1);
+  {
+    OpenedLog opened(disk, small);
+    opened.found(identity_of(1));
+    for (int i = 0; i < 30; ++i) {
+      opened.append(0, std::string(900, 'x'));
+      opened.run_until_idle();
+    }
+    ASSERT_TRUE(opened.close());
+  }
+  {
+    OpenedLog opened(disk, small);
+    opened.run_until_idle();
+    opened.append(0, "acknowledged");
+    opened.run_until_idle();
+    snapshot_at(disk, 20, 0);
+    opened.log().close([] {});
+    opened.log().compact(Index(15));
+    disk.run_completions();
+  }
+  disk.crash({.survival = sim::Survival::none});
+  EXPECT_EQ(OpenedLog(disk, small).next(), Index(32));
+}
+
 TEST(Log, CompactBeforeItIsSettledIsDoneThen) {
   sim::SimDisk disk(1);
   {
