@@ -386,7 +386,7 @@ void bitfield(Execution& x) {
   x.reply().array(operations->size());
   bool differs = false;
   for (const FieldOperation& operation : *operations) run_field(x, operation, grows, differs);
-  if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
+  if (differs || grows) x.notify(EventClass::string, "setbit", x.arg(0));
 }
 
 void bitfield_ro(Execution& x) {
