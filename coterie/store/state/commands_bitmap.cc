@@ -48,7 +48,7 @@ void overwrite_bits(Execution& x, const StringText& text, uint64_t offset, uint6
   text.copy(offset / 8, size, bytes);
   for (uint64_t i = 0; i < count; ++i)
     put_bit(bytes, offset % 8 + i, (number >> (count - 1 - i) & 1) != 0);
-  overwrite_string(x, x.arg(0), text.size(), offset / 8, {bytes, size});
+  overwrite_string(x, x.arg(0), text.size(), offset / 8, {bytes, static_cast<size_t>(size)});
 }
 
 uint64_t bits_max(const Execution& x) { return string_bytes_max(x) * 8; }
