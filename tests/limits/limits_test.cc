@@ -45,7 +45,7 @@ namespace {
 struct Limit {
   std::string_view what;
   std::string value;
-  std::string_view beyond;
+  std::string beyond;
   std::string_view why;
 };
 struct Group {
