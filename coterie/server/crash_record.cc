@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "coterie/base/assert.h"
@@ -64,7 +65,12 @@ std::optional<CrashRecord::Death> CrashRecord::open(const std::string& data_dire
   page_->last_death_index = now.last_death_index;
   page_->deaths = now.deaths;
   // A failed mapping at a fixed address may take the old page with it, so it is tried elsewhere.
-  void* shared = ::mmap(nullptr, sizeof(Page), read_write, MAP_SHARED, file_, 0);
+  // Touching a mapping beyond the end of its file would end the process.
+  struct stat status = {};
+  const bool long_enough =
+      ::fstat(file_, &status) == 0 && status.st_size >= static_cast<off_t>(sizeof(Page));
+  void* shared =
+      long_enough ? ::mmap(nullptr, sizeof(Page), read_write, MAP_SHARED, file_, 0) : MAP_FAILED;
   mapped_ = shared != MAP_FAILED && ::mremap(shared, sizeof(Page), sizeof(Page),
                                              MREMAP_MAYMOVE | MREMAP_FIXED, page_) != MAP_FAILED;
   recording = this;
