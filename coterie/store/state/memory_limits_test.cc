@@ -36,6 +36,7 @@ class MemoryLimits : public ::testing::Test {
   // All in one entry. Returns how many were answered OOM.
   size_t refused_of_pipeline(const std::vector<Words>& commands) {
     std::vector<std::string> block;
+    block.reserve(commands.size());
     for (const Words& words : commands) block.push_back(encoded(words));
     const uint64_t last = log.last(session);
     log.apply(
@@ -47,6 +48,7 @@ class MemoryLimits : public ::testing::Test {
   // Each makes a key of 1 MiB from a few bytes.
   static std::vector<Words> bitmaps(int count) {
     std::vector<Words> commands;
+    commands.reserve(static_cast<size_t>(count));
     for (int i = 0; i < count; ++i)
       commands.push_back({"SETBIT", "k" + std::to_string(i), std::to_string(8 * mib - 1), "1"});
     return commands;
