@@ -14,6 +14,7 @@ option(COTERIE_MUTANTS "build with the planted bugs, chosen at run time by name"
 include(cmake/flags.cmake)
 include(cmake/module.cmake)
 include(cmake/install.cmake)
+include(cmake/released_names.cmake)
 
 if(NOT PROJECT_IS_TOP_LEVEL)  # a part of another project, which gets the libraries that it links
   add_subdirectory(coterie modules EXCLUDE_FROM_ALL)
@@ -24,7 +25,6 @@ if(COTERIE_TESTS)
 endif()
 add_subdirectory(coterie modules)  # in its build folder `coterie` is the program
 if(COTERIE_LABS)
-  add_subdirectory(labs)
   add_subdirectory(examples)
 endif()
 add_subdirectory(cli)

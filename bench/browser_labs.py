@@ -23,7 +23,7 @@ ROUNDS = 3
 
 def open_page(browser: Any, folder: pathlib.Path) -> Any:
     page = browser.page(str(folder / "locks.html"))
-    page.run((ROOT / "coterie/lab/page/browser/wasm.js").read_text())
+    page.run((ROOT / "coterie/course/lab_runner/page/browser/wasm.js").read_text())
     return page
 
 

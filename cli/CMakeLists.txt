@@ -18,7 +18,7 @@ list(FILTER tools_sources INCLUDE REGEX ${of_tools})
 list(FILTER sources EXCLUDE REGEX ${of_tools})
 
 add_library(coterie_cli STATIC ${sources})
-target_link_libraries(coterie_cli PUBLIC coterie_server coterie_process coterie_remote coterie_log coterie_node coterie_state coterie_load
+target_link_libraries(coterie_cli PUBLIC coterie_serve coterie_process coterie_client coterie_log coterie_node coterie_state coterie_load
                       Boost::json CLI11::CLI11 PkgConfig::TOMLPLUSPLUS)
 coterie_precompile(coterie_cli)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS COTERIE_VERSION="${PROJECT_VERSION}")
@@ -36,7 +36,7 @@ target_link_libraries(coterie PRIVATE coterie_cli)
 add_executable(coterie-tools tools_main.cc)
 target_link_libraries(coterie-tools PRIVATE coterie_cli_tools)
 add_dependencies(coterie-tools coterie disk_shim)  # for `coterie torture`
-# The allocator: see coterie/server/process_memory.h. Sanitizers bring their own.
+# The allocator: see coterie/server/serve/process_memory.h. Sanitizers bring their own.
 if(NOT COTERIE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(coterie PRIVATE PkgConfig::JEMALLOC)

@@ -1,4 +1,4 @@
-// coterie bench: the flags of the load generator, coterie/load.
+// coterie bench: the flags of the load generator, coterie/tools/load.
 #include <atomic>
 #include <csignal>
 #include <cstdio>
@@ -12,8 +12,8 @@
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
-#include "coterie/load/run.h"
-#include "coterie/world/net/descriptors.h"
+#include "coterie/server/net/descriptors.h"
+#include "coterie/tools/load/run.h"
 
 namespace coterie::cli {
 

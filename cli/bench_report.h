@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "coterie/load/plan.h"
-#include "coterie/load/tally.h"
+#include "coterie/tools/load/plan.h"
+#include "coterie/tools/load/tally.h"
 
 namespace coterie::cli {
 

@@ -17,11 +17,11 @@
 #include "cli/files.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
-#include "coterie/checker/check_history.h"
-#include "coterie/checker/json_lines.h"
-#include "coterie/checker/operation_table.h"
-#include "coterie/checker/timeline.h"
-#include "coterie/picture/space_time_html.h"
+#include "coterie/tools/checker/check_history.h"
+#include "coterie/tools/checker/json_lines.h"
+#include "coterie/tools/checker/operation_table.h"
+#include "coterie/tools/checker/timeline.h"
+#include "coterie/tools/picture/space_time_html.h"
 
 namespace coterie::cli {
 

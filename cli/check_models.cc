@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/written_text.h"
-#include "coterie/checker/json_lines.h"
+#include "coterie/tools/checker/json_lines.h"
 
 namespace coterie::cli {
 

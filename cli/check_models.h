@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/checker/consistency.h"
-#include "coterie/checker/notation.h"
+#include "coterie/tools/checker/consistency.h"
+#include "coterie/tools/checker/notation.h"
 
 namespace coterie::cli {
 

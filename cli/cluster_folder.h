@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/process/process.h"
+#include "coterie/tools/process/process.h"
 
 namespace coterie::cli {
 

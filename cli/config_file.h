@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/server/client/settings.h"
+#include "coterie/server/connection/settings.h"
 
 namespace coterie::cli {
 

@@ -13,10 +13,10 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
-#include "coterie/exercise/language.h"
-#include "coterie/exercise/marking/mark.h"
-#include "coterie/exercise/report.h"
-#include "coterie/exercise/texts.h"
+#include "coterie/course/exercise_runner/language.h"
+#include "coterie/course/exercise_runner/marking/mark.h"
+#include "coterie/course/exercise_runner/report.h"
+#include "coterie/course/exercise_runner/texts.h"
 
 namespace coterie::cli {
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "coterie/server/serve.h"
+#include "coterie/server/serve/serve.h"
 
 namespace coterie::cli {
 

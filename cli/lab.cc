@@ -12,13 +12,13 @@
 #include "cli/subcommands.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"
-#include "coterie/lab/execute.h"
-#include "coterie/lab/export.h"
-#include "coterie/lab/number_text.h"
-#include "coterie/lab/report.h"
-#include "coterie/lab/texts.h"
-#include "labs/all.h"
-#include "labs/documents.h"
+#include "coterie/course/lab_runner/execute.h"
+#include "coterie/course/lab_runner/export.h"
+#include "coterie/course/lab_runner/number_text.h"
+#include "coterie/course/lab_runner/report.h"
+#include "coterie/course/lab_runner/texts.h"
+#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/documents.h"
 
 namespace coterie::cli {
 

@@ -11,11 +11,11 @@
 #include "cli/exit_codes.h"
 #include "cli/files.h"
 #include "cli/lab_progress.h"
-#include "coterie/lab/page/course.h"
-#include "coterie/lab/page/own_values.h"
-#include "coterie/process/own_files.h"
-#include "labs/all.h"
-#include "labs/documents.h"
+#include "coterie/course/lab_runner/page/course.h"
+#include "coterie/course/lab_runner/page/own_values.h"
+#include "coterie/course/labs/all.h"
+#include "coterie/course/labs/documents.h"
+#include "coterie/tools/process/own_files.h"
 
 namespace coterie::cli {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "coterie/lab/lab.h"
-#include "coterie/lab/page/syllabus.h"
+#include "coterie/course/lab_runner/lab.h"
+#include "coterie/course/lab_runner/page/syllabus.h"
 
 namespace coterie::cli {
 

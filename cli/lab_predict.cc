@@ -7,7 +7,7 @@
 
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
-#include "coterie/lab/number_text.h"
+#include "coterie/course/lab_runner/number_text.h"
 
 namespace coterie::cli {
 

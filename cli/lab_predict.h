@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/lab/lab.h"
+#include "coterie/course/lab_runner/lab.h"
 
 namespace coterie::cli {
 

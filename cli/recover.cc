@@ -7,8 +7,8 @@
 #include "cli/exit_codes.h"
 #include "cli/subcommands.h"
 #include "coterie/base/written_number.h"
-#include "coterie/node/force_new_cluster.h"
-#include "coterie/world/net/net_world.h"
+#include "coterie/server/net/net_world.h"
+#include "coterie/server/node/force_new_cluster.h"
 
 namespace coterie::cli {
 

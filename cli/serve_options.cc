@@ -14,7 +14,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
-#include "coterie/server/client/parameters.h"
+#include "coterie/server/connection/parameters.h"
 
 namespace coterie::cli {
 

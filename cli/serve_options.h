@@ -6,7 +6,7 @@
 
 #include "cli/config_file.h"
 #include "coterie/base/result.h"
-#include "coterie/server/serve.h"
+#include "coterie/server/serve/serve.h"
 
 namespace coterie::cli {
 

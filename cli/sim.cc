@@ -15,8 +15,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
-#include "coterie/checker/timeline.h"
-#include "coterie/trial/mutants.h"
+#include "coterie/tools/checker/timeline.h"
+#include "coterie/tools/trial/mutants.h"
 
 namespace coterie::cli {
 

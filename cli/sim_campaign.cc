@@ -10,7 +10,7 @@
 #include "cli/files.h"
 #include "cli/sim_run.h"
 #include "cli/terminal.h"
-#include "coterie/checker/timeline.h"
+#include "coterie/tools/checker/timeline.h"
 
 namespace coterie::cli {
 

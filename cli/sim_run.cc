@@ -10,11 +10,11 @@
 #include "cli/exit_codes.h"
 #include "cli/files.h"
 #include "cli/terminal.h"
-#include "coterie/checker/json_lines.h"
-#include "coterie/picture/space_time_html.h"
-#include "coterie/picture/text.h"
-#include "coterie/trial/recording.h"
-#include "coterie/trial/shrink.h"
+#include "coterie/tools/checker/json_lines.h"
+#include "coterie/tools/picture/space_time_html.h"
+#include "coterie/tools/picture/text.h"
+#include "coterie/tools/trial/recording.h"
+#include "coterie/tools/trial/shrink.h"
 
 namespace coterie::cli {
 

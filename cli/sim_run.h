@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "coterie/trial/campaign.h"
-#include "coterie/trial/plan.h"
-#include "coterie/trial/scenario.h"
+#include "coterie/tools/trial/campaign.h"
+#include "coterie/tools/trial/plan.h"
+#include "coterie/tools/trial/scenario.h"
 
 namespace coterie::cli {
 

@@ -8,7 +8,7 @@
 
 #include "cli/exit_codes.h"
 #include "cli/subcommands.h"
-#include "coterie/process/own_files.h"
+#include "coterie/tools/process/own_files.h"
 
 namespace coterie::cli {
 

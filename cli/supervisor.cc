@@ -15,7 +15,7 @@
 #include "cli/exit_codes.h"
 #include "cli/terminal.h"
 #include "coterie/client/node_view.h"
-#include "coterie/process/loopback.h"
+#include "coterie/tools/process/loopback.h"
 
 namespace coterie::cli {
 

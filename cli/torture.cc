@@ -1,6 +1,6 @@
 // coterie torture: real processes that are killed, stopped and cut off from each other while
 // clients work, or a store that is there already; the checkers decide on what the clients saw.
-#include "coterie/torture/torture.h"
+#include "coterie/tools/torture/torture.h"
 
 #include <algorithm>
 #include <csignal>
@@ -20,14 +20,14 @@
 #include "cli/files.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
-#include "coterie/checker/check_history.h"
-#include "coterie/checker/json_lines.h"
-#include "coterie/checker/timeline.h"
-#include "coterie/picture/space_time_html.h"
-#include "coterie/process/own_files.h"
-#include "coterie/process/process.h"
-#include "coterie/torture/run_diagram.h"
-#include "coterie/torture/run_folder.h"
+#include "coterie/tools/checker/check_history.h"
+#include "coterie/tools/checker/json_lines.h"
+#include "coterie/tools/checker/timeline.h"
+#include "coterie/tools/picture/space_time_html.h"
+#include "coterie/tools/process/own_files.h"
+#include "coterie/tools/process/process.h"
+#include "coterie/tools/torture/run_diagram.h"
+#include "coterie/tools/torture/run_folder.h"
 
 namespace coterie::cli {
 

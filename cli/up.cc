@@ -12,7 +12,7 @@
 #include "cli/exit_codes.h"
 #include "cli/subcommands.h"
 #include "cli/supervisor.h"
-#include "coterie/server/system_memory.h"
+#include "coterie/server/serve/system_memory.h"
 
 namespace coterie::cli {
 

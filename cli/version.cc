@@ -3,13 +3,13 @@
 
 #include <fmt/format.h>
 
-#include "coterie/node/wire.h"
-#include "coterie/store/log/identity_format.h"
-#include "coterie/store/log/segment_format.h"
-#include "coterie/store/log/snapshot_format.h"
-#include "coterie/store/log/state_format.h"
-#include "coterie/store/state/snapshot_format.h"
-#include "coterie/world/net/preamble.h"
+#include "coterie/server/log/identity_format.h"
+#include "coterie/server/log/segment_format.h"
+#include "coterie/server/log/snapshot_format.h"
+#include "coterie/server/log/state_format.h"
+#include "coterie/server/net/preamble.h"
+#include "coterie/server/node/wire.h"
+#include "coterie/server/state/format/snapshot_format.h"
 
 namespace coterie::cli {
 

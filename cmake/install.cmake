@@ -9,6 +9,9 @@ function(coterie_public_library target name dir)
   add_library(coterie::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
+  if(NOT PROJECT_IS_TOP_LEVEL)  # our own code must use today's paths
+    target_include_directories(${target} INTERFACE ${COTERIE_FORWARDING_HEADERS})
+  endif()
   target_compile_features(${target} INTERFACE cxx_std_20)
   if(NOT PROJECT_IS_TOP_LEVEL)
     return()
@@ -34,9 +37,15 @@ function(coterie_install)
   install(FILES dist/coterie.toml README.md DESTINATION share/doc/coterie COMPONENT server)
   install(DIRECTORY docs examples DESTINATION share/doc/coterie COMPONENT server
           PATTERN CMakeLists.txt EXCLUDE PATTERN "*.cmake" EXCLUDE PATTERN __pycache__ EXCLUDE)
-  install(DIRECTORY labs DESTINATION share/doc/coterie COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN grade.py PATTERN "*.tsv")
-  install(DIRECTORY exercises DESTINATION share/doc/coterie COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "coterie_node.*"
+  # The course lies where the pages' links expect it. Two symbolic links keep the paths of the released versions.
+  set(course share/doc/coterie/coterie/course)
+  install(DIRECTORY coterie/course/labs DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN grade.py PATTERN "*.tsv")
+  install(DIRECTORY coterie/course/exercises DESTINATION ${course} COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "coterie_node.*"
           PATTERN __pycache__ EXCLUDE)
+  foreach(part labs exercises)
+    file(CREATE_LINK coterie/course/${part} ${package}/${part} SYMBOLIC)
+    install(FILES ${package}/${part} DESTINATION share/doc/coterie COMPONENT server)
+  endforeach()
   install(FILES LICENSE DESTINATION share/doc/coterie RENAME copyright COMPONENT server)
   install(FILES dist/completion.bash DESTINATION share/bash-completion/completions RENAME coterie COMPONENT server)
   # The prefix is known when somebody installs.

@@ -1,8 +1,8 @@
-# coterie_module(raft DIR protocol/raft USES base)
+# coterie_module(raft DIR server/raft USES base)
 #   library coterie_raft from DIR/*.cc, test program raft_test from DIR/*_test.cc. A test file cannot be forgotten:
 #   what ends in _test.cc is built and run. Each DIR/*_fuzz.cc is a fuzzer of its own, in the preset `fuzz`. With RARE_PATHS
 #   its tests, taken together, must reach every path that is marked in the module. With PUBLIC_AS name it is also a library for
-#   other projects, coterie::name; see install.cmake.
+#   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
 # coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
 #   `slow` keeps it out of ./dev test --quick.
 find_package(PkgConfig REQUIRED)
@@ -71,11 +71,15 @@ function(coterie_plant_bugs variable)
 endfunction()
 
 function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
   set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
-  file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.cc)
-  file(GLOB tests CONFIGURE_DEPENDS ${dir}/*_test.cc)
-  file(GLOB fuzzers CONFIGURE_DEPENDS ${dir}/*_fuzz.cc)
+  set(glob GLOB)
+  if(MODULE_WITH_SUBFOLDERS)
+    set(glob GLOB_RECURSE)
+  endif()
+  file(${glob} sources CONFIGURE_DEPENDS ${dir}/*.cc)
+  file(${glob} tests CONFIGURE_DEPENDS ${dir}/*_test.cc)
+  file(${glob} fuzzers CONFIGURE_DEPENDS ${dir}/*_fuzz.cc)
   if(tests OR fuzzers)
     list(REMOVE_ITEM sources ${tests} ${fuzzers})
   endif()
@@ -93,7 +97,7 @@ function(coterie_module name)
     add_library(coterie_${name} INTERFACE)
     target_link_libraries(coterie_${name} INTERFACE ${MODULE_USES})
   endif()
-  if(MODULE_DIR MATCHES "^protocol/")
+  if(MODULE_DIR MATCHES "^course/algorithms/")
     set_property(GLOBAL APPEND PROPERTY COTERIE_ALGORITHMS coterie_${name})  # the labs link them all
   endif()
   if(MODULE_PUBLIC_AS)
@@ -105,7 +109,8 @@ function(coterie_module name)
     endif()
     coterie_test(${name}_test SOURCES ${tests} USES coterie_${name} ${MODULE_TEST_USES})
     if(MODULE_RARE_PATHS)
-      target_compile_definitions(${name}_test PRIVATE COTERIE_MODULE_FOLDER="coterie/${MODULE_DIR}")
+      target_compile_definitions(${name}_test PRIVATE COTERIE_MODULE_FOLDER="coterie/${MODULE_DIR}"
+                                 COTERIE_WITH_SUBFOLDERS=$<BOOL:${MODULE_WITH_SUBFOLDERS}>)
       add_test(NAME ${name}.every_rare_path COMMAND ${name}_test --gtest_filter=RarePaths.* --gtest_also_run_disabled_tests)
       set_tests_properties(${name}.every_rare_path PROPERTIES FIXTURES_REQUIRED ${name}_test)
     endif()

@@ -1,13 +1,13 @@
 // Who leads? Five nodes elect the highest that is alive, while leaders die and come back and a cut
 // divides them. Then the price: the messages of one election.
-#include "coterie/protocol/elect/bully.h"
+#include "coterie/course/algorithms/elect/bully.h"
 
 #include <map>
 #include <vector>
 
 #include <fmt/core.h>
 
-#include "coterie/world/sim/message_simulator.h"
+#include "coterie/tools/sim/message_simulator.h"
 
 using namespace coterie;
 using namespace coterie::elect;

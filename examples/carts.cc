@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/protocol/crdt/or_set.h"
-#include "coterie/protocol/crdt/registers.h"
+#include "coterie/course/algorithms/crdt/or_set.h"
+#include "coterie/course/algorithms/crdt/registers.h"
 
 using namespace coterie;
 using namespace coterie::crdt;

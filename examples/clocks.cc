@@ -6,12 +6,12 @@
 
 #include <fmt/core.h>
 
-#include "coterie/protocol/clock/dotted_version.h"
-#include "coterie/protocol/clock/hybrid.h"
-#include "coterie/protocol/clock/lamport.h"
-#include "coterie/protocol/clock/marzullo.h"
-#include "coterie/protocol/clock/offset.h"
-#include "coterie/protocol/clock/vector.h"
+#include "coterie/course/algorithms/clock/dotted_version.h"
+#include "coterie/course/algorithms/clock/hybrid.h"
+#include "coterie/course/algorithms/clock/lamport.h"
+#include "coterie/course/algorithms/clock/marzullo.h"
+#include "coterie/course/algorithms/clock/offset.h"
+#include "coterie/course/algorithms/clock/vector.h"
 
 using namespace coterie;
 using namespace coterie::clock;

@@ -6,10 +6,10 @@
 
 #include <fmt/core.h>
 
-#include "coterie/protocol/detect/group/swim_group.h"
-#include "coterie/protocol/detect/heartbeater.h"
-#include "coterie/protocol/detect/watch.h"
-#include "coterie/world/sim/message_simulator.h"
+#include "coterie/course/algorithms/detect/group/swim_group.h"
+#include "coterie/course/algorithms/detect/heartbeater.h"
+#include "coterie/course/algorithms/detect/watch.h"
+#include "coterie/tools/sim/message_simulator.h"
 
 using namespace coterie;
 using namespace coterie::detect;

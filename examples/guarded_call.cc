@@ -5,8 +5,8 @@
 // know and carries out the old request all the same. The naive client tries three times, after 1 s
 // and 2 s, like all the others. The guarded one is the same machine with its guards on.
 //
-// Uses coterie/protocol/guard alone, in virtual time: no waiting, and the same output every time.
-#include "coterie/protocol/guard/guarded_call.h"
+// Uses coterie/client/guard alone, in virtual time: no waiting, and the same output every time.
+#include "coterie/client/guard/guarded_call.h"
 
 #include <algorithm>
 #include <map>
@@ -15,7 +15,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/protocol/guard/monitor.h"
+#include "coterie/client/guard/monitor.h"
 
 using namespace coterie;
 using namespace coterie::guard;

@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/protocol/replicate/replica.h"
-#include "coterie/world/sim/message_simulator.h"
+#include "coterie/course/algorithms/replicate/replica.h"
+#include "coterie/tools/sim/message_simulator.h"
 
 using namespace coterie;
 using namespace coterie::replicate;

@@ -2,9 +2,9 @@
 // missing, how often a read from too few is stale, and what a cut leaves of the quorums.
 #include <fmt/format.h>
 
-#include "coterie/protocol/quorum/chance.h"
-#include "coterie/protocol/quorum/sizes.h"
-#include "coterie/protocol/quorum/systems.h"
+#include "coterie/course/algorithms/quorum/chance.h"
+#include "coterie/course/algorithms/quorum/sizes.h"
+#include "coterie/course/algorithms/quorum/systems.h"
 
 using namespace coterie;
 using namespace coterie::quorum;

@@ -1,13 +1,13 @@
 // How does a lossy line become a reliable one? Three messages, of which the second is lost, and
 // then ten thousand over a line that loses one in twenty each way.
-#include "coterie/protocol/link/reliable_link.h"
+#include "coterie/course/algorithms/link/reliable_link.h"
 
 #include <string>
 #include <string_view>
 
 #include <fmt/core.h>
 
-#include "coterie/world/sim/message_simulator.h"
+#include "coterie/tools/sim/message_simulator.h"
 
 using namespace coterie;
 using namespace coterie::link;

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/protocol/clock/total_order_multicast.h"
-#include "coterie/world/sim/message_simulator.h"
+#include "coterie/course/algorithms/clock/total_order_multicast.h"
+#include "coterie/tools/sim/message_simulator.h"
 
 using namespace coterie;
 

@@ -9,8 +9,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/node/node.h"
-#include "coterie/world/sim/simulation.h"
+#include "coterie/server/node/node.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/tools/sim/simulation.h"
 
 namespace coterie::bench {
 namespace {

@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #include "coterie/base/random.h"
-#include "coterie/checker/check_history.h"
+#include "coterie/tools/checker/check_history.h"
 
 namespace {
 

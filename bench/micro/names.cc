@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <sys/resource.h>
 
-#include "coterie/store/state/name_limits.h"
+#include "coterie/server/state/data/name_limits.h"
 
 namespace coterie::state {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "bench/micro/simulator_cases.h"
 #include "coterie/base/assert.h"
-#include "coterie/world/sim/simulation.h"
+#include "coterie/tools/sim/simulation.h"
 
 namespace coterie::bench {
 

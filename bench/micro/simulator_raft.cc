@@ -5,7 +5,7 @@
 
 #include "bench/micro/simulator_cases.h"
 #include "coterie/base/assert.h"
-#include "coterie/protocol/raft/cluster/raft_cluster.h"
+#include "coterie/tools/raft_cluster/raft_cluster.h"
 
 namespace coterie::bench {
 

@@ -23,7 +23,7 @@ namespace coterie {
 
 enum class EntryKind : uint16_t {
   leader_start = 0,  // no body: a new leader's first entry (Ongaro & Ousterhout 2014, section 8)
-  commands = 1,      // body: a batch of commands, store/state/batch.h
+  commands = 1,      // body: a batch of commands, server/state/format/batch.h
   membership = 2,    // body: wire form of raft::Membership
   stamp = 3,         // no body: moves log time on an idle cluster, so that deadlines fall due
   level_raised = 4,  // no body: the first entry of its feature level

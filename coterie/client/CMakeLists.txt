@@ -1,3 +1,3 @@
-# For programs that ask nodes and wait for their answers.
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
-coterie_module(remote DIR client PUBLIC_AS client USES coterie_resp Boost::json)
+# For programs that send requests to nodes: the connection, and retries, backoff and circuit breakers.
+coterie_module(client DIR client PUBLIC_AS client USES coterie_resp Boost::json)
+coterie_module(guard DIR client/guard RARE_PATHS PUBLIC_AS guard USES coterie_base TEST_USES rapidcheck)

@@ -2,9 +2,9 @@
 // simulated nodes, from the bytes of a request to those of its reply.
 #include <gtest/gtest.h>
 
-#include "coterie/node/node.h"
-#include "coterie/server/client/test_client.h"
-#include "coterie/world/sim/simulation.h"
+#include "coterie/server/connection/test_client.h"
+#include "coterie/server/node/node.h"
+#include "coterie/tools/sim/simulation.h"
 
 namespace {
 struct Allocated {

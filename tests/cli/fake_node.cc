@@ -14,9 +14,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "coterie/process/loopback.h"
+#include "coterie/server/net/address.h"
 #include "coterie/server/resp/request_parser.h"
-#include "coterie/world/net/address.h"
+#include "coterie/tools/process/loopback.h"
 
 namespace {
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/world/net/net_world.h"
+#include "coterie/server/net/net_world.h"
 #include "tests/conformance/world_fixture.h"
 
 namespace coterie::conformance {

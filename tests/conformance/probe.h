@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/world/world.h"
+#include "coterie/server/world/world.h"
 #include "tests/conformance/world_fixture.h"
 
 namespace coterie::conformance {

@@ -1,5 +1,5 @@
 // The simulator under the conformance suite: a healthy network, on virtual time.
-#include "coterie/world/sim/simulation.h"
+#include "coterie/tools/sim/simulation.h"
 #include "tests/conformance/world_fixture.h"
 
 namespace coterie::conformance {

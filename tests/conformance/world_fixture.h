@@ -21,7 +21,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
-#include "coterie/world/world.h"
+#include "coterie/server/world/world.h"
 
 namespace coterie::conformance {
 

@@ -1,4 +1,4 @@
-# `coterie exercise` with real programs: the solutions in exercises/, and those in nodes/.
+# `coterie exercise` with real programs: the solutions in coterie/course/exercises/, and those in nodes/.
 if(NOT COTERIE_LABS)
   return()
 endif()

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 NODES = pathlib.Path(__file__).resolve().parent / "nodes"
-EXERCISES = NODES.parents[2] / "exercises"
+EXERCISES = NODES.parents[2] / "coterie/course/exercises"
 BUILD = pathlib.Path(os.environ["COTERIE_BUILD"]).resolve()
 PYTHON = "/usr/bin/python3 -S"
 

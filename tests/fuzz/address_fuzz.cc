@@ -4,8 +4,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/client/redis_url.h"
-#include "coterie/torture/target.h"
-#include "coterie/world/net/address.h"
+#include "coterie/server/net/address.h"
+#include "coterie/tools/torture/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;

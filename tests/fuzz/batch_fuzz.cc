@@ -4,9 +4,9 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
-#include "coterie/store/state/batch.h"
-#include "coterie/store/state/state.h"
-#include "coterie/store/state/transaction.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/state.h"
 
 namespace {
 

@@ -7,9 +7,9 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/random.h"
-#include "coterie/node/wire.h"
-#include "coterie/protocol/raft/message.h"
-#include "coterie/world/frame.h"
+#include "coterie/server/node/wire.h"
+#include "coterie/server/raft/message.h"
+#include "coterie/server/world/frame.h"
 
 namespace {
 

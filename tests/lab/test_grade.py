@@ -1,4 +1,4 @@
-"""Homework is marked by what each student's own run measured (labs/grade.py), however its file was saved.
+"""Homework is marked by what each student's own run measured (coterie/course/labs/grade.py), however its file was saved.
 
     test_grade.py COTERIE GRADE
 """

@@ -3,8 +3,8 @@
 #include <fstream>
 #include <string>
 
-#include "coterie/lab/execute.h"
-#include "coterie/lab/page/course.h"
+#include "coterie/course/lab_runner/execute.h"
+#include "coterie/course/lab_runner/page/course.h"
 #include "tests/lab_page/sample_lab.h"
 
 namespace coterie::lab {
@@ -23,7 +23,7 @@ int draw(const std::string& folder) {
   Setup setup = standard_setup(lab);
   PageInput input = run_for_page(lab, setup);
   input.readme = sample_readme();
-  const Documents documents{{"labs/08-lost-update/README.md", ""}};
+  const Documents documents{{"coterie/course/labs/08-lost-update/README.md", ""}};
   input.course = {&documents, "Messages", {lab.name, lab.question, 45, "easy"}};
   input.next = {"broken.html", "The same, broken on purpose"};
   write(folder + "/lossy-line.html", lab_page(input));

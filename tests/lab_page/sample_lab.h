@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "coterie/lab/lab.h"
+#include "coterie/course/lab_runner/lab.h"
 
 namespace coterie::lab {
 

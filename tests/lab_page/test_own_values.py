@@ -1,6 +1,6 @@
 """The labs as WebAssembly in headless Chromium: they give the same bytes as the native code, and the form does what a reader expects.
 
-    test_own_values.py FOLDER NATIVE     the folder of `coterie lab all --html`; labs/browser/main.cc, compiled for this machine
+    test_own_values.py FOLDER NATIVE     the folder of `coterie lab all --html`; coterie/course/labs/browser/main.cc, compiled for this machine
 """
 
 import functools
@@ -18,7 +18,7 @@ import unittest
 
 from check_pages import CONTRAST, FAULTS, NARROW, WIDE, Browser
 
-RUNNER = pathlib.Path(__file__).parents[2] / "coterie/lab/page/browser/wasm.js"
+RUNNER = pathlib.Path(__file__).parents[2] / "coterie/course/lab_runner/page/browser/wasm.js"
 STATUS = "document.getElementById('own-status').textContent"
 
 
@@ -71,7 +71,7 @@ class OwnValues(unittest.TestCase):
         self.assertEqual(self.page.complaints(), [], "the program is loaded before it is needed")
         self.assertIn("Done", self.submit({"copies": "4", "--seed": "4711"}))
         self.assertEqual(self.text(".command"), "coterie lab run replication --set copies=4 --seed 4711")
-        self.assertIn("82.30", self.text("[data-part=rows]"))  # as in labs/README.md
+        self.assertIn("82.30", self.text("[data-part=rows]"))  # as in coterie/course/labs/README.md
         self.assertEqual((self.page.run(f"{FAULTS}({NARROW[0]})"), self.page.run(CONTRAST)), ({}, []))
 
         self.open(fragment=self.page.run("location.hash"))

@@ -1,1 +1,1 @@
-coterie_test(limits_test SOURCES limits_test.cc USES coterie_server coterie_cli)
+coterie_test(limits_test SOURCES limits_test.cc USES coterie_serve coterie_cli)

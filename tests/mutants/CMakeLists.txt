@@ -3,7 +3,7 @@
 function(library_with_bugs name)
   set(with_bugs)
   foreach(folder ${ARGN})
-    file(GLOB sources RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/${folder}/*.cc)
+    file(GLOB_RECURSE sources RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/coterie/${folder}/*.cc)
     list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
     foreach(source ${sources})
       file(STRINGS ${CMAKE_SOURCE_DIR}/${source} bugs REGEX COTERIE_MUTANT LIMIT_COUNT 1)
@@ -18,12 +18,12 @@ function(library_with_bugs name)
   coterie_precompile(${name})
 endfunction()
 
-library_with_bugs(raft_with_bugs base protocol/raft)
+library_with_bugs(raft_with_bugs base server/raft)
 target_link_libraries(raft_with_bugs PUBLIC coterie_raft_cluster)
 coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc USES raft_with_bugs)
 
 # The same for whole clusters.
-library_with_bugs(node_with_bugs world store/log store/state node server/client)
+library_with_bugs(node_with_bugs server/world server/log server/state server/node server/connection)
 target_sources(node_with_bugs PRIVATE hunt.cc)
 target_link_libraries(node_with_bugs PUBLIC coterie_trial)
 set(all_bugs raft_with_bugs node_with_bugs)

@@ -19,8 +19,8 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
-#include "coterie/trial/mutants.h"
-#include "coterie/trial/trial.h"
+#include "coterie/tools/trial/mutants.h"
+#include "coterie/tools/trial/trial.h"
 #include "tests/sim/chosen_seeds.h"
 
 namespace coterie::trial {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/trial/plan.h"
+#include "coterie/tools/trial/plan.h"
 
 namespace coterie::trial {
 
@@ -18,7 +18,7 @@ struct Found {
   uint64_t seed = 0;
   uint32_t nodes = 0;
   std::string failure;   // failure_word(), or "assertion", "endless"
-  bool promise = false;  // of Failure::invariant: a promise was broken (trial/promises.h)
+  bool promise = false;  // of Failure::invariant: a promise was broken (tools/trial/promises.h)
   std::string reason;    // one line
   double virtual_seconds = 0;
 };

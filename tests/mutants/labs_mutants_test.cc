@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/lab/execute.h"
-#include "labs/all.h"
+#include "coterie/course/lab_runner/execute.h"
+#include "coterie/course/labs/all.h"
 
 namespace coterie::labs {
 namespace {

@@ -25,9 +25,9 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
-#include "coterie/trial/mutants.h"
-#include "coterie/trial/scenario.h"
-#include "coterie/trial/shrink.h"
+#include "coterie/tools/trial/mutants.h"
+#include "coterie/tools/trial/scenario.h"
+#include "coterie/tools/trial/shrink.h"
 #include "tests/mutants/hunt.h"
 #include "tests/sim/chosen_seeds.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/protocol/raft/cluster/raft_chaos.h"
+#include "coterie/tools/raft_cluster/raft_chaos.h"
 
 namespace coterie::raft {
 namespace {

@@ -12,9 +12,9 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
-#include "coterie/trial/mutants.h"
-#include "coterie/trial/scenario.h"
-#include "coterie/trial/trial.h"
+#include "coterie/tools/trial/mutants.h"
+#include "coterie/tools/trial/scenario.h"
+#include "coterie/tools/trial/trial.h"
 #include "tests/mutants/hunt.h"
 #include "tests/sim/chosen_seeds.h"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # libraries_test.sh find|fetch BUILD SOURCE WORK: somebody else's project (stranger/) uses Coterie's libraries and runs its examples.
+# Then the project and the examples of the release 18bf11b do the same, unchanged, if the checkout has that commit.
 # find: installed into a prefix, whose headers are complete. fetch: from a git repository, as a part of the project.
 set -euo pipefail
 way=$1 build=$2 source=$3 work=$4
@@ -25,9 +26,21 @@ else
   way_there=(-DCOTERIE_REPOSITORY="file://$work/repository")
   programs="quorums total_order" tests='^(quorums|total_order)$'  # few libraries: they are compiled for them
 fi
-cmake -S "$work/project" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug "-DEXAMPLES=$(printf '%s;' "$work"/examples/*.cc)" \
-  "${way_there[@]}" >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; exit 1; }
-# shellcheck disable=SC2086
-cmake --build "$work/build" --target $programs >"$work/build.log" 2>&1 || { tail -40 "$work/build.log"; exit 1; }
-ctest --test-dir "$work/build" --output-on-failure --no-tests=error -R "$tests"
+
+build_and_run() {
+  cmake -S "$work/project" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug "-DEXAMPLES=$(printf '%s;' "$work"/examples/*.cc)" \
+    "${way_there[@]}" >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; exit 1; }
+  # shellcheck disable=SC2086
+  cmake --build "$work/build" --target $programs >"$work/build.log" 2>&1 || { tail -40 "$work/build.log"; exit 1; }
+  ctest --test-dir "$work/build" --output-on-failure --no-tests=error -R "$tests"
+}
+build_and_run
+
+if git -C "$source" cat-file -e 18bf11b 2>/dev/null; then
+  git -C "$source" archive 18bf11b:examples | tar -xm -C "$work/examples"
+  git -C "$source" archive 18bf11b:tests/package/stranger | tar -xm -C "$work/project"
+  build_and_run
+else
+  echo "No history in this checkout: the examples of 18bf11b are not tried"
+fi
 rm -rf "$work"

@@ -4,9 +4,9 @@
 #include <fstream>
 #include <string>
 
-#include "coterie/picture/space_time_html.h"
-#include "coterie/picture/space_time_part.h"
-#include "coterie/picture/test_run.h"
+#include "coterie/tools/picture/space_time_html.h"
+#include "coterie/tools/picture/space_time_part.h"
+#include "coterie/tools/picture/test_run.h"
 #include "tests/picture/small_run.h"
 
 namespace coterie::picture {

@@ -1,9 +1,9 @@
-// Writes a page with every plot of coterie/picture/plot/test_plots.h as a page of the labs has
+// Writes a page with every plot of coterie/tools/picture/plot/test_plots.h as a page of the labs has
 // them, for test_plots.py:   draw_plots PATH
 #include <fstream>
 
-#include "coterie/picture/plot/svg.h"
-#include "coterie/picture/plot/test_plots.h"
+#include "coterie/tools/picture/plot/svg.h"
+#include "coterie/tools/picture/plot/test_plots.h"
 
 int main(int count, char** arguments) {
   using namespace coterie::picture;

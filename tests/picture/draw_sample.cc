@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/picture/space_time_html.h"
-#include "coterie/picture/text.h"
+#include "coterie/tools/picture/space_time_html.h"
+#include "coterie/tools/picture/text.h"
 #include "tests/picture/sample_run.h"
 
 namespace coterie::picture {

@@ -10,9 +10,9 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/resp/value.h"
-#include "coterie/trial/recording.h"
-#include "coterie/trial/served_node.h"
-#include "coterie/world/sim/simulation.h"
+#include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/recording.h"
+#include "coterie/tools/trial/served_node.h"
 
 namespace coterie::picture {
 

@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-#include "coterie/picture/run.h"
+#include "coterie/tools/picture/run.h"
 
 namespace coterie::picture {
 

@@ -3,7 +3,7 @@
 // It has lanes, messages, one crash and a few remarks; no disks, clocks, clients or verdict.
 #pragma once
 
-#include "coterie/picture/run.h"
+#include "coterie/tools/picture/run.h"
 
 namespace coterie::picture {
 

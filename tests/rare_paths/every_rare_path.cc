@@ -1,6 +1,6 @@
 // The rare paths of a module are marked (base/coverage_mark.h); after all of its tests each has
 // been taken, or it is not known to work. Linked into the test programs of the modules that say
-// RARE_PATHS, with COTERIE_MODULE_FOLDER.
+// RARE_PATHS, with COTERIE_MODULE_FOLDER and COTERIE_WITH_SUBFOLDERS.
 //
 // A run of all tests checks that at its end. ctest runs each test in a process of its own: such a
 // process writes the marks that it reached into a file beside the program, and the test RarePaths,
@@ -24,12 +24,17 @@ using ::testing::TestInfo;
 using ::testing::UnitTest;
 using Marks = std::set<std::string>;
 
+bool is_in_module(std::string_view file) {
+  if (COTERIE_WITH_SUBFOLDERS) return file.find(COTERIE_MODULE_FOLDER "/") != file.npos;
+  return file.substr(0, file.rfind('/')).ends_with(COTERIE_MODULE_FOLDER);
+}
+
 // The module's marks that this process has passed at least so often.
 Marks marks_passed(uint64_t times) {
   Marks marks;
   for (const CoverageMark& site : coverage_marks()) {
     const std::string_view file = site.file;
-    if (file.substr(0, file.rfind('/')).ends_with(COTERIE_MODULE_FOLDER) && *site.count >= times)
+    if (is_in_module(file) && *site.count >= times)
       marks.insert(fmt::format("{} ({}:{})", site.name, file, site.line));
   }
   return marks;

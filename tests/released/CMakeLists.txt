@@ -16,6 +16,8 @@ file(GLOB programs CONFIGURE_DEPENDS f364169/examples/*.cc)
 foreach(program ${programs})
   get_filename_component(name ${program} NAME_WE)
   add_executable(released_${name} ${program})
+  target_include_directories(released_${name} PRIVATE ${COTERIE_FORWARDING_HEADERS})
+  coterie_precompile(released_${name})
   target_link_libraries(released_${name} PRIVATE coterie_sim coterie_clock coterie_quorum coterie_detect coterie_elect coterie_replicate
                         coterie_crdt coterie_guard coterie_link)
   add_test(NAME released.example.${name} COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:released_${name}>

@@ -10,8 +10,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/node/snapshots.h"
-#include "coterie/store/log/recovery.h"
+#include "coterie/server/log/recovery.h"
+#include "coterie/server/node/snapshots.h"
 
 using namespace coterie;
 

@@ -1,5 +1,5 @@
 // Runs the seeds of tests/sim/seeds.txt, or chooses them anew: of many seeds the few that come to
-// as many situations (trial/situations.h) as all of them, each situation twice where it can be had,
+// as many situations (tools/trial/situations.h) as all of them, each situation twice where it can be had,
 // since a change in the code moves what a seed comes to.
 //
 //   chosen_seeds                    runs them; fails for a failing run, and for a list that has
@@ -18,7 +18,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/test_paths.h"
-#include "coterie/trial/trial.h"
+#include "coterie/tools/trial/trial.h"
 
 namespace coterie::trial {
 namespace {

@@ -2,9 +2,9 @@
 // compiled it. See determinism_test.sh.
 #include <cstdio>
 
-#include "coterie/lab/execute.h"
-#include "coterie/lab/export.h"
-#include "labs/all.h"
+#include "coterie/course/lab_runner/execute.h"
+#include "coterie/course/lab_runner/export.h"
+#include "coterie/course/labs/all.h"
 
 int main() {
   using namespace coterie;

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/trial/plan.h"
-#include "coterie/trial/trial.h"
+#include "coterie/tools/trial/plan.h"
+#include "coterie/tools/trial/trial.h"
 
 int main(int count, char** words) {
   if (count != 4) {

@@ -54,9 +54,10 @@ Targets targets_in(const std::vector<SourceFile>& tree) {
          end = file.path.rfind('/', end - 1))
       targets.paths.insert(file.path.substr(0, end));
     const std::vector<std::string> folders = split(file.path, '/');
-    if (folders.size() > 2 && folders[0] == "labs" && folders[1].size() > 3) {
-      Targets::Lab& lab = targets.labs[folders[1].substr(3)];  // without "03-"
-      lab.folder = "labs/" + folders[1];
+    if (file.path.starts_with("coterie/course/labs/") && folders.size() > 4 &&
+        folders[3].size() > 3) {
+      Targets::Lab& lab = targets.labs[folders[3].substr(3)];  // without "03-"
+      lab.folder = "coterie/course/labs/" + folders[3];
       if (file.is_cpp()) read_lab_rows(file, lab.rows);
     }
     for (const std::string& line : file.lines) {

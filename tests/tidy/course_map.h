@@ -1,7 +1,7 @@
 // The map of the course: where in this project each row of the course texts lives, or that it is
 // not there yet. Its data are a table, a line for each row:
 //
-//   R36 <tab> Smith <tab> a store whose ... <tab> lab:cap coterie/protocol/replicate <tab>
+//   R36 <tab> Smith <tab> a store whose ... <tab> lab:cap coterie/course/algorithms/replicate <tab>
 //
 // with what is still missing, if anything, in the last column. Where a row lives is a lab
 // (lab:NAME), a command (command:NAME), a subcommand of the program (cli:NAME) or a path. `#`
@@ -19,7 +19,7 @@
 
 namespace coterie::tidy {
 
-inline constexpr std::string_view course_data = "labs/course-map.tsv";
+inline constexpr std::string_view course_data = "coterie/course/labs/course-map.tsv";
 inline constexpr size_t course_rows = 153;
 
 // Rows that are left out or not in order, other gaps, references that lead nowhere, and labs and map that do

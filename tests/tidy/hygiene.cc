@@ -24,7 +24,7 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 // Tests of whole nodes and of sockets; elsewhere an address is but a text.
 bool opens_sockets(std::string_view path) {
   return path.starts_with("tests/e2e/") || path.starts_with("tests/conformance/") ||
-         (path.starts_with("coterie/world/net/") && path.ends_with("_test.cc"));
+         (path.starts_with("coterie/server/net/") && path.ends_with("_test.cc"));
 }
 
 // `127.0.0.1:7379`, `localhost:7379`, `port=7379`; port 0 lets the system choose.
@@ -104,7 +104,7 @@ std::vector<Finding> check_built(const std::vector<SourceFile>& tree,
   std::vector<Finding> findings;
   for (const SourceFile& file : tree) {
     if (!file.path.ends_with(".cc") || file.path.ends_with("_fuzz.cc")) continue;
-    if (file.path.starts_with("labs/browser/")) continue;  // a project of its own
+    if (file.path.starts_with("coterie/course/labs/browser/")) continue;  // a project of its own
     if (compile_commands.find("/" + file.path + "\"") != std::string_view::npos) continue;
     findings.push_back(
         {file.path, 0, "no target builds it: name it in a CMakeLists.txt, or remove it"});

@@ -38,16 +38,30 @@ bool reaches(const Layers& layers, const std::string& from, const std::string& t
   });
 }
 
-// What is wrong with `served` and `studied`; empty when all is well.
-std::string check_algorithms(const Layers& layers) {
+// The modules that a word stands for. "a/*" is a and those below it that are listed so far.
+std::set<std::string> named_by(const std::string& word, const Layers& layers) {
+  if (!word.ends_with("/*")) return {word};
+  const std::string folder = word.substr(0, word.size() - 1);
+  std::set<std::string> modules{word.substr(0, word.size() - 2)};
   for (const std::string& module : layers.order) {
-    const bool algorithm = module.starts_with("protocol/");
-    if (algorithm != (layers.served.contains(module) || layers.studied.contains(module)))
-      return module + (algorithm ? " is neither `served` nor `studied`" : " is no algorithm");
+    if (module.starts_with(folder) && !module.ends_with("/testing")) modules.insert(module);
   }
-  for (const std::string& module : layers.studied) {
-    if (reaches(layers, "server", module))
-      return "the server uses " + module + ", which is studied";
+  return modules;
+}
+
+// The place of a module's first folder among the parts; past the end for all other folders.
+ptrdiff_t part_of(std::string_view module) {
+  constexpr std::string_view parts[] = {"base", "server", "client", "tools", "course"};
+  return std::ranges::find(parts, module.substr(0, module.find('/'))) - parts;
+}
+
+// A dependency on a later part; empty when there is none.
+std::string check_parts(const Layers& layers) {
+  for (const auto& [module, used] : layers.uses) {
+    for (const std::string& other : used) {
+      if (other != everything && part_of(other) > part_of(module))
+        return fmt::format("{} uses {}, which belongs to a later part", module, other);
+    }
   }
   return "";
 }
@@ -98,13 +112,7 @@ Result<Layers> parse_layers(std::string_view content) {
                   fmt::format("LAYERS: expected `module <- modules`, got `{}`", line));
     }
     std::set<std::string> used;
-    for (std::string word; words >> word;) {
-      if (word == "served" || word == "studied") {
-        (word == "served" ? layers.served : layers.studied).insert(module);
-      } else {
-        used.insert(word);
-      }
-    }
+    for (std::string word; words >> word;) used.merge(named_by(word, layers));
     if (module == "*_test") {
       layers.tests_use = used;
       continue;
@@ -125,7 +133,7 @@ Result<Layers> parse_layers(std::string_view content) {
   if (levels_of(layers).empty() && !layers.order.empty()) {
     return fail(Fault::invalid, "LAYERS: the dependencies form a circle");
   }
-  if (const std::string wrong = check_algorithms(layers); !wrong.empty())
+  if (const std::string wrong = check_parts(layers); !wrong.empty())
     return fail(Fault::invalid, "LAYERS: " + wrong);
   return layers;
 }
@@ -134,7 +142,8 @@ std::vector<Finding> check_includes(const Layers& layers, const std::vector<Sour
   std::vector<Finding> findings;
   const std::set<std::string> tests = test_code(tree);
   for (const SourceFile& file : tree) {
-    if (!file.is_cpp()) continue;
+    // The examples of a release use its include paths.
+    if (!file.is_cpp() || file.path.starts_with("tests/released/f364169/")) continue;
     const std::string module = layers.module_of(file.path);
     if (module.empty()) {
       findings.push_back(

@@ -1,6 +1,7 @@
 // The modules and dependencies of coterie/LAYERS: which module may include from which. A line of
-// the file is `module <- module module`, and for an algorithm one more word, `served` or `studied`;
-// `*` stands for every module; the line of `*_test` names what the tests that sit beside the code
+// the file is `module <- module module`;
+// `*` stands for every module, `a/*` for a and those below it except a/testing;
+// the line of `*_test` names what the tests that sit beside the code
 // may enter besides.
 #pragma once
 
@@ -19,10 +20,9 @@ struct Layers {
   std::vector<std::string> order;                     // as the file has them
   std::map<std::string, std::set<std::string>> uses;  // module -> modules it may enter; {"*"}: all
   std::set<std::string> tests_use;
-  std::set<std::string> served, studied;  // of the modules below protocol/
 
   // The module a path lies in, the innermost that is listed; empty if none.
-  // "coterie/world/sim/disk.cc" -> "world/sim"
+  // "coterie/tools/sim/disk.cc" -> "tools/sim"
   std::string module_of(std::string_view path) const;
   bool allows(const std::string& from, const std::string& to) const;
   // Modules from which no chain of dependencies is needed: 0 for those that use none, else one more
@@ -33,7 +33,7 @@ struct Layers {
 };
 
 // Refuses a module that is listed twice or uses an unlisted one, dependencies that form a circle,
-// an algorithm that is neither served nor studied, and a way from the server to a studied one.
+// and a dependency on a later part of the project (base, server, client, tools, course).
 Result<Layers> parse_layers(std::string_view content);
 
 // Includes that go against the dependencies, and sources below coterie/ that lie in no module.

@@ -10,22 +10,30 @@ namespace coterie::tidy {
 namespace {
 
 // What must give the same result in every run: a machine is told the time and owns its chance.
-constexpr std::string_view machines = "coterie/base/ coterie/protocol/ coterie/store/state/";
-// What runs in both worlds: it sees the surroundings through world/world.h.
+constexpr std::string_view machines =
+    "coterie/base/ coterie/server/raft/ coterie/server/log_time/ coterie/server/state/ "
+    "coterie/client/guard/ coterie/tools/raft_cluster/ coterie/tools/encoding/ "
+    "coterie/course/algorithms/";
+// What runs in both worlds: it sees the surroundings through server/world/world.h.
 constexpr std::string_view both_worlds =
-    "coterie/base/ coterie/protocol/ coterie/store/ coterie/world/ coterie/node/ "
-    "coterie/server/resp/ "
-    "coterie/server/client/ coterie/trial/";
+    "coterie/base/ coterie/server/raft/ coterie/server/log_time/ coterie/server/log/ "
+    "coterie/server/script/ coterie/server/state/ coterie/server/world/ "
+    "coterie/server/node/ coterie/server/resp/ coterie/server/connection/ coterie/client/guard/ "
+    "coterie/tools/sim/ coterie/tools/raft_cluster/ coterie/tools/encoding/ coterie/tools/trial/ "
+    "coterie/course/algorithms/";
 // Where the machine's own sockets, threads and clocks are used.
 constexpr std::string_view surroundings =
-    "coterie/world/net/ coterie/server/ coterie/client/ cli/ tests/ bench/";
+    "coterie/server/net/ coterie/server/serve/ coterie/server/http/ "
+    "coterie/client/redis_link cli/ tests/ bench/";
 // Memory that waits to be freed belongs to the thread, as the counts of references, the heap of
 // scripts and the allowance for one step of a digest do; no result depends on it.
 constexpr std::string_view thread_memory =
-    "coterie/world/net/ coterie/server/ coterie/client/ cli/ tests/ bench/ coterie/base/payload.cc "
-    "coterie/store/state/reclaim.cc coterie/store/script/interpreter.cc coterie/store/script/run.h "
-    "coterie/store/state/tree_digest.h";
-constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/ labs/";
+    "coterie/server/net/ coterie/server/serve/ coterie/server/http/ "
+    "coterie/client/redis_link cli/ tests/ bench/ "
+    "coterie/base/payload.cc coterie/server/state/containers/reclaim.cc "
+    "coterie/server/script/interpreter.cc coterie/server/script/run.h "
+    "coterie/server/state/containers/tree_digest.h";
+constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name
 
@@ -43,17 +51,17 @@ constexpr std::string_view use_random =
 constexpr std::string_view use_now = "take `Now` as an argument";
 constexpr std::string_view use_portable =
     "use portable_log, portable_exp, portable_pow (base/random.h)";
-constexpr std::string_view use_world = "ask the world (world/world.h)";
+constexpr std::string_view use_world = "ask the world (server/world/world.h)";
 constexpr std::string_view use_one_thread =
-    "a world is confined to one thread; threads belong to world/net";
+    "a world is confined to one thread; threads belong to server/net";
 constexpr std::string_view use_ordered =
     "its order differs between runs and libraries: std::map, or a table by hash";
-constexpr std::string_view use_links = "network code belongs into world/net and the server's glue";
+constexpr std::string_view use_links = "network code belongs into server/net and the server's glue";
 constexpr std::string_view use_callbacks =
     "g++ 12 miscompiles coroutines: use callbacks or boost::asio::spawn";
 
 const Rule rules[] = {
-    {whole_project, "coterie/world/net/", true, Match::word, "std::random_device", use_random},
+    {whole_project, "coterie/server/net/", true, Match::word, "std::random_device", use_random},
     {whole_project, "", true, Match::word, "std::mt19937", use_random},
     {whole_project, "", true, Match::word, "std::mt19937_64", use_random},
     {whole_project, "", true, Match::word, "std::uniform_int_distribution", use_random},

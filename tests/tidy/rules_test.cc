@@ -108,7 +108,14 @@ TEST(Layers, RefusesWhatMakesNoSense) {
   EXPECT_THAT(parse_layers("a <- b\nb <- a\n").error().message, HasSubstr("circle"));
   EXPECT_THAT(parse_layers("a <- b\n").error().message, HasSubstr("not listed"));
   EXPECT_THAT(parse_layers("a <-\na <-\n").error().message, HasSubstr("twice"));
+  EXPECT_THAT(parse_layers("tools/a <-\nserver/b <- tools/a\n").error().message,
+              HasSubstr("later part"));
   EXPECT_THAT(parse_layers("a b\n").error().message, HasSubstr("expected"));
+}
+
+TEST(Layers, AFolderStandsForItsModulesExceptTestSupport) {
+  const Layers project = parse_layers("a/x <-\na/testing <-\na <-\nab <-\nb <- a/*\n").value();
+  EXPECT_THAT(project.uses.at("b"), ElementsAre("a", "a/x"));
 }
 
 TEST(Layers, LevelsAndTheDependenciesWorthDrawing) {
@@ -178,9 +185,9 @@ TEST(Lengths, AFileHasALimit) {
 TEST(Names, AreForbiddenByModuleWithTheirReplacement) {
   const std::string text = "int a = std::random_device{}();\n";
   EXPECT_THAT(
-      texts(check_names({make_file("coterie/protocol/raft/a.cc", text)})),
+      texts(check_names({make_file("coterie/server/raft/a.cc", text)})),
       ElementsAre(HasSubstr("a.cc:1: std::random_device is forbidden here: use coterie::Random")));
-  EXPECT_THAT(check_names({make_file("coterie/world/net/a.cc", text)}), IsEmpty());
+  EXPECT_THAT(check_names({make_file("coterie/server/net/a.cc", text)}), IsEmpty());
 }
 
 TEST(Names, EachOfThemIsFound) {
@@ -209,8 +216,9 @@ TEST(Names, EachOfThemIsFound) {
                                                        "#include <filesystem>",
                                                        "std::ifstream in;"};
   for (const std::string& line : forbidden_in_machines) {
-    EXPECT_EQ(check_names({make_file("coterie/store/state/a.cc", line + "\n")}).size(), 1u) << line;
-    EXPECT_THAT(check_names({make_file("coterie/store/state/a.cc", "// " + line + "\n")}),
+    EXPECT_EQ(check_names({make_file("coterie/server/state/a.cc", line + "\n")}).size(), 1u)
+        << line;
+    EXPECT_THAT(check_names({make_file("coterie/server/state/a.cc", "// " + line + "\n")}),
                 IsEmpty())
         << line;
   }
@@ -218,19 +226,19 @@ TEST(Names, EachOfThemIsFound) {
 
 TEST(Names, MembersAndLongerNamesAreNotThem) {
   EXPECT_THAT(
-      check_names({make_file("coterie/store/state/a.cc",
+      check_names({make_file("coterie/server/state/a.cc",
                              "log.time(1); strand(x); wall->time(2); state.log_time(1);\n")}),
       IsEmpty());
 }
 
 TEST(Names, TheInnerModuleDecides) {
   const std::string asio = "boost::asio::io_context loop;\n";
-  EXPECT_THAT(check_names({make_file("coterie/server/listener.cc", asio)}), IsEmpty());
+  EXPECT_THAT(check_names({make_file("coterie/server/serve/listener.cc", asio)}), IsEmpty());
   EXPECT_EQ(check_names({make_file("coterie/server/resp/a.cc", asio)}).size(), 1u);
-  EXPECT_EQ(
-      check_names({make_file("coterie/server/listener.cc", "boost::beast::http::request r;\n")})
-          .size(),
-      1u);
+  EXPECT_EQ(check_names(
+                {make_file("coterie/server/serve/listener.cc", "boost::beast::http::request r;\n")})
+                .size(),
+            1u);
   EXPECT_THAT(
       check_names({make_file("coterie/server/http/a.cc", "boost::beast::http::request r;\n")}),
       IsEmpty());
@@ -311,15 +319,17 @@ Tree small_course(const std::string& first, const std::string& second, const std
                     "row\ttext\tsubject\n# Clocks\n" + first + "\n" + second + "\n" + third + "\n"),
           make_file("docs/commands.md", "| `SET key value` | Sets it. | write |\n"),
           make_file("cli/dispatch.cc", "    {\"sim\", sim, \"simulates\"},\n"),
-          make_file("labs/09-clocks/clocks.cc", "  lab.rows = {\"R1\",\n              \"R9\"};\n")};
+          make_file("coterie/course/labs/09-clocks/clocks.cc",
+                    "  lab.rows = {\"R1\",\n              \"R9\"};\n")};
 }
 
 TEST(CourseMap, LeadsToWhatIsThere) {
-  const Tree course = small_course("R1\tS0 1\tskew\tlab:clocks labs/09-clocks",
+  const Tree course = small_course("R1\tS0 1\tskew\tlab:clocks coterie/course/labs/09-clocks",
                                    "R2\tS1\torder\tcommand:SET cli:sim\tserver: proof",
                                    "R3\tS1\tleap\t\tdatabase: all");
   EXPECT_THAT(texts(check_course_map(course, 3)),
-              ElementsAre(HasSubstr("labs/09-clocks names R9, where there is no lab:clocks")));
+              ElementsAre(HasSubstr(
+                  "coterie/course/labs/09-clocks names R9, where there is no lab:clocks")));
 }
 
 TEST(CourseMap, AGapIsTheServersOrADatabases) {
@@ -338,10 +348,11 @@ TEST(CourseMap, WhatLeadsNowhereIsFound) {
       ElementsAre(HasSubstr(":3: there is no lab:locks"), HasSubstr(":3: there is no cli:simulate"),
                   HasSubstr(":3: there is no command:SE"), HasSubstr(":3: there is no docs/ref"),
                   HasSubstr(":4: R3 where R2 belongs"),
-                  HasSubstr(":4: labs/09-clocks does not name R3"),
+                  HasSubstr(":4: coterie/course/labs/09-clocks does not name R3"),
                   HasSubstr(":5: a row without its text"), HasSubstr(":5: R3 has a gap"),
-                  HasSubstr("3 rows of 4"), HasSubstr("labs/09-clocks names R1, where"),
-                  HasSubstr("labs/09-clocks names R9, where")));
+                  HasSubstr("3 rows of 4"),
+                  HasSubstr("coterie/course/labs/09-clocks names R1, where"),
+                  HasSubstr("coterie/course/labs/09-clocks names R9, where")));
 }
 
 TEST(TestCode, IsWhatOnlyTestsReach) {

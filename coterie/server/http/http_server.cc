@@ -10,8 +10,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/world/net/send_queue.h"
-#include "coterie/world/net/tcp_listener.h"
+#include "coterie/server/net/send_queue.h"
+#include "coterie/server/net/tcp_listener.h"
 
 namespace coterie::http {
 

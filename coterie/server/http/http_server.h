@@ -10,7 +10,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
-#include "coterie/world/net/net_world.h"
+#include "coterie/server/net/net_world.h"
 
 namespace coterie::http {
 

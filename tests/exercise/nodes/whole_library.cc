@@ -1,5 +1,5 @@
 // Unique identifiers by a detour through every part of the library: a timer, a call to itself, a store.
-#include "exercises/lib/coterie_node.h"
+#include "coterie/course/exercises/lib/coterie_node.h"
 
 int main() {
   Node node;

@@ -17,9 +17,9 @@ foreach(program ${EXAMPLES})
   get_filename_component(name ${program} NAME_WE)
   get_filename_component(folder ${program} DIRECTORY)
   add_executable(${name} ${program})
-  file(STRINGS ${program} includes REGEX "^#include \"coterie/")  # the library of coterie/protocol/detect/group/... is detect_group
+  file(STRINGS ${program} includes REGEX "^#include \"coterie/")  # the library of .../detect/group/... is detect_group
   foreach(include ${includes})
-    string(REGEX REPLACE "^.*coterie/[a-z]+/(.*)/.*$" "\\1" library ${include})
+    string(REGEX REPLACE "^.*coterie/(course/algorithms|[a-z]+)/(.*)/.*$" "\\2" library ${include})
     string(REPLACE "/" "_" library ${library})
     target_link_libraries(${name} PRIVATE coterie::${library})
   endforeach()

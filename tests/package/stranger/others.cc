@@ -3,10 +3,10 @@
 #include <sstream>
 #include <string_view>
 
-#include "coterie/checker/check_history.h"
-#include "coterie/checker/json_lines.h"
 #include "coterie/client/redis_url.h"
-#include "coterie/protocol/raft/raft.h"
+#include "coterie/server/raft/raft.h"
+#include "coterie/tools/checker/check_history.h"
+#include "coterie/tools/checker/json_lines.h"
 
 int main() {
   std::istringstream stale_read(

@@ -1,0 +1,15 @@
+# Students' programs in the simulator: their processes, the exercises, and marking a class.
+coterie_module(exercise_host DIR course/exercise_runner/host USES coterie_process)
+coterie_module(exercise DIR course/exercise_runner USES coterie_exercise_host coterie_sim coterie_checker coterie_recorder Boost::json)
+coterie_module(marking DIR course/exercise_runner/marking USES coterie_exercise)
+
+set(folder ${PROJECT_SOURCE_DIR}/exercises)
+file(GLOB paths RELATIVE ${folder} CONFIGURE_DEPENDS ${folder}/README.md ${folder}/*/README.md ${folder}/lib/coterie_node.*)
+set(texts "")
+foreach(path ${paths})
+  file(READ ${folder}/${path} text)
+  string(APPEND texts "      {\"${path}\", R\"embedded(${text})embedded\"},\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${path})
+endforeach()
+configure_file(texts.cc.in texts.cc @ONLY)
+target_sources(coterie_exercise PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/texts.cc)

@@ -1,0 +1,105 @@
+# The labs: a folder each, NN-name, which is found by itself. Its experiment is what `lab::Lab name()` returns, in the namespace
+# coterie::labs, with '_' for '-'. COTERIE_LAB=NN-name builds that one alone.
+set(COTERIE_LAB "" CACHE STRING "build these labs only, such as 03-replication; empty: all")
+if(COTERIE_LAB)
+  set(folders ${COTERIE_LAB})
+  if("25-parallel-sum" IN_LIST folders AND NOT "02-scaling" IN_LIST folders)
+    list(PREPEND folders 02-scaling)  # it has the fit of Amdahl's law
+  endif()
+  set(pages "")
+else()
+  set(pages fallacies.md questions.md teaching.md troubles.md)
+  list(TRANSFORM pages PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  file(GLOB experiments RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS [0-9][0-9]-*/*.cc)
+  foreach(experiment ${experiments})
+    get_filename_component(folder ${experiment} DIRECTORY)
+    list(APPEND folders ${folder})
+  endforeach()
+  list(REMOVE_DUPLICATES folders)
+  list(SORT folders)
+endif()
+
+set(declarations "")
+set(calls "")
+set(texts *.md diagrams/*.svg ../exercises/*.md ../exercises/*/*.md ${PROJECT_SOURCE_DIR}/docs/formats/exercise.md
+          ${PROJECT_SOURCE_DIR}/docs/consistency-models.md)
+set(sources ${CMAKE_CURRENT_BINARY_DIR}/all.cc)
+set(tests labs_test.cc)
+if(NOT COTERIE_LAB)
+  list(APPEND tests documents_test.cc)
+endif()
+foreach(folder ${folders})
+  string(REGEX REPLACE "^[0-9]+-" "" name ${folder})
+  string(REPLACE "-" "_" name ${name})
+  string(APPEND declarations "lab::Lab ${name}();\n")
+  string(APPEND calls "      ${name}(),\n")
+  file(GLOB files CONFIGURE_DEPENDS ${folder}/*.cc)
+  foreach(file ${files})
+    if(file MATCHES "_test\\.cc$")
+      list(APPEND tests ${file})
+    else()
+      list(APPEND sources ${file})
+    endif()
+  endforeach()
+  set(page ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/README.md)
+  if(EXISTS ${page})  # one that is being written may lack it; a test does not let that stand
+    list(APPEND pages ${page})
+  endif()
+  file(GLOB study ${folder}/case-study.md)
+  list(APPEND pages ${study})
+  list(APPEND texts ${folder}/*.md)
+endforeach()
+
+# The texts become a source when it is built, so that a changed sentence does not configure the project again.
+file(GLOB texts RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS ${texts})
+list(JOIN texts , paths)
+list(TRANSFORM texts PREPEND ${PROJECT_SOURCE_DIR}/)
+add_custom_command(OUTPUT texts.cc DEPENDS documents.cmake ${texts} VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DPATHS=${paths} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/texts.cc
+                           -P ${CMAKE_CURRENT_SOURCE_DIR}/documents.cmake)
+list(APPEND sources documents.cc ${CMAKE_CURRENT_BINARY_DIR}/texts.cc)
+configure_file(all.cc.in all.cc @ONLY)
+
+add_library(coterie_labs STATIC ${sources})
+target_link_libraries(coterie_labs PUBLIC coterie_lab_page)
+get_property(algorithms GLOBAL PROPERTY COTERIE_ALGORITHMS)
+target_link_libraries(coterie_labs PUBLIC coterie_lab coterie_trial coterie_state coterie_checker coterie_real coterie_guard coterie_encoding
+                      ${algorithms})
+pkg_check_modules(COMPRESSORS REQUIRED IMPORTED_TARGET liblz4 libzstd)  # gigabyte --real measures them
+target_link_libraries(coterie_labs PRIVATE PkgConfig::COMPRESSORS)
+coterie_precompile(coterie_labs)
+if(COTERIE_TESTS)
+  coterie_test(labs_test SOURCES ${tests} USES coterie_labs rapidcheck)
+  add_dependencies(labs_test coterie)  # some labs measure real nodes
+  add_test(NAME labs.pages COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_readme.py ${CMAKE_BINARY_DIR}/coterie ${pages})
+  add_test(NAME labs.json COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_json.py ${CMAKE_BINARY_DIR}/coterie
+                                  ${CMAKE_SOURCE_DIR}/docs/formats/lab.schema.json)
+  add_test(NAME labs.grade COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_grade.py ${CMAKE_BINARY_DIR}/coterie
+                                   ${CMAKE_CURRENT_SOURCE_DIR}/grade.py)
+  # The course as linked pages, and each of them in a browser; the pages stay in the build folder.
+  set(drawn ${CMAKE_CURRENT_BINARY_DIR}/pages)
+  add_test(NAME labs.draw COMMAND coterie lab all --html ${drawn})
+  add_test(NAME labs.look COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab_page/check_pages.py ${drawn})
+  add_test(NAME labs.links COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_links.py ${CMAKE_BINARY_DIR}/coterie ${drawn})
+  add_test(NAME labs.diagrams COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/diagrams/draw.py --check)
+  set_tests_properties(labs.links PROPERTIES FIXTURES_REQUIRED lab_pages)
+  set_tests_properties(labs.draw PROPERTIES FIXTURES_SETUP lab_pages)
+  set_tests_properties(labs.look PROPERTIES FIXTURES_REQUIRED lab_pages LABELS slow SKIP_RETURN_CODE 77 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  set_tests_properties(labs.pages labs.json labs.grade labs.draw labs.look PROPERTIES TIMEOUT 900)
+endif()
+
+add_executable(lab_own_run EXCLUDE_FROM_ALL browser/main.cc)  # what the WebAssembly program is compared with
+target_link_libraries(lab_own_run PRIVATE coterie_labs coterie_lab_page)
+if(COTERIE_LABS_WASM)
+  include(ExternalProject)
+  ExternalProject_Add(labs_wasm SOURCE_DIR ${CMAKE_CURRENT_SOURCE_DIR}/browser BINARY_DIR ${PROJECT_BINARY_DIR}/wasm
+                      CMAKE_ARGS -DNATIVE=${PROJECT_BINARY_DIR} LOG_CONFIGURE ON LOG_BUILD ON LOG_OUTPUT_ON_FAILURE ON
+                      LOG_MERGED_STDOUTERR ON BUILD_ALWAYS ON INSTALL_COMMAND "")
+  install(FILES ${PROJECT_BINARY_DIR}/labs-wasm.js DESTINATION libexec/coterie COMPONENT server)
+  if(COTERIE_TESTS AND NOT COTERIE_LAB)
+    set_target_properties(lab_own_run PROPERTIES EXCLUDE_FROM_ALL OFF)
+    add_test(NAME labs.own_values COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab_page/test_own_values.py ${drawn}
+                                          $<TARGET_FILE:lab_own_run>)
+    set_tests_properties(labs.own_values PROPERTIES FIXTURES_REQUIRED lab_pages LABELS slow TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  endif()
+endif()

@@ -1,0 +1,18 @@
+# The server, from its lowest modules to its highest.
+coterie_module(world DIR server/world PUBLIC_AS world USES coterie_base)
+coterie_module(raft DIR server/raft RARE_PATHS PUBLIC_AS raft USES coterie_base TEST_USES coterie_raft_cluster)
+coterie_module(log_time DIR server/log_time PUBLIC_AS log_time USES coterie_base)
+coterie_module(resp DIR server/resp PUBLIC_AS resp USES coterie_base TEST_USES rapidcheck)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET GLOBAL spdlog)
+coterie_module(net DIR server/net USES coterie_world PkgConfig::SPDLOG)
+coterie_module(log DIR server/log RARE_PATHS USES coterie_world TEST_USES coterie_sim)
+add_subdirectory(script)
+coterie_module(state DIR server/state WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script)
+coterie_module(node DIR server/node RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_sim)
+coterie_module(connection DIR server/connection RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
+coterie_module(http DIR server/http RARE_PATHS USES coterie_net)
+coterie_module(serve DIR server/serve RARE_PATHS USES coterie_connection coterie_node coterie_net coterie_http)

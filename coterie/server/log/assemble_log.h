@@ -1,0 +1,47 @@
+// Recovery of the log from what can be read of its segments. Pure: no disk.
+//
+// The header of each segment says which segment came before and where that one ended; so the chain
+// is found backwards from the newest segment, and read forwards. A later entry with a lower or
+// equal index replaces everything from that index on. Where a record cannot be read though there
+// are later ones, the entries behind it do not follow from those before: they are good only by
+// themselves, and only if they begin no later than where a snapshot ends.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coterie/base/entry.h"
+#include "coterie/server/log/log.h"
+#include "coterie/server/log/segment_format.h"
+#include "coterie/server/log/state_format.h"
+
+namespace coterie::store {
+
+// A segment whose records are part of the log.
+struct LiveSegment {
+  uint32_t sequence = 0;
+  uint64_t size_bytes = 0;
+  Index low = Index(UINT64_MAX);  // lowest index among its durable entries and resets
+};
+
+struct AssembledLog {
+  std::vector<Entry> entries;      // contiguous
+  Index next = Index(1);           // of the next entry to be written
+  bool damaged = false;            // entries that may have been acknowledged are lost
+  bool reanchor = false;           // before the next entry a reset to `next` must be written
+  LogEnd end;                      // what is written next follows this place
+  bool continue_in_place = false;  // in the same segment: behind `end` all is zeros
+  uint32_t cut_segment = 0;        // otherwise what lies behind `end` is void up to this segment
+  std::vector<LiveSegment> live;   // oldest first; those up to `end`
+  std::optional<uint32_t> prefix_crc;  // CRC32C of the last live one's bytes up to `end`
+  std::optional<LiveSegment> spare;
+  std::vector<uint32_t> dead;  // segments that are of no use once something follows `end`
+  std::vector<std::string> notes;
+};
+
+// `scans` ordered by sequence. `snapshot`: the one that will be used.
+AssembledLog assemble_log(std::vector<SegmentScan> scans, const StateRecord& state,
+                          const std::optional<SnapshotFile>& snapshot);
+
+}  // namespace coterie::store

@@ -1,0 +1,390 @@
+// See snapshot.h. Written: pieces are cut into blocks without a copy; blocks go out in writes of up
+// to the window, the next when the one before has completed.
+#include "coterie/server/log/snapshot.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/crc32c.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/log/snapshot_format.h"
+
+namespace coterie::store {
+
+namespace {
+// The log's syncs wait behind whatever the disk is given at once.
+constexpr uint64_t unsynced_bytes_max = 1u << 20;
+}  // namespace
+
+struct SnapshotWriter::Impl : std::enable_shared_from_this<SnapshotWriter::Impl> {
+  Impl(world::Disk& disk_arg, const SnapshotFile& about_arg, uint64_t body_bytes_max_arg)
+      : disk(disk_arg),
+        body_bytes_max(body_bytes_max_arg),
+        about(about_arg),
+        name(unfinished_snapshot_name(about_arg.index)),
+        header_crc(snapshot_header_crc(about_arg)) {
+    about.body_bytes = 0;
+  }
+
+  void begin();
+  void append(Payload piece);
+  void end_block();
+  void submit();
+  void fail_with(Error reason);
+  void conclude();
+  void seal();
+  void publish();
+
+  // A callback that does nothing once the writer is gone.
+  world::Disk::Done when_done(void (Impl::*next)()) {
+    return [weak = weak_from_this(), next](Result<void> result) {
+      const auto self = weak.lock();
+      if (!self || self->error) return;
+      if (result) {
+        (self.get()->*next)();
+      } else {
+        self->fail_with(std::move(result).error());
+      }
+    };
+  }
+
+  void made() {
+    created = true;
+    submit();
+  }
+  void written() {
+    if (offset - synced_offset >= unsynced_bytes_max) {
+      synced_offset = offset;
+      return disk.sync(name, when_done(&Impl::written));
+    }
+    in_flight_bytes = 0;
+    submit();
+  }
+
+  world::Disk& disk;
+  const uint64_t body_bytes_max;
+  SnapshotFile about;  // body_bytes: of the blocks that are complete
+  const std::string name;
+  const uint32_t header_crc;
+  uint64_t blocks = 0;
+  uint32_t blocks_crc = 0;
+  std::vector<Payload> block;  // the one that is being filled
+  uint32_t block_bytes = 0;
+  std::deque<Payload> waiting;  // complete blocks, in parts
+  uint64_t waiting_bytes = 0;
+  uint64_t in_flight_bytes = 0;
+  uint64_t offset = 0;  // where in the file the next part goes
+  uint64_t synced_offset = 0;
+  bool created = false;
+  bool finishing = false;
+  bool sealing = false;
+  std::optional<Error> error;
+  std::function<void(Result<SnapshotFile>)> done;
+};
+
+void SnapshotWriter::Impl::begin() {
+  // What an earlier writer of this index has left; usually nothing.
+  disk.remove(name, [](Result<void>) {});
+  disk.create(name, 0, when_done(&Impl::made));
+  Payload header = encode_snapshot_header(about);
+  waiting_bytes += header.size();
+  waiting.push_back(std::move(header));
+}
+
+void SnapshotWriter::Impl::append(Payload piece) {
+  COTERIE_ASSERT(!finishing);
+  if (error) return;
+  if (piece.size() > body_bytes_max - about.body_bytes - block_bytes) {
+    return fail_with({Fault::refused, fmt::format("the state is too large for a snapshot, which "
+                                                  "may have {} bytes: delete keys",
+                                                  body_bytes_max)});
+  }
+  while (!piece.empty()) {
+    const size_t count = std::min<size_t>(piece.size(), snapshot_block_bytes - block_bytes);
+    block.push_back(piece.slice(0, count));
+    block_bytes += static_cast<uint32_t>(count);
+    piece = piece.slice(count, piece.size() - count);
+    if (block_bytes == snapshot_block_bytes) end_block();
+  }
+  submit();
+}
+
+void SnapshotWriter::Impl::end_block() {
+  char header[snapshot_block_header_bytes];
+  store_le(header, block_bytes);
+  uint32_t crc = crc32c({header, 4}, snapshot_block_seed(header_crc, blocks));
+  for (const Payload& part : block) crc = crc32c(part.view(), crc);
+  store_le(header + 4, crc);
+  blocks_crc = crc32c({header + 4, 4}, blocks_crc);
+  waiting.push_back(Payload::copy_of({header, sizeof header}));
+  for (Payload& part : block) waiting.push_back(std::move(part));
+  waiting_bytes += sizeof header + block_bytes;
+  about.body_bytes += block_bytes;
+  ++blocks;
+  block.clear();
+  block_bytes = 0;
+}
+
+void SnapshotWriter::Impl::submit() {
+  if (error || !created || in_flight_bytes > 0 || sealing) return;
+  if (waiting.empty()) {
+    if (finishing) seal();
+    return;
+  }
+  std::vector<Payload> parts;
+  while (!waiting.empty() &&
+         (parts.empty() || in_flight_bytes + waiting.front().size() <= snapshot_window_bytes)) {
+    in_flight_bytes += waiting.front().size();
+    parts.push_back(std::move(waiting.front()));
+    waiting.pop_front();
+  }
+  waiting_bytes -= in_flight_bytes;
+  const uint64_t at = std::exchange(offset, offset + in_flight_bytes);
+  disk.write(name, at, std::move(parts), world::Sync::no, when_done(&Impl::written));
+}
+
+// All is written: sync it, then give it the name under which it counts.
+void SnapshotWriter::Impl::seal() {
+  sealing = true;
+  if (COTERIE_MUTANT("snapshot-not-synced")) return publish();
+  disk.sync(name, when_done(&Impl::publish));
+}
+
+void SnapshotWriter::Impl::publish() {
+  disk.rename(name, snapshot_name(about.index), when_done(&Impl::conclude));
+}
+
+void SnapshotWriter::Impl::conclude() {
+  // The callback may end the writer.
+  const auto call = std::exchange(done, nullptr);
+  if (error) {
+    call(tl::unexpected(*error));
+  } else {
+    call(about);
+  }
+}
+
+void SnapshotWriter::Impl::fail_with(Error reason) {
+  if (error) return;
+  COTERIE_COVERAGE_MARK("snapshot could not be written");
+  error = std::move(reason);
+  waiting.clear();
+  block.clear();
+  disk.remove(name, [weak = weak_from_this()](Result<void>) {
+    const auto self = weak.lock();
+    if (self && self->done) self->conclude();
+  });
+}
+
+SnapshotWriter::SnapshotWriter(world::Disk& disk, const SnapshotFile& about,
+                               uint64_t body_bytes_max)
+    : impl_(std::make_shared<Impl>(disk, about, body_bytes_max)) {
+  impl_->begin();
+}
+SnapshotWriter::~SnapshotWriter() = default;
+SnapshotWriter::SnapshotWriter(SnapshotWriter&&) noexcept = default;
+SnapshotWriter& SnapshotWriter::operator=(SnapshotWriter&&) noexcept = default;
+
+bool SnapshotWriter::ready() const {
+  return impl_->error || impl_->in_flight_bytes + impl_->waiting_bytes < snapshot_window_bytes;
+}
+
+void SnapshotWriter::append(Payload piece) { impl_->append(std::move(piece)); }
+
+void SnapshotWriter::finish(std::function<void(Result<SnapshotFile>)> done) {
+  COTERIE_ASSERT(!impl_->finishing);
+  impl_->finishing = true;
+  impl_->done = std::move(done);
+  if (impl_->error) {
+    // Told from a completion, as always.
+    impl_->disk.remove(impl_->name, [weak = std::weak_ptr(impl_)](Result<void>) {
+      const auto self = weak.lock();
+      if (self && self->done) self->conclude();
+    });
+    return;
+  }
+  if (impl_->block_bytes > 0) impl_->end_block();
+  Payload footer =
+      encode_snapshot_footer(impl_->header_crc, impl_->about.body_bytes, impl_->blocks_crc);
+  impl_->waiting_bytes += footer.size();
+  impl_->waiting.push_back(std::move(footer));
+  impl_->submit();
+}
+
+void SnapshotWriter::give_up(Error reason) {
+  COTERIE_ASSERT(!impl_->finishing);
+  impl_->fail_with(std::move(reason));
+}
+
+bool SnapshotWriter::failed() const { return impl_->error.has_value(); }
+
+uint64_t SnapshotWriter::body_bytes() const { return impl_->about.body_bytes + impl_->block_bytes; }
+
+// Whole blocks are read and checked; what was asked for is copied out of them.
+
+namespace {
+
+// What was asked for, in terms of blocks.
+struct Piece {
+  SnapshotFile file;
+  uint64_t offset = 0;  // in the body
+  uint64_t end = 0;
+
+  uint64_t block_first() const { return offset / snapshot_block_bytes; }
+  uint64_t block_end() const { return (end + snapshot_block_bytes - 1) / snapshot_block_bytes; }
+  uint64_t file_offset() const { return snapshot_block_offset(file, block_first()); }
+  uint64_t file_bytes() const {
+    const uint64_t body_end = std::min(block_end() * snapshot_block_bytes, file.body_bytes);
+    return snapshot_blocks_bytes(body_end - block_first() * snapshot_block_bytes);
+  }
+};
+
+Result<Payload> extract(const Piece& piece, std::string_view blocks) {
+  if (blocks.size() != piece.file_bytes()) {
+    return fail(Fault::corrupt, "snapshot is shorter than it was");
+  }
+  const uint32_t header_crc = snapshot_header_crc(piece.file);
+  PayloadBuilder out(piece.end - piece.offset);
+  for (uint64_t block = piece.block_first(); block < piece.block_end(); ++block) {
+    const uint64_t start = block * snapshot_block_bytes;
+    const auto size_bytes = static_cast<uint32_t>(
+        std::min<uint64_t>(snapshot_block_bytes, piece.file.body_bytes - start));
+    COTERIE_TRY(body, check_snapshot_block(blocks, header_crc, block, size_bytes));
+    blocks.remove_prefix(snapshot_block_header_bytes + size_bytes);
+    const uint64_t from = std::max(piece.offset, start) - start;
+    const uint64_t to = std::min<uint64_t>(piece.end - start, size_bytes);
+    out.append(body.substr(from, to - from));
+  }
+  return out.take();
+}
+
+}  // namespace
+
+void read_snapshot(world::Disk& disk, const SnapshotFile& file, uint64_t offset_bytes,
+                   uint32_t size_bytes_max, std::function<void(Result<Payload>)> done) {
+  Piece piece{file, std::min(offset_bytes, file.body_bytes), 0};
+  piece.end = piece.offset + std::min<uint64_t>(size_bytes_max, file.body_bytes - piece.offset);
+  if (piece.offset == piece.end) {
+    // Nothing is wanted; the header's first byte is read, so that `done` comes from a completion.
+    piece.end = piece.offset;
+    disk.read(snapshot_name(file.index), 0, 1, [done = std::move(done)](Result<Payload> result) {
+      done(result ? Result<Payload>(Payload()) : std::move(result));
+    });
+    return;
+  }
+  const uint64_t from = piece.file_offset();
+  const uint64_t bytes = piece.file_bytes();
+  disk.read(snapshot_name(file.index), from, bytes,
+            [piece = std::move(piece), done = std::move(done)](Result<Payload> result) {
+              if (!result) return done(std::move(result));
+              auto extracted = extract(piece, result->view());
+              if (!extracted) COTERIE_COVERAGE_MARK("damage found while a snapshot is read");
+              done(std::move(extracted));
+            });
+}
+
+void remove_old_snapshots(world::Disk& disk, const std::optional<SnapshotFile>& before,
+                          Index newest) {
+  if (!before || before->index == newest) return;
+  disk.remove(snapshot_name(before->index), [](Result<void>) {});
+}
+
+// A snapshot file read front to back: header, footer, then the blocks, some at a
+// time.
+
+namespace {
+
+constexpr uint64_t blocks_a_window =
+    snapshot_window_bytes / (snapshot_block_bytes + snapshot_block_header_bytes);
+
+Result<SnapshotFile> load_header(uint64_t file_bytes, const PieceReader& read) {
+  if (file_bytes < snapshot_header_bytes) return fail(Fault::corrupt, "no snapshot header");
+  COTERIE_TRY(fixed, read(0, snapshot_header_bytes));
+  COTERIE_TRY(opaque_bytes, snapshot_opaque_bytes(fixed.view()));
+  if (opaque_bytes > file_bytes - snapshot_header_bytes) {
+    return fail(Fault::corrupt, "snapshot header of an impossible size");
+  }
+  COTERIE_TRY(header, read(0, snapshot_header_bytes + opaque_bytes));
+  return decode_snapshot_header(header.view());
+}
+
+Result<SnapshotFooter> load_footer(uint64_t file_bytes, const PieceReader& read,
+                                   const SnapshotFile& about) {
+  const uint64_t body_at = snapshot_block_offset(about, 0);
+  if (file_bytes - body_at < snapshot_footer_bytes) {
+    return fail(Fault::corrupt, "snapshot without a footer");
+  }
+  const uint64_t blocks_bytes = file_bytes - body_at - snapshot_footer_bytes;
+  COTERIE_TRY(bytes, read(file_bytes - snapshot_footer_bytes, snapshot_footer_bytes));
+  COTERIE_TRY(footer, decode_snapshot_footer(bytes.view(), snapshot_header_crc(about)));
+  if (footer.body_bytes > blocks_bytes ||
+      snapshot_blocks_bytes(footer.body_bytes) != blocks_bytes) {
+    return fail(Fault::corrupt, "snapshot of a wrong size");
+  }
+  return footer;
+}
+
+// What the taker says of a file that is good so far.
+Result<void> verdict(Result<void> taken) {
+  if (taken) return {};
+  if (taken.error().fault == Fault::invalid) {
+    return fail(Fault::invalid, taken.error().message + ": use the program that wrote it");
+  }
+  return fail(Fault::refused, taken.error().message);
+}
+
+Result<void> load_blocks(const PieceReader& read, const SnapshotFile& about, uint32_t blocks_crc,
+                         SnapshotTaker* taker) {
+  const uint32_t header_crc = snapshot_header_crc(about);
+  uint32_t crc = 0;
+  uint64_t left = about.body_bytes;
+  for (uint64_t block = 0; left > 0;) {
+    const uint64_t window_bytes =
+        std::min<uint64_t>(left, blocks_a_window * uint64_t{snapshot_block_bytes});
+    COTERIE_TRY(window,
+                read(snapshot_block_offset(about, block), snapshot_blocks_bytes(window_bytes)));
+    std::string_view bytes = window.view();
+    for (const uint64_t left_after = left - window_bytes; left > left_after; ++block) {
+      const auto size_bytes = static_cast<uint32_t>(std::min<uint64_t>(left, snapshot_block_bytes));
+      COTERIE_TRY(body, check_snapshot_block(bytes, header_crc, block, size_bytes));
+      crc = crc32c(bytes.substr(4, 4), crc);
+      if (taker != nullptr) COTERIE_CHECK(verdict(taker->take(body)));
+      bytes.remove_prefix(snapshot_block_header_bytes + size_bytes);
+      left -= size_bytes;
+    }
+  }
+  if (crc != blocks_crc) return fail(Fault::corrupt, "snapshot fails its total CRC");
+  return {};
+}
+
+}  // namespace
+
+Result<SnapshotFile> load_snapshot(uint64_t file_bytes, const PieceReader& read,
+                                   std::optional<Index> expected, SnapshotTaker* taker) {
+  COTERIE_TRY(about, load_header(file_bytes, read));
+  if (expected && about.index != *expected) {
+    return fail(Fault::corrupt, "its name is not its own");
+  }
+  COTERIE_TRY(footer, load_footer(file_bytes, read, about));
+  about.body_bytes = footer.body_bytes;
+  if (taker != nullptr) taker->begin(about);
+  COTERIE_CHECK(load_blocks(read, about, footer.blocks_crc, taker));
+  if (taker != nullptr) COTERIE_CHECK(verdict(taker->finish()));
+  return about;
+}
+
+Result<SnapshotFile> check_snapshot(std::string_view file) {
+  const auto read = [&](uint64_t offset, uint64_t size_bytes) -> Result<Payload> {
+    return Payload::copy_of(file.substr(offset, size_bytes));
+  };
+  return load_snapshot(file.size(), read, std::nullopt, nullptr);
+}
+
+}  // namespace coterie::store

@@ -1,0 +1,52 @@
+// The connections that peers dial to us: we answer their preamble and then only receive. At most
+// one per peer; a newer one replaces the older, since a peer dials again only when it has given up
+// the older. But if it is another process that says it is this peer, while the older still sends,
+// the older one stays.
+#pragma once
+
+#include <list>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "coterie/server/net/peer_network.h"
+#include "coterie/server/net/preamble.h"
+#include "coterie/server/net/tcp_listener.h"
+
+namespace coterie::world {
+
+class IncomingLinks {
+ public:
+  // `options` and `loop` outlive it. `on_welcome`: a peer has dialled us, so it is there.
+  IncomingLinks(const NetOptions& options, NetworkLoop& loop,
+                std::function<void(NodeId)> on_welcome);
+  ~IncomingLinks();
+
+  Result<void> listen();
+  void start();
+  uint16_t port() const { return listener_.port(); }
+
+ private:
+  struct Connection;
+  using ConnectionPtr = std::shared_ptr<Connection>;
+
+  void on_accepted(Descriptor socket, const Endpoint& remote);
+  void receive_preamble(const ConnectionPtr& connection);
+  void on_preamble(const ConnectionPtr& connection);
+  Verdict judge(const Preamble& preamble) const;
+  void answer(const ConnectionPtr& connection, Verdict verdict);
+  void welcome(const ConnectionPtr& connection, NodeId peer);
+  void receive_frames(const ConnectionPtr& connection);
+  void close(const ConnectionPtr& connection, const std::string& reason);
+
+  const NetOptions& options_;
+  NetworkLoop& loop_;
+  const std::function<void(NodeId)> on_welcome_;
+  TcpListener listener_;
+  std::list<ConnectionPtr> unidentified_;
+  Instant complain_at_;  // that there are too many of them
+  std::map<NodeId, ConnectionPtr> identified_;
+  std::vector<char> buffer_;  // every connection receives into it
+};
+
+}  // namespace coterie::world

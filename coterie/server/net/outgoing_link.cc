@@ -1,0 +1,235 @@
+// See outgoing_link.h.
+#include "coterie/server/net/outgoing_link.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/address.h"
+#include "coterie/server/net/socket_options.h"
+#include "coterie/server/world/frame.h"
+
+namespace coterie::world {
+
+namespace {
+
+constexpr Duration hurry_gap = milliseconds(20);  // least time between attempts when the peer calls
+
+}  // namespace
+
+OutgoingLink::OutgoingLink(const NetOptions& options, NetworkLoop& loop, NodeId peer,
+                           std::string address)
+    : options_(options),
+      loop_(loop),
+      peer_(peer),
+      address_(std::move(address)),
+      backoff_(options.peers.backoff_least, options.peers.backoff_most, loop.entropy()),
+      lookup_(loop.poller),
+      socket_(loop.poller, [this](Readiness ready) { on_ready(ready); }) {}
+
+void OutgoingLink::start() {
+  COTERIE_ASSERT(state_ == State::waiting);
+  attempt();
+}
+
+void OutgoingLink::set_address(std::string address) {
+  address_ = std::move(address);
+  lookup_.forget();
+  endpoints_.clear();
+}
+
+void OutgoingLink::begin_attempt() {
+  attempt_began_ = loop_.now();
+  state_ = State::resolving;
+  timer_ = loop_.timers.at(loop_.now() + options_.peers.attempt_timeout,
+                           [this] { attempt_timed_out(); });
+}
+
+void OutgoingLink::attempt() {
+  begin_attempt();
+  const Result<HostPort> target = parse_host_port(address_);
+  if (!target) return give_up(target.error().message);
+  if (const std::optional<Endpoint> numeric = Endpoint::numeric(*target)) {
+    endpoints_ = {*numeric};
+    return connect();
+  }
+  lookup_.start(*target,
+                [this](Result<std::vector<Endpoint>> found) { on_addresses(std::move(found)); });
+}
+
+void OutgoingLink::on_addresses(Result<std::vector<Endpoint>> found) {
+  if (found) endpoints_ = *found;
+  if (state_ == State::resolving) {
+    // When the name service fails, what it said last is still the best guess.
+    if (!endpoints_.empty()) return connect();
+    return give_up(fmt::format("cannot resolve its name: {}", found.error().message));
+  }
+  if (state_ != State::waiting || !found) return;
+  COTERIE_COVERAGE_MARK("name service slower than an attempt");
+  loop_.timers.cancel(std::exchange(timer_, 0));
+  begin_attempt();
+  connect();
+}
+
+void OutgoingLink::connect() {
+  // An address behind which nothing answers, or something else, must not keep us from the others.
+  const size_t first = attempts_failed_ % endpoints_.size();
+  std::rotate(endpoints_.begin(), endpoints_.begin() + static_cast<ptrdiff_t>(first),
+              endpoints_.end());
+  next_endpoint_ = 0;
+  connect_next();
+}
+
+void OutgoingLink::hurry() {
+  const bool lately = loop_.now() - attempt_began_ < hurry_gap;
+  if (state_ != State::waiting || timer_ == 0 || lately) return;
+  loop_.timers.cancel(std::exchange(timer_, 0));
+  attempt();
+}
+
+void OutgoingLink::attempt_timed_out() {
+  timer_ = 0;
+  if (state_ == State::resolving && !endpoints_.empty()) {
+    COTERIE_COVERAGE_MARK("name service silent, last address used");
+    timer_ = loop_.timers.at(loop_.now() + options_.peers.attempt_timeout,
+                             [this] { attempt_timed_out(); });
+    return connect();
+  }
+  const char* doing = state_ == State::resolving    ? "the name service is silent"
+                      : state_ == State::connecting ? "no connection within its time"
+                                                    : "it does not answer";
+  give_up(doing);
+}
+
+void OutgoingLink::connect_next() {
+  state_ = State::connecting;
+  const Endpoint endpoint = endpoints_[next_endpoint_++];
+  socket_.close();
+  if (!socket_.open(open_socket(endpoint), {.write = true})) return connect_failed(errno);
+  if (::connect(socket_.fd(), endpoint.data(), endpoint.size()) != 0 && errno != EINPROGRESS)
+    connect_failed(errno);
+}
+
+void OutgoingLink::connect_failed(int error) {
+  if (next_endpoint_ < endpoints_.size()) return connect_next();
+  give_up(std::strerror(error));
+}
+
+void OutgoingLink::on_ready(Readiness ready) {
+  if (state_ == State::connecting) {
+    const int error = connect_error(socket_.fd());
+    return error == 0 ? greet() : connect_failed(error);
+  }
+  if (state_ == State::greeting) return receive_answer();
+  if (ready.write) writable_ = true;  // the flush of this turn goes on
+  if (ready.read) receive_end();
+}
+
+void OutgoingLink::greet() {
+  state_ = State::greeting;
+  set_peer_socket_options(socket_.fd(), options_.peers.silent_timeout);
+  preamble_ = encode_preamble({.from = options_.self, .to = peer_, .process = loop_.process});
+  // An empty socket takes so few bytes.
+  const ssize_t sent = ::send(socket_.fd(), preamble_.data(), preamble_.size(), MSG_NOSIGNAL);
+  if (sent != static_cast<ssize_t>(preamble_.size())) return give_up(std::strerror(errno));
+  answered_bytes_ = 0;
+  socket_.await({.read = true});
+}
+
+void OutgoingLink::receive_answer() {
+  const Received received = receive_some(socket_.fd(), std::span(answer_).subspan(answered_bytes_));
+  if (received.ended)
+    return give_up(fmt::format("it closed the connection ({})", received.reason()));
+  answered_bytes_ += received.bytes;
+  if (answered_bytes_ == answer_.size()) on_answer();
+}
+
+void OutgoingLink::on_answer() {
+  const Result<Answer> answer = decode_answer({answer_.data(), answer_.size()});
+  if (!answer) return give_up("what answers at that address is no Coterie node");
+  if (answer->verdict != Verdict::welcome) {
+    give_up(fmt::format("refused by node {}: {}", answer->from, verdict_text(answer->verdict)));
+    taken_ = answer->verdict == Verdict::taken;
+    return;
+  }
+  if (answer->from != peer_ || answer->version != peer_protocol_version) {
+    return give_up(fmt::format("node {} answers at that address", answer->from));
+  }
+  loop_.timers.cancel(std::exchange(timer_, 0));
+  state_ = State::up;
+  wire_.open(socket_.fd());
+  up_since_ = loop_.now();
+  attempts_failed_ = 0;
+  writable_ = true;
+  last_complaint_.clear();
+  loop_.log(LogLevel::info, fmt::format("connected to node {} at {}", peer_, address_));
+  loop_.link_changed(peer_, LinkChange::outgoing_up);
+}
+
+// The peer never sends more than its answer; all that can be received is the end.
+void OutgoingLink::receive_end() {
+  const Received received = receive_some(socket_.fd(), answer_);
+  if (received.ended) return give_up(received.reason());
+  if (received.bytes > 0) give_up("it sends where it should only listen");
+}
+
+void OutgoingLink::send(std::vector<Payload> parts) {
+  if (state_ != State::up || break_reason_) return;
+  size_t bytes = frame_header_bytes;
+  for (const Payload& part : parts) bytes += part.size();
+  COTERIE_ASSERT(bytes <= frame_bytes_max + frame_header_bytes);
+  if (wire_.bytes() + bytes > options_.peers.queue_bytes_max) {
+    COTERIE_COVERAGE_MARK("peer's queue is full");
+    break_reason_ = fmt::format("{} bytes wait for it", wire_.bytes());
+    return;
+  }
+  wire_.push(frame_header(parts));
+  for (Payload& part : parts) wire_.push(std::move(part));
+}
+
+void OutgoingLink::flush() {
+  if (break_reason_) return give_up(*std::exchange(break_reason_, std::nullopt));
+  if (state_ != State::up || wire_.bytes() == 0) return;
+  const SendQueue::Sent sent = wire_.flush(writable_);
+  if (sent == SendQueue::Sent::broken) return give_up(std::strerror(errno));
+  writable_ = sent == SendQueue::Sent::all;
+  socket_.await({.read = true, .write = !writable_});
+}
+
+void OutgoingLink::break_off(std::string reason) {
+  if (state_ == State::up) give_up(reason);
+}
+
+void OutgoingLink::give_up(const std::string& reason) {
+  taken_ = false;
+  loop_.timers.cancel(std::exchange(timer_, 0));
+  wire_.close();
+  socket_.close();
+  break_reason_.reset();
+  const bool was_up = state_ == State::up;
+  if (!was_up) ++attempts_failed_;
+  state_ = State::waiting;
+  if (was_up) {
+    // Only a connection that has lasted counts as a success: one that breaks at once is not dialled
+    // in a rush.
+    if (loop_.now() - up_since_ >= options_.peers.backoff_most) backoff_.reset();
+    loop_.link_changed(peer_, LinkChange::outgoing_down);
+  }
+  const std::string complaint =
+      was_up ? fmt::format("lost the connection to node {} at {}: {}", peer_, address_, reason)
+             : fmt::format("cannot reach node {} at {}: {}", peer_, address_, reason);
+  if (complaint != last_complaint_)
+    loop_.log(was_up ? LogLevel::warning : LogLevel::info, complaint);
+  last_complaint_ = complaint;
+  timer_ = loop_.timers.at(loop_.now() + backoff_.next(), [this] {
+    timer_ = 0;
+    attempt();
+  });
+}
+
+}  // namespace coterie::world

@@ -1,0 +1,68 @@
+// See socket.h.
+#include "coterie/server/net/socket.h"
+
+#include <cstring>
+
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <unistd.h>
+
+#include "coterie/base/system_call.h"
+
+namespace coterie::world {
+
+Descriptor::~Descriptor() {
+  if (is_open()) ::close(fd_);
+}
+
+std::optional<Endpoint> Endpoint::numeric(const HostPort& place) {
+  Endpoint endpoint;
+  auto& address = endpoint.address_;
+  if (::inet_pton(AF_INET, place.host.c_str(), &address.v4.sin_addr) == 1) {
+    address.v4.sin_family = AF_INET;
+  } else if (::inet_pton(AF_INET6, place.host.c_str(), &address.v6.sin6_addr) == 1) {
+    address.v6.sin6_family = AF_INET6;
+  } else {
+    return std::nullopt;
+  }
+  endpoint.set_port(place.port);
+  return endpoint;
+}
+
+Endpoint Endpoint::local_of(int socket) {
+  Endpoint endpoint;
+  socklen_t size = capacity;
+  ::getsockname(socket, endpoint.data(), &size);
+  return endpoint;
+}
+
+HostPort Endpoint::host_port() const {
+  char host[NI_MAXHOST] = "";
+  ::getnameinfo(data(), size(), host, sizeof host, nullptr, 0, NI_NUMERICHOST);
+  return {host, port()};
+}
+
+Descriptor open_socket(const Endpoint& endpoint) {
+  return Descriptor(
+      ::socket(endpoint.data()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+}
+
+int connect_error(int socket) {
+  int error = 0;
+  socklen_t size = sizeof error;
+  return ::getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
+}
+
+std::string Received::reason() const {
+  return error == 0 ? "closed by the peer" : std::strerror(error);
+}
+
+Received receive_some(int socket, std::span<char> buffer) {
+  const ssize_t result =
+      system_call([&] { return ::recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT); });
+  if (result > 0) return {.bytes = static_cast<size_t>(result)};
+  if (result == -EAGAIN) return {};
+  return {.ended = true, .error = static_cast<int>(-result)};
+}
+
+}  // namespace coterie::world

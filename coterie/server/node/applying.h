@@ -1,0 +1,15 @@
+// What a replica is applying at this moment. The server keeps it where it outlives the process
+// (server/serve/crash_record.h), so that the next process can name an entry that kills every node.
+#pragma once
+
+#include <cstdint>
+
+namespace coterie::node {
+
+struct Applying {
+  volatile uint64_t index = 0;  // 0: nothing is being applied
+  volatile uint16_t command =
+      0;  // the number of the request's command; 0: before the first request
+};
+
+}  // namespace coterie::node

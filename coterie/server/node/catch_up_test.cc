@@ -1,0 +1,120 @@
+// A follower returns behind a link that carries less than the clients write.
+#include "coterie/server/node/catch_up.h"
+
+#include <algorithm>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/state/all_commands.h"
+
+namespace coterie::node::testing {
+namespace {
+
+constexpr uint64_t bound_bytes = 128u << 10;
+constexpr uint64_t value_bytes = 2'000;
+constexpr uint64_t keys = 150;
+constexpr uint64_t writers = 4;
+
+class Returning : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    cluster.options.replica.catch_up_log_bytes = bound_bytes;
+    cluster.options.replica.raft.snapshot_chunk_bytes = 16u << 10;
+    cluster.options.replica.request_timeout = seconds(1);
+    for (uint64_t id = 1; id <= 3; ++id) {
+      cluster.simulation.crash(NodeId(id));
+      cluster.simulation.start(NodeId(id));
+    }
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    leader = cluster.leader();
+    follower = leader % 3 + 1;
+    cluster.simulation.crash(NodeId(follower));
+    ASSERT_TRUE(write_until([&] { return sent > 2 * keys; }));
+  }
+  void start_follower(uint64_t bytes_per_second) {
+    sim::LinkOptions narrow;
+    narrow.bytes_per_second = bytes_per_second;
+    cluster.simulation.link(NodeId(leader), NodeId(follower)).set_options(narrow);
+    cluster.simulation.start(NodeId(follower));
+  }
+  // Clients write as fast as they are answered.
+  bool write_until(const std::function<bool()>& condition, Duration at_most = seconds(30)) {
+    return cluster.run_until(
+        [&] {
+          for (; sent < cluster.at(leader)->replies.size() + writers; ++sent) send(sent % keys);
+          log_bytes_most = std::max(log_bytes_most, machine().log_bytes());
+          return condition();
+        },
+        at_most);
+  }
+  void send(uint64_t number) {
+    cluster.simulation.poke(NodeId(leader), [this, number] {
+      const std::string key = std::to_string(number);
+      const std::string value(value_bytes, 'x');
+      const std::string_view args[] = {key, value};
+      cluster.at(leader)->node()->write(*state::find_command("set"), 0, args);
+    });
+  }
+  void TearDown() override {
+    EXPECT_LE(log_bytes_most, bound_bytes + 3 * writers * value_bytes);
+    for (const auto& [ticket, reply] : cluster.at(leader)->replies) ASSERT_EQ(reply, "+OK\r\n");
+  }
+  const raft::Raft& machine() { return cluster.replica(leader)->raft(); }
+  const raft::Progress& progress() { return machine().progress().at(NodeId(follower)); }
+  int64_t lines_with(std::string_view text) {
+    return std::ranges::count_if(cluster.simulation.log_lines(), [&](const sim::LogLine& line) {
+      return line.text.find(text) != std::string::npos;
+    });
+  }
+
+  NodeCluster cluster{3};
+  uint64_t leader = 0, follower = 0;
+  uint64_t sent = 0;
+  uint64_t log_bytes_most = 0;
+};
+
+TEST_F(Returning, AFollowerCatchesUpWhateverTheLoad) {
+  start_follower(1u << 20);
+  ASSERT_TRUE(
+      write_until([&] { return lines_with("has installed the snapshot") > 0; }, seconds(2)));
+  const uint64_t sent_before = sent;
+  ASSERT_TRUE(write_until([&] { return sent > sent_before + 4 * keys; }));
+  EXPECT_EQ(lines_with("has installed the snapshot"), 1);
+  EXPECT_FALSE(progress().snapshotting);
+  EXPECT_GE(progress().match.next(), machine().first_index());
+  EXPECT_EQ(lines_with("writes are slowed"), 1);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+}
+
+// Each chunk takes longer than a leader usually waits for its answer, and writes wait for longer
+// than their time limit.
+TEST_F(Returning, ASlowLinkIsNotFilledWithRepeatedChunks) {
+  start_follower(64u << 10);
+  EXPECT_TRUE(
+      write_until([&] { return lines_with("has installed the snapshot") > 0; }, seconds(12)));
+}
+
+TEST_F(Returning, AFollowerWithoutProgressDoesNotStopTheWriters) {
+  start_follower(1u << 20);
+  ASSERT_TRUE(write_until([&] { return progress().snapshot.acked_bytes > 100'000; }));
+  cluster.simulation.pause(NodeId(follower));
+  const uint64_t sent_before = sent;
+  EXPECT_TRUE(write_until([&] { return sent > sent_before + 2 * keys; },
+                          CatchUp::usual_patience + seconds(1)));
+  cluster.simulation.unpause(NodeId(follower));
+  EXPECT_TRUE(write_until([&] { return !progress().snapshotting; }));
+}
+
+// It still answers heartbeats, and snapshots are made for it again and again.
+TEST_F(Returning, AFollowerWhoseDiskHangsHoldsTheWritersUpOnlyOnce) {
+  start_follower(0);
+  ASSERT_TRUE(write_until([&] { return progress().match > machine().first_index(); }));
+  cluster.simulation.stall_disk(NodeId(follower));
+  const uint64_t sent_before = sent;
+  EXPECT_TRUE(
+      write_until([&] { return sent > sent_before + 8 * keys; }, CatchUp::usual_patience * 4));
+}
+
+}  // namespace
+}  // namespace coterie::node::testing

@@ -1,0 +1,126 @@
+// Snapshots in proportion to the data, a log in memory that does not grow with it, and the
+// followers that need what has left memory.
+#include "coterie/server/node/compaction.h"
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/node_test_util.h"
+
+namespace coterie::node::testing {
+namespace {
+
+class Growing : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    leader = cluster.leader();
+    follower = leader % 3 + 1;
+  }
+  void add_keys(int count) {
+    for (int i = 0; i < count; ++i)
+      ASSERT_TRUE(cluster.set(leader, std::to_string(keys++), std::string(2'000, 'x')));
+  }
+  // Afterwards no snapshot is due for a hundred keys.
+  void grow_to_a_large_snapshot() {
+    add_keys(300);
+    for (const uint64_t before = made(); made() == before && keys < 1000;) add_keys(1);
+    cluster.simulation.run_for(seconds(1));
+  }
+  void stop_follower() {
+    cluster.simulation.crash(NodeId(follower));
+    cluster.simulation.run_for(seconds(1));
+  }
+  bool follower_returns() {
+    cluster.simulation.start(NodeId(follower));
+    return cluster.run_until([&] { return cluster.whole(); });
+  }
+  uint64_t made() { return cluster.replica(leader)->save_status().made; }
+  const raft::Raft& machine(uint64_t node) { return cluster.replica(node)->raft(); }
+
+  NodeCluster cluster{3};
+  uint64_t leader = 0, follower = 0;
+  int keys = 0;
+};
+
+TEST_F(Growing, EachDoublingOfTheDataCostsAsManySnapshots) {
+  add_keys(100);
+  while (keys < 800) {
+    const uint64_t before = made();
+    add_keys(keys);
+    EXPECT_GE(made() - before, 1u);
+    EXPECT_LE(made() - before, 3u);
+    cluster.simulation.run_for(seconds(1));
+    EXPECT_LE(machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
+    EXPECT_LT(machine(follower).log_bytes(), cluster.options.replica.snapshot_log_bytes * 3 / 4);
+  }
+}
+
+TEST_F(Growing, DataThatShrinkShortenTheLog) {
+  grow_to_a_large_snapshot();
+  const uint64_t before = made();
+  add_keys(40);
+  ASSERT_EQ(made(), before);
+  ASSERT_TRUE(cluster.ask(leader, "flushall", {}));
+  EXPECT_TRUE(cluster.run_until([&] { return made() > before; }));
+}
+
+TEST_F(Growing, AFollowerThatMissedLittleIsFedFromMemory) {
+  grow_to_a_large_snapshot();
+  const uint64_t before = made();
+  stop_follower();
+  add_keys(12);
+  ASSERT_TRUE(follower_returns());
+  EXPECT_EQ(made(), before);
+}
+
+TEST_F(Growing, AFollowerThatMissedMuchGetsASnapshotWhenItIsBack) {
+  grow_to_a_large_snapshot();
+  const uint64_t before = made();
+  stop_follower();
+  add_keys(60);
+  cluster.simulation.run_for(seconds(1));
+  EXPECT_LE(machine(leader).log_bytes(), cluster.options.replica.snapshot_log_bytes + 4'000);
+  EXPECT_EQ(made(), before);
+  ASSERT_TRUE(follower_returns());
+  EXPECT_EQ(made(), before + 1);
+  EXPECT_EQ(machine(follower).snapshot(), machine(leader).snapshot());
+}
+
+// Its successor does not know how far its log goes.
+TEST_F(Growing, ALeaderThatRestartsNeedsNoSnapshot) {
+  grow_to_a_large_snapshot();
+  add_keys(40);
+  follower = leader;
+  stop_follower();
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  leader = cluster.leader();
+  ASSERT_GT(machine(leader).first_index(), machine(leader).snapshot().index.next());
+  const uint64_t before = made();
+  add_keys(5);
+  ASSERT_TRUE(follower_returns());
+  cluster.simulation.run_for(seconds(1));
+  EXPECT_EQ(made(), before);
+}
+
+TEST(SnapshotPace, PausesOnlyWhileClientsWrite) {
+  SnapshotPace pace;
+  const Instant now{0};
+  EXPECT_GT(pace.step(0, now), 0u);
+  EXPECT_GT(pace.step(100, now), 0u);
+  EXPECT_EQ(pace.step(100, now), 0u);
+  EXPECT_GT(pace.step(100, pace.next_step()), 0u);
+  for (int i = 0; i < 2; ++i) EXPECT_GT(pace.step(0, now + seconds(1)), 0u);
+}
+
+TEST(SnapshotPace, OutrunsTheLogInBoundedSteps) {
+  SnapshotPace pace;
+  uint64_t made_bytes = 0;
+  for (size_t step = pace.step(10u << 20, {}); step > 0; step = pace.step(0, {})) {
+    EXPECT_LE(step, 1u << 20);
+    made_bytes += step;
+  }
+  EXPECT_EQ(made_bytes, 40u << 20);
+}
+
+}  // namespace
+}  // namespace coterie::node::testing

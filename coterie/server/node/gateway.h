@@ -1,0 +1,189 @@
+// The interface between a client's connection and its node: requests, and callbacks with the
+// replies. The connection machine (server/connection) knows this and not how the node does it; a test
+// gives it a gateway that answers from a State directly.
+//
+// A ticket stands for one request. Its reply comes once, in a later call of on_reply, never from
+// within the request. Tickets rise. Writes of one node are applied in the order in which they were
+// asked.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/reply.h"
+#include "coterie/base/time.h"
+#include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/batch.h"
+
+namespace coterie::state {
+class Activity;
+class Observer;
+class State;
+}  // namespace coterie::state
+
+namespace coterie::node {
+
+using Ticket = uint64_t;
+
+// A question or an answer is not sent if more than this would then wait on its link.
+inline constexpr size_t question_bytes_max = 16u << 20;
+inline constexpr Duration question_timeout_min = milliseconds(50);
+
+struct CopiesWanted {
+  int64_t others = 0;   // nodes
+  bool synced = false;  // on those; else written is enough
+  bool synced_here = false;
+  std::optional<Duration> timeout = {};
+};
+
+class ClientSink {
+ public:
+  virtual ~ClientSink() = default;
+  virtual void on_reply(Ticket ticket, Reply reply) = 0;
+  // Those of a turn, in their order; they may be moved from.
+  virtual void on_replies(std::span<std::pair<Ticket, Reply>> replies) {
+    for (auto& [ticket, reply] : replies) on_reply(ticket, std::move(reply));
+  }
+  // Another node asks about the clients here (Gateway::ask_others). The answer is one RESP3 reply.
+  virtual Payload on_question(const std::vector<std::string>& /*words*/) { return {}; }
+  // Those that came in time, in the order of their nodes; not checked.
+  virtual void on_answers(Ticket /*ticket*/, const std::vector<Payload>& /*answers*/) {}
+  // As on_published, for SPUBLISH.
+  virtual void on_shard_published(const Payload& /*channel*/, const Payload& /*message*/) {}
+  // Who is told of the commands that are executed; it outlives the node. nullptr: nobody.
+  virtual state::Observer* observer() { return nullptr; }
+  // A message published anywhere in the cluster, at its place in the log.
+  virtual void on_published(const Payload& channel, const Payload& message) = 0;
+  // Where the node notes what is done to keys; it outlives the node. nullptr: nobody asks.
+  virtual state::Activity* key_activity() { return nullptr; }
+  // Before the replies of a turn: its lists are to be taken. The origins of accesses are tickets.
+  virtual void on_key_accesses() {}
+};
+
+// One node as another sees it, or as it sees itself.
+struct MemberStatus {
+  NodeId node;
+  std::string peer_address;  // host:port
+  std::string resp_address;  // where clients are served; empty: not heard yet
+  std::string http_address;
+  bool voter = true;
+  bool connected = false;  // our link to it is up
+  Index match;             // leader only: durable there
+  bool silent = false;     // it has said nothing for seconds
+  bool diverged = false;   // its data differ from the majority's, and it serves no clients
+};
+
+// What the node's process takes of the machine's memory. In the simulator there is no process of
+// its own, and nothing may depend on it: all but the estimate is left out.
+struct MemoryUse {
+  uint64_t allocated_bytes = 0;  // what the allocator has given out, now and at most
+  uint64_t allocated_peak_bytes = 0;
+  uint64_t resident_bytes = 0;      // as the kernel counts it; 0: not known
+  uint64_t machine_bytes = 0;       // what there is
+  std::string_view allocator = {};  // empty: not known
+};
+
+// Of this node's snapshots, since it was started.
+struct SaveStatus {
+  WallTime last;         // when the last one was durable; else the start
+  uint64_t changes = 0;  // commands that have changed something since that one
+  uint64_t made = 0;
+  bool failed = false;  // the last attempt
+  std::optional<Duration> last_took;
+  std::optional<Duration> running_for;  // none: none is being made, or asked for
+};
+
+struct NodeStatus {
+  NodeId node;
+  int64_t process_id = 0;
+  std::string cluster;  // hex; empty: not bootstrapped
+  std::string replica;  // hex
+  std::string role;     // leader | follower | candidate | learner | starting | damaged
+  NodeId leader;        // 0: none known
+  Term term;
+  Index commit, applied, first, last;
+  Index snapshot;
+  SaveStatus saves;
+  uint64_t waiting = 0;  // requests of its clients that have their place in a line (BLPOP)
+  uint64_t keys = 0;
+  uint64_t log_bytes = 0;
+  uint64_t data_bytes = 0;  // an estimate, from keys and values alone
+  MemoryUse memory;         // without a process of its own `data_bytes` stand for it
+  double recent_sync_ms = 0;
+  bool disk_full = false;
+  bool ready = false;  // linearizable reads can be served now
+  std::string not_ready_reason;
+  std::optional<uint64_t> state_digest;  // at `applied`; only filled in when it was asked for
+  uint64_t fingerprint = 0;  // of this build's behaviour; see divergence.h for all three
+  Index agreed_at;         // the newest index at which a majority had the same digest as this node
+  std::string divergence;  // which nodes differ, in words; empty: none
+  std::vector<MemberStatus> members;
+  struct Database {
+    uint64_t keys = 0;
+    uint64_t expiring = 0;  // of them those that have a time to live
+  };
+  std::vector<Database> databases;  // by number; empty: not known
+};
+
+class Gateway {
+ public:
+  virtual ~Gateway() = default;
+
+  // Through the log: exactly once, replied when applied here. Also takes commands of class read,
+  // which are then executed at their place in the log: for pipelines that mix reads with writes,
+  // whose order must be kept.
+  virtual Ticket write(const state::CommandDefinition& definition, uint8_t db,
+                       std::span<const std::string_view> args) = 0;
+  // Linearizable, from the local state at a read index; `stale`: from the local state as it is
+  // (READONLY).
+  virtual Ticket read(const state::CommandDefinition& definition, uint8_t db,
+                      std::span<const std::string_view> args, bool stale) = 0;
+  // The client is gone: no reply is wanted. A waiting BLPOP is taken out of the line by an entry; a
+  // write already on its way is still applied.
+  virtual void cancel(Ticket ticket) = 0;
+  // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
+  // unless it is served before. False: it does not wait there.
+  virtual bool unblock(Ticket /*ticket*/) { return false; }
+  // Answered when a snapshot with all that is applied now is durable. It is made even if the ticket
+  // is cancelled. None: the node is in no cluster yet.
+  virtual std::optional<Ticket> save() { return {}; }
+  // For the observer: of the request of this node's session that is being applied. 0: none.
+  virtual Ticket ticket_of(uint64_t /*number*/) const { return 0; }
+  // Bytes of requests that wait for an answer: connections stop reading from their clients above a
+  // bound.
+  virtual uint64_t pending_bytes() const = 0;
+  // Of one command; rises when all members run a version that can read so many from the log.
+  virtual size_t arguments_max() const { return state::batch_arguments_max; }
+  // As far as it has been applied here; valid within the turn. nullptr: in no cluster yet.
+  virtual const state::State* local_state() const { return nullptr; }
+  // Cheap: without the state's digest.
+  virtual NodeStatus status() const = 0;
+  // Of the state at `applied`; none: it is in no cluster yet. Costs what has changed since it was
+  // last asked, which can be all keys.
+  virtual std::optional<uint64_t> state_digest() const = 0;
+  // Puts a question to the other nodes that can answer within `timeout`, question_timeout_min at
+  // least. on_answers is called once; the ticket cannot be cancelled. 0: there is nobody to ask.
+  virtual Ticket ask_others(const std::vector<std::string>& /*words*/, Duration /*timeout*/) {
+    return 0;
+  }
+  // How many other nodes are known to have written all that is applied here, as WAIT answers; or
+  // whether this one and how many others have synced it, as WAITAOF does.
+  virtual Reply copies(bool synced) const {
+    return Payload::copy_of(synced ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
+  }
+  // The same reply when they are enough, or the time is over. 0: there is nothing to wait for.
+  virtual Ticket await_copies(const CopiesWanted& /*wanted*/) { return 0; }
+  // Cheap. 0: none is known or reached, or this node is handing over.
+  virtual NodeId leader() const { return status().leader; }
+  // Hands leadership to `to` (0: the most advanced follower). Returns false when this node does not
+  // lead.
+  virtual bool transfer_leadership(NodeId to) = 0;
+};
+
+}  // namespace coterie::node

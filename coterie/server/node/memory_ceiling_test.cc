@@ -1,0 +1,83 @@
+// The plan for a node's memory, and how a cluster agrees on its ceiling.
+#include "coterie/server/node/memory_ceiling.h"
+
+#include <gmock/gmock.h>
+
+#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/memory_limits.h"
+
+namespace coterie::node {
+namespace {
+
+constexpr uint64_t mib = 1 << 20;
+
+TEST(MemoryPlan, LeavesRoomForASecondCopyOfTheDataAndGrowsWithTheLimit) {
+  uint64_t ceiling_before = 0;
+  for (uint64_t limit = 32 * mib; limit < mib * mib; limit += limit / 7) {
+    const MemoryPlan plan = plan_memory(limit);
+    EXPECT_GT(plan.ceiling, ceiling_before) << limit;
+    EXPECT_LT(plan.ceiling * 5 / 2 + 3 * state::working_bytes(plan.ceiling), limit) << limit;
+    ceiling_before = plan.ceiling;
+  }
+}
+
+class MemoryCeiling : public ::testing::Test {
+ protected:
+  // The node starts with it from now on.
+  void restart_with(uint64_t id, uint64_t ceiling) {
+    cluster.simulation.crash(NodeId(id));
+    cluster.options.replica.memory_ceiling = ceiling;
+    cluster.simulation.start(NodeId(id));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  }
+  bool comes_to(uint64_t ceiling) {
+    return cluster.run_until([&] {
+      return cluster.replica(1) != nullptr && cluster.agree() &&
+             cluster.replica(1)->state().settings().memory_ceiling == ceiling;
+    });
+  }
+
+  testing::NodeCluster cluster{3};
+};
+
+TEST_F(MemoryCeiling, IsThatOfTheSmallestVoterEvenWhileItIsDown) {
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  restart_with(1, 9 * mib);
+  restart_with(2, 8 * mib);
+  restart_with(3, 2 * mib);
+  EXPECT_TRUE(comes_to(2 * mib));
+
+  // The next leader has never heard of node 3.
+  cluster.options.replica.memory_ceiling = 8 * mib;
+  for (const uint64_t id : {3, 2, 1}) cluster.simulation.crash(NodeId(id));
+  for (const uint64_t id : {1, 2}) cluster.simulation.start(NodeId(id));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+  for (const char* key : {"1", "2", "3", "4", "5"})
+    EXPECT_EQ(cluster.ask(1, "setbit", {key, "3600000", "1"}), ":0\r\n");
+  EXPECT_THAT(cluster.ask(1, "set", {"b", "1"}).value_or(""), ::testing::StartsWith("-OOM"));
+
+  cluster.simulation.start(NodeId(3));
+  EXPECT_TRUE(comes_to(8 * mib));
+  EXPECT_TRUE(cluster.set(1, "b", "1"));
+}
+
+TEST_F(MemoryCeiling, NarrowsTheWindowOfRepliesWithoutHoldingUpAPipeline) {
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+  restart_with(1, mib);
+  ASSERT_TRUE(comes_to(mib));
+  ASSERT_TRUE(cluster.set(2, "k", std::string(50'000, 'v')));
+  cluster.at(2)->replies.clear();
+  const std::string_view key = "k";
+  cluster.simulation.poke(NodeId(2), [&] {
+    for (int i = 0; i < 40; ++i)
+      cluster.at(2)->node()->write(*state::find_command("get"), 0, {&key, 1});
+  });
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.at(2)->replies.size() == 40; }, seconds(2)));
+  for (const auto& [ticket, reply] : cluster.at(2)->replies)
+    EXPECT_TRUE(reply.starts_with("$50000\r\n"));
+}
+
+}  // namespace
+}  // namespace coterie::node

@@ -1,0 +1,174 @@
+// A Node is one process of a cluster: its identity, its disk, its links to the named peers, and its
+// replicas. Clients' connections reach it through the Gateway. It starts in steps: it reads its
+// directory; an empty one gets a new replica identity, synced before it is sent to anyone; a
+// cluster is bootstrapped or this replica is taken into one (bootstrap.h); then its replica starts.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/log/log.h"
+#include "coterie/server/node/bootstrap.h"
+#include "coterie/server/node/directory_history.h"
+#include "coterie/server/node/disk_full_log.h"
+#include "coterie/server/node/divergence.h"
+#include "coterie/server/node/early_requests.h"
+#include "coterie/server/node/gateway.h"
+#include "coterie/server/node/questions.h"
+#include "coterie/server/node/replica.h"
+#include "coterie/server/node/wire.h"
+#include "coterie/server/world/world.h"
+
+namespace coterie::node {
+
+struct NodeOptions {
+  NodeId node{1};
+  std::map<NodeId, std::string> named;  // all nodes, this one included, with their peer addresses
+  std::string resp_address;             // where this node serves clients, as others should know it
+  std::string http_address;
+  int64_t process_id = 0;
+  std::function<MemoryUse()> memory_use;  // of the process; empty: there is none
+  store::LogOptions log;
+  ReplicaOptions replica;  // its raft.group, node, replica and seed are filled in here
+  Duration hello_interval = seconds(1);
+  uint64_t fingerprint = 0;  // state::behaviour_fingerprint(); 0: none is compared
+};
+
+class Node : public world::Process, public Gateway {
+ public:
+  // Reads the directory. Errors tell the user what to do (another node's directory, an unknown
+  // format ...). `world` and `sink` outlive the node.
+  static Result<std::unique_ptr<Node>> start(world::World& world, NodeOptions options,
+                                             ClientSink& sink);
+  ~Node() override;
+
+  // world::Process
+  void on_frame(NodeId from, Payload frame) override;
+  void on_link(NodeId peer, world::LinkChange change) override;
+  void on_wake() override {}
+  void end_turn() override;
+
+  // Gateway
+  Ticket write(const state::CommandDefinition& definition, uint8_t db,
+               std::span<const std::string_view> args) override;
+  Ticket read(const state::CommandDefinition& definition, uint8_t db,
+              std::span<const std::string_view> args, bool stale) override;
+  void cancel(Ticket ticket) override;
+  bool unblock(Ticket ticket) override { return replica_ && replica_->unblock(ticket); }
+  std::optional<Ticket> save() override;
+  Ticket ticket_of(uint64_t number) const override { return replica_->session().ticket_of(number); }
+  uint64_t pending_bytes() const override;
+  size_t arguments_max() const override;
+  const state::State* local_state() const override {
+    return replica_ ? &replica_->state() : nullptr;
+  }
+  NodeStatus status() const override;
+  std::optional<uint64_t> state_digest() const override;
+  Ticket ask_others(const std::vector<std::string>& words, Duration timeout) override;
+  Reply copies(bool synced) const override;
+  Ticket await_copies(const CopiesWanted& wanted) override;
+  NodeId leader() const override;
+  bool transfer_leadership(NodeId to) override;
+
+  // At any moment: hands leadership over, waits (bounded) for what is under way, ends
+  // the log cleanly; then calls done. Once.
+  void shut_down(std::function<void()> done);
+  // After it: waits for nobody any more, only for the disk.
+  void hurry();
+
+  // The addresses by which others should know this node, once its listeners have their ports.
+  void set_addresses(std::string resp, std::string http);
+
+  // Why linearizable reads cannot be served now; empty: they can.
+  std::string not_ready_reason() const;
+
+  // It was stopped because its directory belongs to another cluster than the others are, or holds
+  // committed entries that their leader lacks.
+  bool misplaced() const { return misplaced_; }
+  // It was stopped because its directory went back in time. When it is started again it gives its
+  // replica up and joins as a new one.
+  bool rejoins() const { return history_ && history_->stopped_to_rejoin(); }
+
+  const Replica* replica() const { return replica_.get(); }  // nullptr: not in a cluster yet
+
+ private:
+  enum class Phase { clearing, empty, given_up, bootstrap, running, closing };
+  struct Peer {
+    Hello hello;
+    bool heard = false;
+    Instant heard_at;
+    bool linked = false;  // our link to it is up
+    bool warned = false;  // of another cluster or a second holder of its id
+  };
+
+  Node(world::World& world, NodeOptions options, ClientSink& sink);
+  Result<void> open();
+  void begin_empty();
+  void give_up(ClusterId former, const std::string& why);
+  void write_empty_identity();
+  void adopt(const BootstrapRecord& record);
+  void bootstrapped();
+  void start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
+                     const BootstrapRecord& record);
+  std::unique_ptr<store::Log> make_log();
+  void on_hello(NodeId from, const Hello& hello);
+  void on_message(NodeId from, NodeMessage&& message);
+  bool silent(const Peer& peer) const;
+  void try_bootstrap();
+  Hello own_hello() const;
+  void say_hello(NodeId to);
+  void say_hello_to_all();
+  bool awake() const;
+  bool introduces_itself() const;
+  bool same_cluster(NodeId from) const;
+  void stop_if_misplaced();
+  bool stops_for(const std::optional<std::string>& conflict);
+  void check_disks();
+  void excuse_own_work();
+  Duration in_proportion(Duration usual) const;
+  void compare_replicas();
+  Ticket refuse_diverged();
+  void deliver_answers();
+  Now time_of_requests();
+  void drive_shut_down();
+  void ask_early_requests();
+  void set_wake();
+  std::string role_text() const;
+
+  world::World& world_;
+  NodeOptions options_;
+  ClientSink& sink_;
+  Phase phase_ = Phase::empty;
+  std::unique_ptr<store::Log> log_;
+  std::optional<DirectoryHistory> history_;  // from open() on
+  store::ReplicaIdentity identity_;
+  ClusterId former_;  // whose data a directory holds that was given up
+  std::unique_ptr<Bootstrap> bootstrap_;
+  std::unique_ptr<Replica> replica_;
+  std::map<NodeId, Peer> peers_;
+  Ticket next_ticket_ = 1;
+  std::optional<Now> first_request_at_;  // of this turn
+  EarlyRequests early_;                  // what is asked before there is a replica
+  Questions questions_{world_, sink_};
+  Divergence divergence_{world_,
+                         {.node = options_.node,
+                          .nodes = options_.named.size(),
+                          .feature_level = options_.replica.feature_level,
+                          .fingerprint = options_.fingerprint}};
+  std::vector<std::pair<Ticket, Reply>> refused_;  // because of it, in this turn
+  Instant hand_over_at_{0};                        // the next attempt of a diverged leader
+  Instant hello_at_{0};
+  bool disk_full_ = false;
+  DiskFullLog disk_full_log_;
+  bool misplaced_ = false;
+  std::function<void()> shut_down_done_;
+  Instant shut_down_by_;
+};
+
+}  // namespace coterie::node

@@ -1,0 +1,343 @@
+// The start of a node, its admission to a cluster, its status and its stop. See node.h.
+#include <algorithm>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/node/force_new_cluster.h"
+#include "coterie/server/node/node.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration ready_within = seconds(1);  // a read index was granted this lately
+constexpr Duration shut_down_time = milliseconds(1'500);
+}  // namespace
+
+Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions options,
+                                          ClientSink& sink) {
+  COTERIE_ASSERT(options.named.contains(options.node));
+  std::unique_ptr<Node> node(new Node(world, std::move(options), sink));
+  COTERIE_CHECK(node->open());
+  return node;
+}
+
+Node::Node(world::World& world, NodeOptions options, ClientSink& sink)
+    : world_(world),
+      options_(std::move(options)),
+      sink_(sink),
+      early_(options_.replica.request_timeout) {
+  for (const auto& [node, address] : options_.named) {
+    if (node == options_.node) continue;
+    peers_[node].linked = world_.network().connected(node);
+  }
+}
+
+Node::~Node() = default;
+
+std::unique_ptr<store::Log> Node::make_log() {
+  return std::make_unique<store::Log>(
+      world_.disk(), options_.log,
+      [this](uint64_t number) {
+        if (replica_) replica_->on_durable(number);
+      },
+      [this](Error error) { world_.stop("the log cannot be written: " + error.message); });
+}
+
+Result<void> Node::open() {
+  log_ = make_log();
+  StateTaker taker;
+  COTERIE_TRY(recovery, log_->open(&taker));
+  history_.emplace(world_);
+  for (const std::string& note : recovery.notes) world_.log(world::LogLevel::warning, note);
+  if (!recovery.identity && !recovery.former && !recovery.orphaned) {
+    begin_empty();
+    return {};
+  }
+  if (recovery.orphaned) {
+    give_up({}, "it is not known any more whose data these are");
+    return {};
+  }
+  identity_ = recovery.identity ? *recovery.identity : *recovery.former;
+  if (identity_.node != options_.node) {
+    return fail(Fault::invalid, "the data directory belongs to node " +
+                                    std::to_string(identity_.node.value) + ", not to node " +
+                                    std::to_string(options_.node.value) +
+                                    ": use another --data or --node");
+  }
+  if (!identity_.cluster && !recovery.identity) {
+    begin_empty();  // nobody ever relied on it
+    return {};
+  }
+  if (!recovery.identity) {
+    give_up(identity_.cluster, "its term and vote are lost");
+    return {};
+  }
+  if (!identity_.cluster) {
+    bootstrap_ = std::make_unique<Bootstrap>(options_.node, identity_.replica, own_hello().named);
+    phase_ = Phase::empty;
+    return {};
+  }
+  if (history_->found_earlier(identity_.cluster, identity_.replica)) {
+    give_up(identity_.cluster, "this data directory went back in time");
+    return {};
+  }
+  auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
+  if (!record) return fail(Fault::corrupt, "the identity file's bootstrap record is malformed");
+  if (!recovery.clean) {
+    COTERIE_COVERAGE_MARK("node: an unclean stop under a weaker fsync mode");
+    const std::string why =
+        "stopped uncleanly under a weaker --fsync: what was acknowledged last may be missing";
+    const raft::Membership membership = newest_membership(recovery, identity_);
+    const raft::Member* self = membership.find(identity_.replica);
+    if (membership.voters() != 1 || self == nullptr || !self->voter) {
+      give_up(identity_.cluster, why);
+      return {};
+    }
+    // Nobody else has what is missing, and nobody else has voted.
+    world_.log(world::LogLevel::warning, why);
+  }
+  std::optional<LoadedSnapshot> snapshot;
+  if (recovery.snapshot) snapshot = taker.loaded();
+  start_replica(std::move(recovery), std::move(snapshot), *record);
+  return {};
+}
+
+// What the directory holds cannot be relied on, but it may be all that is left of its cluster: it
+// is kept until the rest of that cluster takes this node in as a new replica. Until then the new
+// identity is nowhere but in memory: nothing is promised in its name.
+void Node::give_up(ClusterId former, const std::string& why) {
+  COTERIE_COVERAGE_MARK("node: a replica given up, its data kept");
+  world_.log(world::LogLevel::warning,
+             why +
+                 ": this replica is given up and returns as a new one when its cluster takes it "
+                 "in; until then its data are kept");
+  phase_ = Phase::given_up;
+  former_ = former;
+  identity_ = {};
+  identity_.node = options_.node;
+  identity_.replica.high = world_.entropy();
+  identity_.replica.low = world_.entropy();
+  bootstrap_ =
+      std::make_unique<Bootstrap>(options_.node, identity_.replica, own_hello().named, true);
+}
+
+// A directory that is empty, or on whose content nobody has ever relied, gets a new identity; the
+// log clears it first.
+void Node::begin_empty() {
+  phase_ = Phase::clearing;
+  identity_ = {};
+  write_empty_identity();
+}
+
+void Node::write_empty_identity() {
+  identity_.node = options_.node;
+  identity_.replica.high = world_.entropy();
+  identity_.replica.low = world_.entropy();
+  identity_.cluster = {};
+  log_->write_identity(identity_, [this](Result<void> written) {
+    if (!written) return world_.stop("the identity cannot be written: " + written.error().message);
+    phase_ = Phase::empty;
+    bootstrap_ = std::make_unique<Bootstrap>(options_.node, identity_.replica, own_hello().named);
+    for (const auto& [node, peer] : peers_) {
+      if (peer.heard) bootstrap_->heard(peer.hello);
+    }
+    say_hello_to_all();
+    world_.want_turn();
+  });
+}
+
+void Node::try_bootstrap() {
+  if (!bootstrap_) return;
+  if (auto record = bootstrap_->invitation()) {
+    adopt(*record);
+  } else if (bootstrap_->may_bootstrap()) {
+    ClusterId cluster;
+    cluster.high = world_.entropy();
+    cluster.low = world_.entropy();
+    world_.log(world::LogLevel::info, "bootstrapping cluster " + cluster.text() + " of " +
+                                          std::to_string(options_.named.size()) + " nodes");
+    adopt(bootstrap_->found(cluster, options_.replica.feature_level));
+  }
+}
+
+// The record is durable before anyone hears of it.
+void Node::adopt(const BootstrapRecord& record) {
+  phase_ = Phase::bootstrap;
+  former_ = {};
+  identity_.cluster = record.cluster;
+  identity_.bootstrap = to_wire(record).text();
+  log_->write_identity(identity_, [this](Result<void> written) {
+    if (!written)
+      return world_.stop("the bootstrap record cannot be written: " + written.error().message);
+    bootstrapped();
+  });
+}
+
+void Node::bootstrapped() {
+  bootstrap_.reset();
+  auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
+  COTERIE_ASSERT(record.has_value());
+  start_replica({}, {}, *record);
+  world_.log(world::LogLevel::info,
+             "in cluster " + identity_.cluster.text() + " as replica " + identity_.replica.text());
+  say_hello_to_all();
+  world_.want_turn();
+}
+
+void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
+                         const BootstrapRecord& record) {
+  history_->begin_run(identity_.cluster, identity_.replica);
+  ReplicaOptions options = options_.replica;
+  options.resumes = recovery.identity.has_value();
+  options.founding_level = record.feature_level;
+  options.raft.group = only_group;
+  options.raft.node = options_.node;
+  options.raft.replica = identity_.replica;
+  options.raft.seed = world_.entropy();
+  options.activity = sink_.key_activity();
+  replica_ = Replica::start(
+      world_, *log_, std::move(recovery), std::move(snapshot), record, options,
+      {.published = [this](const Payload& channel,
+                           const Payload& message) { sink_.on_published(channel, message); },
+       .shard_published =
+           [this](const Payload& channel, const Payload& message) {
+             sink_.on_shard_published(channel, message);
+           },
+       .note = [this](world::LogLevel level, std::string text) { world_.log(level, text); }});
+  replica_->observe_by(sink_.observer());
+  divergence_.set_replica(identity_.replica);
+  phase_ = Phase::running;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.heard && same_cluster(node)) replica_->on_hello(peer.hello);
+  }
+  ask_early_requests();
+}
+
+// Their time begins anew: what they waited for so far was not a majority.
+void Node::ask_early_requests() {
+  for (const EarlyRequest& early : early_.take()) {
+    const std::vector<std::string_view> args(early.args.begin(), early.args.end());
+    if (early.way == EarlyRequest::Way::write) {
+      replica_->write(early.ticket, *early.definition, early.db, args, world_.now());
+    } else {
+      const bool stale = early.way == EarlyRequest::Way::stale_read;
+      replica_->read(early.ticket, *early.definition, early.db, args, stale, world_.now());
+    }
+  }
+}
+
+void Node::shut_down(std::function<void()> done) {
+  shut_down_done_ = std::move(done);
+  shut_down_by_ = world_.now().monotonic + in_proportion(shut_down_time);
+  if (replica_ && options_.named.size() > 1) replica_->transfer_leadership(NodeId(0));
+  if (!replica_) early_.give_up();
+  history_->save_now();
+  world_.want_turn();
+}
+
+void Node::hurry() {
+  shut_down_by_ = world_.now().monotonic;
+  world_.want_turn();
+}
+
+void Node::drive_shut_down() {
+  if (!shut_down_done_ || phase_ == Phase::closing) return;
+  const bool late = world_.now().monotonic >= shut_down_by_;
+  const bool leads =
+      replica_ && replica_->raft().role() == raft::Role::leader && options_.named.size() > 1;
+  if (!late && replica_ && (leads || !replica_->idle() || !questions_.idle() || !history_->saved()))
+    return;
+  phase_ = Phase::closing;
+  if (replica_) replica_->retire();
+  log_->close(std::exchange(shut_down_done_, nullptr));
+}
+
+std::string Node::role_text() const {
+  if (!replica_) return "starting";
+  const raft::Raft& raft = replica_->raft();
+  if (raft.hard_state().damaged) return "damaged";
+  if (raft.role() == raft::Role::leader) return "leader";
+  const raft::Member* self = raft.membership().find(identity_.replica);
+  if (self == nullptr || !self->voter) return "learner";
+  return raft.role() == raft::Role::follower ? "follower" : "candidate";
+}
+
+std::string Node::not_ready_reason() const {
+  if (!replica_)
+    return bootstrap_ ? bootstrap_->waiting_for() : "the data directory is being prepared";
+  if (!divergence_.refusal().empty()) return divergence_.refusal();
+  if (!replica_->raft().leader()) return "no leader is known: a majority may be unreachable";
+  if (world_.now().monotonic - replica_->last_read_granted() > in_proportion(ready_within)) {
+    return "the leader has not confirmed a read lately";
+  }
+  return {};
+}
+
+std::optional<uint64_t> Node::state_digest() const {
+  if (!replica_) return {};
+  return replica_->state().digest();
+}
+
+NodeStatus Node::status() const {
+  NodeStatus status;
+  status.node = options_.node;
+  status.process_id = options_.process_id;
+  if (identity_.cluster) status.cluster = identity_.cluster.text();
+  status.replica = identity_.replica.text();
+  status.role = role_text();
+  status.not_ready_reason = not_ready_reason();
+  status.ready = status.not_ready_reason.empty();
+  status.recent_sync_ms = log_->recent_sync().seconds() * 1e3;
+  status.disk_full = disk_full_;
+  const raft::Raft* raft = replica_ ? &replica_->raft() : nullptr;
+  if (raft != nullptr) {
+    status.leader = raft->leader();
+    status.term = raft->term();
+    status.commit = raft->commit();
+    status.first = raft->first_index();
+    status.last = raft->last_index();
+    status.snapshot = raft->snapshot().index;
+    status.saves = replica_->save_status();
+    status.waiting = replica_->session().waiting() + replica_->copies().waiting();
+    status.log_bytes = raft->log_bytes();
+    status.applied = replica_->state().applied();
+    status.keys = replica_->state().keys();
+    for (uint8_t db = 0; db < state::databases; ++db) {
+      status.databases.push_back(
+          {replica_->state().keys_in(db), replica_->state().expiring_in(db)});
+    }
+    status.data_bytes = replica_->state().memory_bytes();
+  }
+  status.memory = options_.memory_use ? options_.memory_use()
+                                      : MemoryUse{.allocated_bytes = status.data_bytes,
+                                                  .allocated_peak_bytes = status.data_bytes};
+  for (const auto& [node, address] : options_.named) {
+    MemberStatus member;
+    member.node = node;
+    member.peer_address = address;
+    const raft::Member* known = raft == nullptr ? nullptr : raft->membership().find(node);
+    member.voter = known != nullptr && known->voter;
+    if (node == options_.node) {
+      member.resp_address = options_.resp_address;
+      member.http_address = options_.http_address;
+      member.connected = true;
+      if (raft != nullptr) member.match = raft->last_index();
+    } else {
+      const Peer& peer = peers_.at(node);
+      member.resp_address = peer.hello.resp_address;
+      member.http_address = peer.hello.http_address;
+      member.connected = peer.linked;
+      member.silent = silent(peer);
+      if (raft != nullptr && raft->role() == raft::Role::leader) {
+        const auto progress = raft->progress().find(node);
+        if (progress != raft->progress().end()) member.match = progress->second.match;
+      }
+    }
+    status.members.push_back(std::move(member));
+  }
+  divergence_.add_to(status);
+  return status;
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,83 @@
+// Entries that leave memory before a snapshot holds them, and the follower that needs them.
+#include <gtest/gtest.h>
+
+#include "coterie/server/raft/lone_machine.h"
+
+namespace coterie::raft {
+namespace {
+
+// Leads term 3 with ten entries; node 3 has not answered.
+LoneMachine leader() {
+  LoneOptions options;
+  options.hard_state.term = Term(2);
+  options.log = {1, 1, 2, 2};
+  LoneMachine machine(options);
+  machine.lead();
+  for (int i = 0; i < 5; ++i) machine.propose();
+  machine.sync();
+  machine.accept(2, 10);
+  return machine;
+}
+
+Compact snapshot_at(uint64_t index) { return {{Index(index), Term(3), {}, 50}, Index(index + 1)}; }
+
+void refuse_probe(LoneMachine& machine) {
+  machine.pass(milliseconds(1));
+  AppendReply reply;
+  reply.rejected = machine->first_index().previous();
+  machine.hear(3, 3, reply);
+}
+
+TEST(RaftRelease, TermsStayKnownUntilASnapshotHasThem) {
+  LoneMachine machine = leader();
+  machine.turn(Release{Index(9)});
+  EXPECT_EQ(machine->entry_at(Index(8)), nullptr);
+  Index index;
+  for (const uint64_t term : {0u, 1u, 1u, 2u, 2u, 3u, 3u, 3u, 3u, 3u}) {
+    EXPECT_EQ(machine->term_at(index), Term(term));
+    index = index.next();
+  }
+  machine.turn(snapshot_at(6));
+  EXPECT_EQ(machine->snapshot().stamp_ms, 50);
+  EXPECT_EQ(machine->term_at(Index(4)), Term());
+  EXPECT_EQ(machine->term_at(Index(7)), Term(3));
+}
+
+TEST(RaftRelease, AFollowerWaitsForASnapshotThatReachesMemory) {
+  LoneMachine machine = leader();
+  machine.turn(Release{Index(9)});
+  EXPECT_FALSE(machine->wants_snapshot()) << "it is asked first";
+  refuse_probe(machine);
+  machine.turn(snapshot_at(7));
+  EXPECT_TRUE(machine->wants_snapshot());
+  EXPECT_TRUE(machine.out.snapshot_reads.empty());
+  machine.turn(snapshot_at(8));
+  EXPECT_FALSE(machine->wants_snapshot());
+  ASSERT_EQ(machine.out.snapshot_reads.size(), 1U);
+  EXPECT_EQ(machine.out.snapshot_reads[0].index, Index(8));
+}
+
+TEST(RaftRelease, AFollowerThatHoldsMoreThanWasKnownNeedsNone) {
+  LoneMachine machine = leader();
+  machine.turn(Release{Index(9)});
+  machine.tick();
+  ASSERT_EQ(machine.sent<Append>().size(), 1U);
+  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(8));
+  machine.accept(3, 8);
+  EXPECT_FALSE(machine->wants_snapshot());
+  ASSERT_EQ(machine.sent<Append>().size(), 1U);
+  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 2U);
+}
+
+TEST(RaftRelease, ATransferEndsWhenTheEntriesBehindItGo) {
+  LoneMachine machine = leader();
+  machine.turn(snapshot_at(7));
+  EXPECT_TRUE(machine->sends_snapshot());
+  machine.turn(Release{Index(9)});
+  EXPECT_FALSE(machine->sends_snapshot());
+  refuse_probe(machine);
+  EXPECT_TRUE(machine->wants_snapshot());
+}
+
+}  // namespace
+}  // namespace coterie::raft

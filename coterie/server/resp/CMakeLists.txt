@@ -1,1 +1,0 @@
-coterie_module(resp DIR server/resp PUBLIC_AS resp USES coterie_base TEST_USES rapidcheck)

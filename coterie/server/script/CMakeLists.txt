@@ -1,0 +1,15 @@
+# The interpreter of scripts. Of Debian's static Lua it takes the core and three libraries, as one object in which some calls go to
+# lua_core.cc and lua_c_library.cc (link_lua.cmake). The libraries for files, processes, modules and debugging are not linked.
+find_library(COTERIE_LUA_ARCHIVE liblua5.1.a REQUIRED)
+find_program(COTERIE_GNU_LINKER ld.bfd REQUIRED)  # with clang too: lld does not start from an archive alone
+find_program(COTERIE_GNU_NM nm REQUIRED)
+pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
+
+set(lua_object ${CMAKE_CURRENT_BINARY_DIR}/lua.o)
+set(link_lua ${CMAKE_CURRENT_SOURCE_DIR}/link_lua.cmake)
+add_custom_command(OUTPUT ${lua_object} DEPENDS ${COTERIE_LUA_ARCHIVE} ${link_lua} VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -DLINKER=${COTERIE_GNU_LINKER} -DNM=${COTERIE_GNU_NM} -DARCHIVE=${COTERIE_LUA_ARCHIVE}
+                           -DOBJECT=${lua_object} -P ${link_lua})
+
+coterie_module(script DIR server/script USES coterie_base PkgConfig::NETTLE)
+target_sources(coterie_script PRIVATE ${lua_object})

@@ -1,0 +1,351 @@
+// See interpreter.h.
+#include "coterie/server/script/interpreter.h"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/server/script/library.h"
+#include "coterie/server/script/replies.h"
+#include "coterie/server/script/shebang.h"
+
+namespace coterie::script {
+
+namespace {
+
+constexpr size_t images_bytes_least = 1u << 20, images_bytes_max = 32u << 20;
+
+// The stack in an image.
+enum Place : int {
+  error_handler = 1,
+  // The global variables of libraries: empty, it hands on to `redis` alone while the body runs,
+  // then to all.
+  library_globals,
+  compiled,  // of a script
+};
+
+int refuse_unknown_global(lua_State* lua) {
+  raise(lua, "Script attempted to access nonexistent global variable '%s'",
+        luaL_checkstring(lua, 2));
+}
+
+// The value at the top answers for fields that the table below it lacks, and is taken off.
+void set_fallback(lua_State* lua) {
+  wrap_in_table(lua, "__index");
+  lua_setmetatable(lua, -2);
+}
+
+void refuse_unknown_fields(lua_State* lua) {
+  lua_pushcfunction(lua, refuse_unknown_global);
+  set_fallback(lua);
+}
+
+// Turns an error that nothing has caught into the text of a reply, with the place where it arose.
+int describe_error(lua_State* lua) {
+  if (!lua_istable(lua, 1)) {
+    push(lua, "ERR ");
+    push_as_string(lua, 1);
+  } else if (!push_field(lua, 1, "err", LUA_TSTRING)) {
+    push(lua, "ERR unknown error");
+  }
+  lua_Debug frame;
+  for (int level = 1; current->host != nullptr && lua_getstack(lua, level, &frame) != 0; ++level) {
+    lua_getinfo(lua, "Sl", &frame);
+    if (level == 1 && *frame.what == 'C') continue;
+    push(lua, " script: ");
+    push(lua, current->name);
+    lua_pushfstring(lua, ", on %s:%d.", frame.source, frame.currentline);
+    break;
+  }
+  lua_concat(lua, lua_gettop(lua) - 1);
+  return 1;
+}
+
+lua_State* new_state_with_libraries() {
+  lua_State* lua = new_metered_state();
+  for (const auto open : {open_base, open_string, open_patterns, open_math, open_bit, open_cjson,
+                          open_cmsgpack, open_struct, open_redis}) {
+    open(lua);
+    lua_settop(lua, 0);
+    lua_gc(lua, LUA_GCCOLLECT, 0);  // what was replaced leaves room: every run copies this heap
+  }
+  lua_pushvalue(lua, LUA_GLOBALSINDEX);
+  refuse_unknown_fields(lua);
+  lua_pop(lua, 1);
+
+  lua_pushcfunction(lua, describe_error);
+  lua_newtable(lua);
+  push_redis_for_loading(lua);
+  refuse_unknown_fields(lua);
+  wrap_in_table(lua, "redis");
+  refuse_unknown_fields(lua);
+  set_fallback(lua);
+  // The registry takes callbacks, and no script reaches it: a new one is not permanent.
+  current->heap->make_permanent();
+  lua_newtable(lua);
+  lua_replace(lua, LUA_REGISTRYINDEX);
+  return lua;
+}
+
+// Both give the beginning of an error whose rest is at the top, or nullptr.
+const char* prepare_script(lua_State* lua, std::string_view source) {
+  if (compile(lua, source, "@user_script") != 0) return "Error compiling script (new function)";
+  // So that no run has to make room for them.
+  for (const char* name : {"KEYS", "ARGV"}) {
+    lua_pushboolean(lua, 0);
+    lua_setglobal(lua, name);
+  }
+  return nullptr;
+}
+
+const char* prepare_library(lua_State* lua, std::string_view source) {
+  if (compile(lua, source, "@user_function") != 0) return "Error compiling function";
+  lua_pushvalue(lua, library_globals);
+  lua_setfenv(lua, compiled);
+  current->sealed = true;
+  if (lua_pcall(lua, 0, 0, error_handler) != 0) return "Error registering functions";
+  lua_pushvalue(lua, LUA_GLOBALSINDEX);
+  set_fallback(lua);
+  return nullptr;
+}
+
+void push_words(lua_State* lua, Words words) {
+  lua_createtable(lua, static_cast<int>(words.size()), 0);
+  for (size_t i = 0; i < words.size(); ++i) {
+    push(lua, words[i]);
+    lua_rawseti(lua, -2, static_cast<int>(i + 1));
+  }
+}
+
+void invoke(lua_State* lua, const Invocation& invocation, ReplyBuilder& reply) {
+  if (invocation.function)
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, static_cast<int>(*invocation.function + 1));
+  push_words(lua, invocation.keys);
+  push_words(lua, invocation.arguments);
+  if (!invocation.function) {
+    lua_setglobal(lua, "ARGV");
+    lua_setglobal(lua, "KEYS");
+  }
+  current->sealed = true;
+  const int status = lua_pcall(lua, invocation.function ? 2 : 0, 1, error_handler);
+  if (status == 0) return pop_reply(lua, reply);
+  reply.error(status == LUA_ERRRUN ? string_at(lua, -1) : "ERR stack overflow in a script");
+}
+
+// Does the work as the current run, up to where a budget is used up.
+template <class Work>
+[[gnu::noinline]] void perform(Run& run, const Work& work) {
+  COTERIE_ASSERT(current == nullptr);
+  current = &run;
+  if (setjmp(run.exit) == 0) work();
+  current = nullptr;
+}
+
+auto over_budget(bool is_library) {
+  return fail(Fault::timed_out,
+              is_library ? "ERR FUNCTION LOAD timeout: the library takes too many steps or too "
+                           "much memory to load. Move work into its functions"
+                         : "ERR Error compiling script (new function): it takes too many steps or "
+                           "too much memory. Make it smaller");
+}
+
+// A source that is ready to run.
+struct Program {
+  std::string source;
+  Heap::Image image;
+  std::vector<Function> functions;
+  uint64_t load_steps = 0;
+  bool of_level_5 = false;  // the image has the libraries of that level
+
+  size_t bytes() const { return source.size() + image.size(); }
+};
+
+class Interpreter {
+ public:
+  Interpreter() {
+    Run run(heap_, Limits::load_steps_max, Limits::load_bytes_max);
+    perform(run, [&] { lua_ = new_state_with_libraries(); });
+    empty_ = heap_.image();
+  }
+
+  // Valid until the next call. A program that was kept costs the steps that it cost to make.
+  Result<Program*> load(bool is_library, std::string_view name, std::string_view source,
+                        uint64_t& steps_left) {
+    Programs& programs = is_library ? libraries_ : scripts_;
+    auto kept = programs.find(name);
+    // The name is not trusted: libraries are replaced, and collisions of SHA-1 can be made.
+    if (kept == programs.end() || kept->second.source != source) {
+      COTERIE_TRY(made, make(is_library, source, steps_left));
+      if (kept != programs.end()) forget(programs, kept);
+      make_room(made.bytes(), name);
+      return &programs.emplace(name, std::move(made)).first->second;
+    }
+    if (kept->second.load_steps > steps_left) {
+      steps_left = 0;
+      return over_budget(is_library);
+    }
+    steps_left -= kept->second.load_steps;
+    return &kept->second;
+  }
+
+  Outcome run(const Invocation& invocation, Host& host) {
+    const auto program = program_for(invocation);
+    if (!program) return {Ending::answered, reply_error(program.error().message), 0};
+    Run run(heap_, invocation.steps_max, invocation.bytes_max);
+    run.feature_level = invocation.feature_level;
+    run.source_bytes = invocation.source.size();
+    run.host = &host;
+    run.name = invocation.name;
+    run.words = &words_;
+    run.random = invocation.seed;
+    ReplyBuilder reply(64, invocation.bytes_max);
+    perform(run, [&] {
+      spend((*program)->image.size() / 64);
+      heap_.restore((*program)->image);
+      invoke(lua_, invocation, reply);
+    });
+    release_heap();
+    return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
+            invocation.steps_max - run.steps_left};
+  }
+
+  bool reserve(size_t bytes) {
+    images_room_ = std::clamp(bytes / 8, images_bytes_least, images_bytes_max);
+    return heap_.reserve(bytes);
+  }
+
+  void forget_all() {
+    scripts_.clear();
+    libraries_.clear();
+    memory.images_bytes = 0;
+  }
+
+  static inline constinit thread_local MemoryUse memory;
+
+ private:
+  using Programs = std::map<std::string, Program, std::less<>>;
+
+  // A source is always loaded with the libraries of level 4, and what later levels bring is added
+  // afterwards. Otherwise a replica that loads a library from a snapshot could get other functions
+  // from it than those that loaded it from the log, at an earlier level.
+  Result<Program*> program_for(const Invocation& invocation) {
+    uint64_t steps = Limits::load_steps_max;
+    const bool is_library = invocation.function.has_value();
+    COTERIE_TRY(program, load(is_library, invocation.source_name, invocation.source, steps));
+    if (program->of_level_5 == (invocation.feature_level >= 5)) return program;
+    if (program->of_level_5) {  // this thread runs several states
+      Programs& programs = is_library ? libraries_ : scripts_;
+      forget(programs, programs.find(invocation.source_name));
+      return program_for(invocation);
+    }
+    Run run(heap_, UINT64_MAX, Limits::heap_bytes_max);
+    heap_.restore(program->image);
+    perform(run, [&] {
+      raise_cjson_to_level_5(lua_);
+      raise_redis_to_level_5(lua_);
+    });
+    memory.images_bytes += heap_.used_bytes() - program->image.size();
+    program->image = heap_.image();
+    program->of_level_5 = true;
+    return program;
+  }
+
+  Result<Program> make(bool is_library, std::string_view source, uint64_t& steps_left) {
+    if (source.size() > Limits::source_bytes_max) {
+      return fail(
+          Fault::invalid,
+          fmt::format("ERR a script or library has at most {} bytes: pass data as arguments",
+                      Limits::source_bytes_max));
+    }
+    Program program;
+    const uint64_t steps_max = std::min(steps_left, Limits::load_steps_max);
+    Run run(heap_, steps_max, Limits::load_bytes_max);
+    run.functions = &program.functions;
+    std::string error;
+    heap_.restore(empty_);
+    perform(run, [&] {
+      const auto prepare = is_library ? prepare_library : prepare_script;
+      if (const char* failure = prepare(lua_, without_shebang(source)))
+        error = fmt::format("ERR {}: {}", failure, string_at(lua_, -1));
+    });
+    const bool within_budgets = run.ending == Ending::answered;
+    if (within_budgets && error.empty()) program.image = heap_.image();
+    release_heap();
+    program.load_steps = within_budgets ? steps_max - run.steps_left : steps_max;
+    steps_left -= program.load_steps;
+    if (!within_budgets) return over_budget(is_library);
+    if (!error.empty()) return fail(Fault::invalid, std::move(error));
+    program.source = source;
+    return program;
+  }
+
+  // Names of scripts are hashes, so the neighbour of a new one is one at random.
+  void make_room(size_t bytes, std::string_view name) {
+    memory.images_bytes += bytes;
+    while (memory.images_bytes > images_room_ && scripts_.size() + libraries_.size() > 0) {
+      Programs& programs = scripts_.size() >= libraries_.size() ? scripts_ : libraries_;
+      const auto neighbour = programs.lower_bound(name);
+      forget(programs, neighbour == programs.end() ? programs.begin() : neighbour);
+    }
+  }
+
+  static void forget(Programs& programs, Programs::iterator program) {
+    memory.images_bytes -= program->second.bytes();
+    programs.erase(program);
+  }
+
+  void release_heap() {
+    heap_.release();
+    memory.heap_bytes = heap_.used_bytes();
+  }
+
+  Heap heap_;
+  lua_State* lua_ = nullptr;  // in the heap
+  Heap::Image empty_;         // with the libraries alone
+  Programs scripts_, libraries_;
+  size_t images_room_ = images_bytes_max;  // only a single image may be larger
+  std::vector<std::string_view> words_;
+};
+
+Interpreter& interpreter() {
+  thread_local Interpreter of_thread;
+  return of_thread;
+}
+
+}  // namespace
+
+Outcome run(const Invocation& invocation, Host& host) {
+  return interpreter().run(invocation, host);
+}
+
+Result<void> load_script(std::string_view sha1, std::string_view source, uint64_t& steps_left) {
+  COTERIE_CHECK(interpreter().load(false, sha1, source, steps_left));
+  return {};
+}
+
+Result<std::vector<Function>> load_library(std::string_view name, std::string_view source,
+                                           uint64_t& steps_left) {
+  COTERIE_TRY(program, interpreter().load(true, name, source, steps_left));
+  if (program->functions.empty()) return fail(Fault::invalid, "ERR No functions registered");
+  return program->functions;
+}
+
+Result<void> reserve_memory(uint64_t bytes) {
+  bytes = std::clamp(bytes, Limits::load_bytes_max, Limits::heap_bytes_max);
+  if (interpreter().reserve(bytes)) return {};
+  return fail(Fault::refused,
+              fmt::format("out of memory: cannot reserve the {} MiB that scripts may need. Raise "
+                          "this process's limits (ulimit -v and -d; LimitAS= and LimitDATA= under "
+                          "systemd), or free memory if vm.overcommit_memory is 2",
+                          bytes >> 20));
+}
+
+MemoryUse memory_use() { return Interpreter::memory; }
+
+void forget_images() {
+  if (memory_use().images_bytes > 0) interpreter().forget_all();
+}
+
+}  // namespace coterie::script

@@ -1,0 +1,62 @@
+// The run that is under way on this thread, and its budgets. For this module alone.
+//
+// A run that has used up a budget is left by one long jump, past all protected calls, and its heap
+// is given up. Errors of Lua are long jumps too. So NO FUNCTION THAT CALLS LUA OR spend() MAY HOLD
+// AN OBJECT WITH A DESTRUCTOR: what it needs lives in the heap of Lua (Buffer) or in the Run.
+#pragma once
+
+#include <csetjmp>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include <lua5.1/lua.hpp>
+
+#include "coterie/server/script/heap.h"
+#include "coterie/server/script/interpreter.h"
+
+namespace coterie::script {
+
+struct Run {
+  Run(Heap& in, uint64_t steps, size_t bytes)
+      : heap(&in), steps_left(steps), heap_bytes_max(bytes) {}
+
+  Heap* heap;
+  uint64_t steps_left;
+  size_t heap_bytes_max;
+  uint16_t feature_level = 4;  // a source is loaded as at level 4, whatever the state's level
+  uint64_t source_bytes = 0;   // of all that was compiled
+  bool sealed = false;         // permanent tables, those of the libraries, cannot be changed
+  const void* table_being_set = nullptr;
+
+  Host* host = nullptr;                            // nullptr while a source is loaded
+  std::vector<Function>* functions = nullptr;      // only while a library is loaded
+  std::vector<std::string_view>* words = nullptr;  // room for those of a command
+  std::string_view name;                           // Invocation::name
+  bool resp3 = false;                              // redis.setresp
+  uint64_t random = 0;                             // the state of math.random
+
+  Ending ending = Ending::answered;
+  std::jmp_buf exit;
+};
+
+inline constinit thread_local Run* current = nullptr;
+
+[[noreturn]] inline void stop(Ending ending) {
+  current->ending = ending;
+  std::longjmp(current->exit, 1);
+}
+
+inline void spend(uint64_t steps) {
+  if (steps > current->steps_left) stop(Ending::out_of_steps);
+  current->steps_left -= steps;
+}
+// For bytes that are copied or compared in blocks.
+inline void spend_on_bytes(size_t bytes) { spend(1 + bytes / 32); }
+// To name a variable in a message, Lua reads through the code of its function.
+inline void spend_on_caught_error() { spend(100 + current->source_bytes / 16); }
+
+// A state of Lua in the heap of the current run, all of whose work is counted (lua_core.cc).
+lua_State* new_metered_state();
+
+}  // namespace coterie::script

@@ -1,0 +1,296 @@
+// See client_listener.h.
+#include "coterie/server/serve/client_listener.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/io_threads.h"
+#include "coterie/server/net/socket_options.h"
+#include "coterie/server/net/tcp_listener.h"
+#include "coterie/server/serve/client_connection.h"
+
+namespace coterie::server {
+
+namespace {
+
+using world::LogLevel;
+
+constexpr int keep_alive_s = 300;
+constexpr size_t receives_per_thread = 32;  // before what they bring is handed over
+constexpr std::string_view too_many = "-ERR max number of clients reached\r\n";
+
+// More may be published in a turn than a subscriber's share of it. One that reads all it is sent
+// must not reach its output limit for that: who is far behind gets more.
+size_t catch_up_bytes(const ClientConnection& connection) {
+  constexpr size_t far_behind_bytes = 2u << 20;
+  return connection.unsent_bytes() > far_behind_bytes ? far_behind_bytes : 0;
+}
+
+}  // namespace
+
+class ClientListener::Impl final : public ConnectionEvents {
+ public:
+  Impl(world::NetWorld& world, ClientLimits limits, StreamFactory factory)
+      : world_(world),
+        limits_(limits),
+        factory_(std::move(factory)),
+        listener_(world.poller(), world.timers(), "clients",
+                  [&world](LogLevel level, const std::string& line) { world.log(level, line); }) {}
+
+  Result<void> start(const std::string& address);
+  void shut_down();
+  void stop_accepting();
+
+  void readable(ClientConnection& connection) override;
+  void changed(ClientConnection& connection) override;
+
+  uint16_t port() const { return listener_.port(); }
+  ClientCounts counts() const;
+  bool all_sent() const;
+
+ private:
+  void on_accepted(world::Descriptor socket, const world::Endpoint& remote);
+  void refuse(ClientConnection& connection);
+  void receive_group(std::span<ClientConnection*> due);
+  void hand_over_all();
+  void send_all();
+  void settle_all();
+  void decide(ClientConnection& connection, ClientConnection::Fate fate);
+  void set_timer(ClientConnection& connection, Duration patience);
+  void drop_stream(ClientConnection& connection);
+  void drain(ClientConnection& connection);
+  void remove(ClientConnection& connection);
+
+  world::NetWorld& world_;
+  const ClientLimits limits_;
+  const StreamFactory factory_;
+  world::TcpListener listener_;
+  uint64_t hooks_ = 0;
+  std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;
+  std::map<uint64_t, std::unique_ptr<ClientConnection>> draining_;  // their streams are gone
+  std::vector<std::unique_ptr<ClientConnection>> removed_;  // kept while a list below has them
+  uint64_t last_id_ = 0;
+  std::vector<ClientConnection*> readable_;  // hand_over() is due
+  size_t received_ = 0;  // so many of them, the first, have their bytes in the buffer
+  std::vector<ClientConnection*> changed_;          // finish_turn() is due
+  std::vector<ClientConnection*> settling_;         // those that settle_all() is at
+  std::vector<ClientConnection*> sending_;          // those of them that send
+  std::vector<std::unique_ptr<ByteStream>> ended_;  // destroyed after the turn
+  // A group of connections receives at once, each into its part of the buffer.
+  const size_t group_max_ = limits_.io_threads > 1 ? limits_.io_threads* receives_per_thread : 1;
+  const std::unique_ptr<char[]> buffer_{new char[group_max_ * limits_.read_bytes_max]};
+  world::IoThreads threads_;
+  ClientCounts counts_;
+};
+
+Result<void> ClientListener::Impl::start(const std::string& address) {
+  COTERIE_TRY(place, world::parse_host_port(address));
+  COTERIE_CHECK(listener_.open(place));
+  COTERIE_CHECK(threads_.start(limits_.io_threads));
+  hooks_ = world_.add_hooks(
+      {.before_process = [this] { hand_over_all(); }, .after_process = [this] { settle_all(); }});
+  listener_.accept(std::bind_front(&Impl::on_accepted, this));
+  return {};
+}
+
+void ClientListener::Impl::stop_accepting() { listener_.close(); }
+
+void ClientListener::Impl::shut_down() {
+  stop_accepting();
+  world_.remove_hooks(hooks_);
+  while (!clients_.empty()) remove(*clients_.begin()->second);
+  while (!draining_.empty()) remove(*draining_.begin()->second);
+  ended_.clear();
+}
+
+void ClientListener::Impl::on_accepted(world::Descriptor socket, const world::Endpoint& remote) {
+  const int fd = socket.fd();
+  world::set_socket_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  world::set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  world::set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keep_alive_s);
+  auto owned = std::make_unique<ClientConnection>(++last_id_, world_.poller(), std::move(socket),
+                                                  *this, counts_);
+  ClientConnection& connection = *owned;
+  if (!connection.open()) return;
+  clients_.emplace(connection.id, std::move(owned));
+  if (clients_.size() > limits_.clients_max) return refuse(connection);
+  ++counts_.accepted;
+  connection.local = world::Endpoint::local_of(fd).host_port().text();
+  connection.set_stream(factory_(remote.host_port().text(), connection));
+  COTERIE_ASSERT(connection.has_stream());
+  changed(connection);  // the stream may have output already, or be closed
+}
+
+void ClientListener::Impl::refuse(ClientConnection& connection) {
+  COTERIE_COVERAGE_MARK("max number of clients");
+  ++counts_.refused;
+  ::send(connection.socket().descriptor, too_many.data(), too_many.size(),
+         MSG_NOSIGNAL | MSG_DONTWAIT);
+  drain(connection);
+}
+
+void ClientListener::Impl::readable(ClientConnection& connection) {
+  if (!std::exchange(connection.listed_readable, true)) readable_.push_back(&connection);
+}
+
+void ClientListener::Impl::changed(ClientConnection& connection) {
+  if (!std::exchange(connection.listed_changed, true)) changed_.push_back(&connection);
+}
+
+void ClientListener::Impl::receive_group(std::span<ClientConnection*> due) {
+  received_ = std::min(due.size(), group_max_);
+  threads_.for_each(received_, [this, &due](size_t i) {
+    due[i]->receive({&buffer_[i * limits_.read_bytes_max], limits_.read_bytes_max});
+  });
+}
+
+void ClientListener::Impl::hand_over_all() {
+  if (readable_.empty()) return;
+  const Instant until = world::monotonic_now() + limits_.hand_over_time_max;
+  auto next = readable_.begin();
+  do {
+    if (received_ == 0) receive_group({next, readable_.end()});
+    --received_;
+    ClientConnection& connection = **next++;
+    connection.listed_readable = false;
+    if (connection.open()) decide(connection, connection.hand_over());
+  } while (next != readable_.end() && world::monotonic_now() <= until);
+  readable_.erase(readable_.begin(), next);
+  if (readable_.empty()) return;
+  COTERIE_COVERAGE_MARK("clients' bytes left for the next turn");
+  world_.want_turn();
+}
+
+void ClientListener::Impl::send_all() {
+  size_t large = 0;
+  for (ClientConnection* connection : settling_) {
+    if (!connection->collect(limits_.send_bytes_shared)) continue;
+    sending_.push_back(connection);
+    if (connection->unsent_bytes() > limits_.send_bytes_each) ++large;
+  }
+  const size_t bytes_max =
+      std::max(limits_.send_bytes_each, limits_.send_bytes_shared / std::max<size_t>(large, 1));
+  threads_.for_each(sending_.size(), [this, bytes_max](size_t i) {
+    sending_[i]->send(std::max(bytes_max, catch_up_bytes(*sending_[i])));
+  });
+  sending_.clear();
+}
+
+void ClientListener::Impl::settle_all() {
+  settling_.swap(changed_);
+  send_all();
+  for (ClientConnection* connection : settling_) {
+    connection->listed_changed = false;
+    if (connection->open()) decide(*connection, connection->finish_turn());
+  }
+  settling_.clear();
+  ended_.clear();
+  std::erase_if(removed_, [](const auto& connection) {
+    return !connection->listed_readable && !connection->listed_changed;
+  });
+  if (!changed_.empty()) world_.want_turn();
+}
+
+void ClientListener::Impl::decide(ClientConnection& connection, ClientConnection::Fate fate) {
+  switch (fate) {
+    case ClientConnection::Fate::goes_on:
+      if (connection.has_stream() && connection.leaving()) set_timer(connection, limits_.linger);
+      return;
+    case ClientConnection::Fate::lost:
+      return remove(connection);
+    case ClientConnection::Fate::ended:
+      drop_stream(connection);
+      return drain(connection);
+    case ClientConnection::Fate::cut_off:
+      ++counts_.cut_off;
+      return remove(connection);
+  }
+}
+
+void ClientListener::Impl::set_timer(ClientConnection& connection, Duration patience) {
+  if (connection.timer != 0) return;
+  const Duration worked = world_.long_work();
+  connection.timer =
+      world_.call_at(world::monotonic_now() + patience, [this, &connection, patience, worked] {
+        connection.timer = 0;
+        // Nothing was sent to the client while the node was busy.
+        if (connection.has_stream() && world_.long_work() - worked >= patience / 2)
+          return set_timer(connection, patience);
+        if (connection.has_stream() && connection.take_progress()) {
+          COTERIE_COVERAGE_MARK("a client that reads slowly has its time to the end");
+          return set_timer(connection, patience);
+        }
+        if (connection.has_stream()) ++counts_.cut_off;
+        remove(connection);
+      });
+}
+
+// The stream is told at once, and destroyed when no call of it can be under way any more.
+void ClientListener::Impl::drop_stream(ClientConnection& connection) {
+  std::unique_ptr<ByteStream> stream = connection.take_stream();
+  if (stream == nullptr) return;
+  stream->on_disconnect();
+  ended_.push_back(std::move(stream));
+}
+
+// A socket that is closed while bytes of the client are unread is reset, and the client may never
+// see our last words. So the client gets a little time to read them and to close first.
+void ClientListener::Impl::drain(ClientConnection& connection) {
+  if (connection.input_ended() || draining_.size() >= limits_.draining_max)
+    return remove(connection);
+  world_.cancel(std::exchange(connection.timer, 0));
+  draining_.insert(clients_.extract(connection.id));
+  connection.shut_sending();
+  set_timer(connection, limits_.drain);
+  connection.await_input();
+}
+
+void ClientListener::Impl::remove(ClientConnection& connection) {
+  world_.cancel(std::exchange(connection.timer, 0));
+  connection.close();
+  auto& owner = draining_.contains(connection.id) ? draining_ : clients_;
+  removed_.push_back(std::move(owner.extract(connection.id).mapped()));
+  drop_stream(connection);
+}
+
+ClientCounts ClientListener::Impl::counts() const {
+  ClientCounts result = counts_;
+  result.connected = clients_.size();
+  return result;
+}
+
+bool ClientListener::Impl::all_sent() const {
+  for (const auto& [id, connection] : clients_) {
+    if (connection->has_unsent()) return false;
+  }
+  return changed_.empty();
+}
+
+ClientListener::ClientListener(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+ClientListener::~ClientListener() { impl_->shut_down(); }
+
+Result<std::unique_ptr<ClientListener>> ClientListener::open(world::NetWorld& world,
+                                                             const std::string& address,
+                                                             ClientLimits limits,
+                                                             StreamFactory factory) {
+  auto impl = std::make_unique<Impl>(world, limits, std::move(factory));
+  COTERIE_CHECK(impl->start(address));
+  return std::unique_ptr<ClientListener>(new ClientListener(std::move(impl)));
+}
+
+uint16_t ClientListener::port() const { return impl_->port(); }
+
+ClientCounts ClientListener::counts() const { return impl_->counts(); }
+
+void ClientListener::stop_accepting() { impl_->stop_accepting(); }
+
+bool ClientListener::all_sent() const { return impl_->all_sent(); }
+
+}  // namespace coterie::server

@@ -1,0 +1,71 @@
+// Accepts clients and carries bytes between their sockets and their streams (byte_stream.h): at
+// most one receive and one send a connection a turn, whatever number of requests and replies they
+// hold, since system calls are the largest part of what a request costs. The receive buffer is
+// shared: an idle client has none.
+//
+// Its stream says when a client is not to be read, and when it has let too much pile up and is cut
+// off.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "coterie/base/result.h"
+#include "coterie/base/time.h"
+#include "coterie/server/net/net_world.h"
+#include "coterie/server/serve/byte_stream.h"
+
+namespace coterie::server {
+
+struct ClientLimits {
+  size_t clients_max = 10'000;
+  size_t read_bytes_max = 64u << 10;  // a connection a turn
+  // A turn; what is left is handed over in the next one
+  Duration hand_over_time_max = milliseconds(4);
+  // What is sent in a turn: so much to each connection, or, to those that have more, an equal part
+  // of send_bytes_shared if that is larger.
+  size_t send_bytes_each = 64u << 10;
+  size_t send_bytes_shared = 2u << 20;
+  // For a stream to end, and its last output to leave: so long without a byte that the client
+  // takes.
+  Duration linger = seconds(15);
+  Duration drain = seconds(1);  // for a client to read our last words and close
+  size_t draining_max = 256;    // beyond: closed at once
+  size_t io_threads = 1;        // that receive and send, the loop's included
+};
+
+struct ClientCounts {
+  size_t connected = 0;
+  uint64_t accepted = 0;
+  uint64_t refused = 0;  // for there were clients_max
+  uint64_t cut_off = 0;  // too much waited for it, or it lingered for too long
+  uint64_t bytes_in = 0;
+  uint64_t bytes_out = 0;
+};
+
+class ClientListener {
+ public:
+  // `address` as host:port; port 0 takes a free one. `world` outlives the listener. Errors as
+  // TcpListener::open and IoThreads::start.
+  static Result<std::unique_ptr<ClientListener>> open(world::NetWorld& world,
+                                                      const std::string& address,
+                                                      ClientLimits limits, StreamFactory factory);
+  // Closes all connections; every stream gets on_disconnect(). Not from within a call of a stream
+  // or a turn hook.
+  ~ClientListener();
+
+  uint16_t port() const;
+  ClientCounts counts() const;
+  void stop_accepting();
+  // All that the streams have put out so far has been given to the clients' sockets: for a clean
+  // end, after which the listener is destroyed.
+  bool all_sent() const;
+
+ private:
+  class Impl;
+  explicit ClientListener(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace coterie::server

@@ -1,0 +1,52 @@
+// Remembers which entry a node was applying when its process died, in the file `applying` of its
+// data directory (docs/formats/log.md). An entry that kills a process does so again after every
+// start, so the file follows each request only until the node has been serving for a while; that
+// also covers the kernel's out-of-memory killer. Later it is written only on a fatal signal.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "coterie/server/node/applying.h"
+
+namespace coterie::server {
+
+class CrashRecord {
+ public:
+  struct Death {
+    uint64_t index = 0;
+    uint16_t command = 0;
+    uint32_t times = 0;  // at this entry, with no death at another one in between
+  };
+
+  CrashRecord();  // one at a time in a process
+  ~CrashRecord();
+  CrashRecord(const CrashRecord&) = delete;
+  CrashRecord& operator=(const CrashRecord&) = delete;
+
+  // For the replica to write; its address never changes.
+  node::Applying* applying() { return &page_->applying; }
+  // Begins to record, and returns where the process before died, if that was within an entry. It
+  // is only an aid: where the file cannot be made, nothing is recorded.
+  std::optional<Death> open(const std::string& data_directory);
+  // From now on applying touches no file. REQUIRES: nothing is being applied
+  void record_only_fatal_signals();
+
+ private:
+  struct Page {
+    node::Applying applying;
+    uint64_t last_death_index = 0;
+    uint64_t deaths = 0;
+  };
+  static void on_fatal_signal(int signal);
+
+  Page* page_;
+  int file_ = -1;
+  bool mapped_ = false;
+};
+
+// The line for the log.
+std::string describe(const CrashRecord::Death& death);
+
+}  // namespace coterie::server

@@ -1,0 +1,77 @@
+// See memory_guard.h.
+#include "coterie/server/serve/memory_guard.h"
+
+#include <algorithm>
+#include <new>
+
+#include <fmt/format.h>
+
+#include "coterie/base/out_of_memory.h"
+#include "coterie/server/script/interpreter.h"
+#include "coterie/server/state/data/memory_limits.h"
+
+namespace coterie::server {
+
+namespace {
+
+constexpr Duration look_interval = milliseconds(20);
+// A node that has been ready for so many looks has applied all that it found at its start.
+constexpr int looks_of_a_start = 250;
+
+template <class Number>
+void lower(Number& limit, uint64_t bytes) {
+  limit = static_cast<Number>(std::min<uint64_t>(limit, bytes));
+}
+
+}  // namespace
+
+MemoryGuard::MemoryGuard(uint64_t limit_bytes)
+    : limit_(limit_bytes > 0 ? MemoryLimit{limit_bytes, "--memory-limit"} : system_memory_limit()),
+      plan_(node::plan_memory(limit_.bytes)) {}
+
+Result<void> MemoryGuard::reserve() const {
+  std::set_new_handler(out_of_memory);
+  return script::reserve_memory(state::working_bytes(plan_.ceiling));
+}
+
+void MemoryGuard::fit(node::ReplicaOptions& options) {
+  options.memory_ceiling = plan_.ceiling;
+  options.applying = crash_record_.applying();
+  lower(options.catch_up_log_bytes, plan_.log);
+  lower(options.snapshot_log_bytes, plan_.log / 2);
+  lower(options.keep_log_bytes, plan_.log / 8);
+}
+
+void MemoryGuard::fit(Settings& settings) const {
+  settings.memory_limit_bytes = limit_.bytes;
+  ConnectionLimits& limits = settings.limits;
+  lower(limits.pending_bytes_max, plan_.input);
+  lower(limits.unanswered_bytes_max, plan_.input);
+  lower(limits.input.total_bytes_max, plan_.input);
+  // A request is in memory several times on its way to the state.
+  const uint64_t request_bytes = state::working_bytes(plan_.ceiling);
+  lower(limits.request.request_bytes_max, request_bytes);
+  lower(limits.transaction_bytes_max, request_bytes);
+  lower(limits.transaction_memory_max, plan_.clients);
+}
+
+void MemoryGuard::start(world::World& world, const std::string& data_directory) {
+  world.log(world::LogLevel::info,
+            fmt::format("may use {} MiB of memory (set by {}), and can hold {} MiB of data",
+                        limit_.bytes >> 20, limit_.source, plan_.ceiling >> 20));
+  if (const auto death = crash_record_.open(data_directory))
+    world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
+}
+
+void MemoryGuard::watch(world::World& world, const node::Node& node, Instant now) {
+  const state::State* state = node.local_state();
+  if (now < next_look_ || state == nullptr) return;
+  next_look_ = now + look_interval;
+  if (const std::string line = warnings_.observe(*state); !line.empty())
+    world.log(world::LogLevel::warning, line);
+  if (looks_while_ready_ < looks_of_a_start && node.not_ready_reason().empty() &&
+      ++looks_while_ready_ == looks_of_a_start)
+    crash_record_.record_only_fatal_signals();
+}
+
+}  // namespace coterie::server

@@ -1,0 +1,43 @@
+// Keeps a node's process within its memory: fits the ceiling of the data and the limits of all
+// buffers to what the process may use, reserves what applying needs, and tells the log when memory
+// runs short or when the process before died within an entry (docs/memory.md).
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "coterie/base/result.h"
+#include "coterie/server/connection/settings.h"
+#include "coterie/server/node/memory_ceiling.h"
+#include "coterie/server/node/node.h"
+#include "coterie/server/serve/crash_record.h"
+#include "coterie/server/serve/memory_warnings.h"
+#include "coterie/server/serve/system_memory.h"
+#include "coterie/server/world/world.h"
+
+namespace coterie::server {
+
+class MemoryGuard {
+ public:
+  // `limit_bytes`: what the operator has given; 0: what the system allows.
+  explicit MemoryGuard(uint64_t limit_bytes);
+
+  // On the thread that applies, before the node starts. The error says what to do.
+  Result<void> reserve() const;
+  void fit(node::ReplicaOptions& options);  // this outlives the replica
+  void fit(Settings& settings) const;
+  // When the node has accepted its data directory, before its first turn.
+  void start(world::World& world, const std::string& data_directory);
+  // Between turns.
+  void watch(world::World& world, const node::Node& node, Instant now);
+
+ private:
+  const MemoryLimit limit_;
+  const node::MemoryPlan plan_;
+  CrashRecord crash_record_;
+  MemoryWarnings warnings_;
+  Instant next_look_{0};
+  int looks_while_ready_ = 0;
+};
+
+}  // namespace coterie::server

@@ -1,0 +1,38 @@
+// See memory_warnings.h.
+#include "coterie/server/serve/memory_warnings.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/data/cluster_settings.h"
+
+namespace coterie::server {
+
+std::string MemoryWarnings::observe(const state::State& state) {
+  using state::MemoryLevel;
+  const auto maxmemory = static_cast<uint64_t>(state.settings().maxmemory);
+  const uint64_t ceiling = state.settings().memory_ceiling;
+  if (ceiling > 0 && maxmemory > ceiling &&
+      std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
+    return fmt::format(
+        "maxmemory ({} MiB) is above the {} MiB that the smallest node can safely hold: it may run "
+        "out of memory during a snapshot. Lower maxmemory, or give that node more memory",
+        maxmemory >> 20, ceiling >> 20);
+  }
+  const MemoryLevel level = state::memory_level(state.data());
+  const uint64_t counted = state::counted_bytes(state.data());
+  const uint64_t limit = state::data_limit_bytes(state.data());
+  // Only well below the limit, so that data that hover around a threshold do not fill the log.
+  const bool relieved = level == MemoryLevel::ok && (limit == 0 || counted < limit / 10 * 7);
+  if (level <= told_ && (!relieved || told_ == MemoryLevel::ok)) return {};
+  told_ = level;
+  if (level == MemoryLevel::ok) return "the data are well below the memory limit again";
+  return fmt::format("{}: the data take {} MiB of the {} MiB that {} allows. Delete keys, or {}",
+                     level == MemoryLevel::full ? "out of memory, writes that add data are refused"
+                                                : "memory is nearly full",
+                     counted >> 20, limit >> 20, maxmemory > 0 ? "maxmemory" : "the memory ceiling",
+                     maxmemory > 0 ? "raise maxmemory" : "give the smallest node more memory");
+}
+
+}  // namespace coterie::server

@@ -1,0 +1,314 @@
+// See serve.h. Makes the parts of a node, connects them, and gives them their turns.
+#include "coterie/server/serve/serve.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "coterie/server/connection/hub.h"
+#include "coterie/server/connection/status_json.h"
+#include "coterie/server/http/health_pages.h"
+#include "coterie/server/http/http_server.h"
+#include "coterie/server/net/descriptors.h"
+#include "coterie/server/net/net_world.h"
+#include "coterie/server/node/node.h"
+#include "coterie/server/serve/addresses.h"
+#include "coterie/server/serve/client_listener.h"
+#include "coterie/server/serve/client_stream.h"
+#include "coterie/server/serve/memory_guard.h"
+#include "coterie/server/serve/process_memory.h"
+#include "coterie/server/serve/this_process.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/fingerprint.h"
+
+namespace coterie::server {
+
+namespace {
+
+constexpr int exit_unavailable = 69;   // sysexits: EX_UNAVAILABLE, a port or a directory is in use
+constexpr int exit_data = 65;          // EX_DATAERR: the data directory is not this node's
+constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute wrong results
+constexpr int exit_input_output = 74;  // EX_IOERR
+constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
+constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
+constexpr Duration announce_interval = seconds(1);
+constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
+
+int exit_code_of(Fault fault) {
+  switch (fault) {
+    case Fault::refused:
+      return exit_unavailable;
+    case Fault::io:
+    case Fault::no_space:
+      return exit_input_output;
+    case Fault::timed_out:
+      return exit_try_later;
+    default:
+      return exit_data;
+  }
+}
+
+const char* fsync_name(store::FsyncMode mode) {
+  switch (mode) {
+    case store::FsyncMode::always:
+      return "always";
+    case store::FsyncMode::interval:
+      return "everysec";
+    case store::FsyncMode::never:
+      return "no";
+  }
+  return "?";
+}
+
+world::NetOptions net_options(const ServeOptions& options, const world::DescriptorShares& shares) {
+  world::NetOptions net;
+  net.disk.open_files_max = shares.files;
+  net.disk.direct_io = options.direct_io && options.fsync == store::FsyncMode::always;
+  net.peers.unidentified_max = static_cast<int>(shares.peers_unidentified);
+  net.peers.attempt_timeout = std::max(net.peers.attempt_timeout, options.election_timeout * 2);
+  net.peers.silent_timeout = std::max(net.peers.silent_timeout, options.election_timeout * 4);
+  net.self = options.node;
+  for (const auto& [node, address] : options.cluster) net.nodes[node] = address.text();
+  if (options.peer_listen) net.listen = options.peer_listen->text();
+  net.data_dir = options.data;
+  net.log.level = options.log_level;
+  net.log.format =
+      options.log_format == LogFormat::json ? world::LogFormat::json : world::LogFormat::text;
+  return net;
+}
+
+node::NodeOptions node_options(const ServeOptions& options) {
+  node::NodeOptions node;
+  node.node = options.node;
+  for (const auto& [id, address] : options.cluster) node.named[id] = address.text();
+  if (options.cluster.empty()) node.named[options.node] = "";
+  node.process_id = getpid();
+  node.fingerprint = state::behaviour_fingerprint();
+  node.log.fsync = options.fsync;
+  node.replica.request_timeout = options.request_timeout;
+  node::set_election_timeout(node.replica.raft, options.election_timeout);
+  return node;
+}
+
+// One node of this process, from its parts to its end.
+class Server {
+ public:
+  Server(ServeOptions options, const world::DescriptorShares& shares, MemoryGuard& guard)
+      : options_(std::move(options)), shares_(shares), guard_(guard) {}
+
+  Result<void> open() {
+    const std::vector<std::string> warnings = settle_addresses(options_);
+    COTERIE_TRY(world, world::NetWorld::open(net_options(options_, shares_)));
+    world_ = std::move(world);
+    for (const std::string& warning : warnings) world_->log(world::LogLevel::warning, warning);
+    if (shares_.clients < options_.clients_max) {
+      world_->log(
+          world::LogLevel::warning,
+          fmt::format(
+              "serves {} clients at once, not {}: this process may not open more files (ulimit -n; "
+              "LimitNOFILE= under systemd)",
+              shares_.clients, options_.clients_max));
+    }
+    process_ = std::make_unique<ThisProcess>(*world_, [this] { begin_end(); });
+    hub_ = std::make_unique<Hub>(settings());
+    node::NodeOptions node_settings = node_options(options_);
+    node_settings.memory_use = [this] { return memory_.use(); };
+    guard_.fit(node_settings.replica);
+    COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
+    node_ = std::move(node);
+    hub_->attach(*node_);
+    COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
+                                               {.clients_max = shares_.clients,
+                                                .draining_max = shares_.clients_leaving,
+                                                .io_threads = options_.io_threads},
+                                               client_streams(*hub_)));
+    listener_ = std::move(listener);
+    if (!options_.http.host.empty()) {
+      COTERIE_TRY(http, http::HttpServer::open(*world_, options_.http.text(),
+                                               {.connections_max = shares_.http}, pages()));
+      http_ = std::move(http);
+    }
+    advertise();
+    guard_.start(*world_, options_.data);
+    return {};
+  }
+
+  int run() {
+    world_->add_hooks({.before_process =
+                           [this] {
+                             const Now now = world_->now();
+                             hub_->turn(now);
+                             count_refused();
+                             announce_parameters(now.monotonic);
+                             memory_.sample(now.monotonic);
+                             guard_.watch(*world_, *node_, now.monotonic);
+                             if (hub_->has_work()) world_->want_turn();
+                           },
+                       .after_process = {}});
+    world_->on_signal([this](int) { begin_end(); });
+    const world::End end = world_->run(*node_);
+    if (!end.reason.empty()) std::fprintf(stderr, "coterie serve: %s\n", end.reason.c_str());
+    return node_->misplaced() ? exit_data : end.exit_code;
+  }
+
+  // After run(): the node has given its replica up, and joins as a new one when it starts again.
+  bool starts_again() const { return !ending_ && node_->rejoins(); }
+
+ private:
+  Settings settings() {
+    Settings settings = options_.node_parameters;
+    settings.password = options_.password;
+    settings.debug_access = options_.debug_access;
+    settings.io_threads_active = options_.io_threads > 1;
+    settings.process = process_.get();
+    settings.limits.clients_max = shares_.clients;
+    settings.listen = options_.listen.text();
+    settings.personality = options_.personality;
+    settings.sentinel_name = options_.sentinel_name;
+    settings.election_patience =
+        node::in_proportion(settings.election_patience, options_.election_timeout);
+    settings.want_turn = [this] { world_->want_turn(); };
+    settings.warn = [this](const std::string& line) {
+      world_->log(world::LogLevel::warning, line);
+    };
+    settings.config = [this] {
+      return ConfigTable{
+          {"appendfsync", fsync_name(options_.fsync)},
+          {"bind", options_.listen.host},
+          {"dir", options_.data},
+          {"port", std::to_string(listener_ ? listener_->port() : options_.listen.port)},
+          {"requirepass", options_.password.empty() ? "" : "(hidden)"}};
+    };
+    guard_.fit(settings);
+    return settings;
+  }
+
+  http::HttpHandler pages() {
+    return http::health_handler({.not_ready_reason = [this]() -> std::optional<std::string> {
+                                   std::string reason = node_->not_ready_reason();
+                                   if (reason.empty()) return {};
+                                   return reason;
+                                 },
+                                 .status_json = [this] { return status_json(node_->status()); }});
+  }
+
+  // Those that were refused before they had a connection of the hub.
+  void count_refused() {
+    const uint64_t refused = listener_->counts().refused;
+    hub_->counters().connections_rejected += refused - std::exchange(refused_counted_, refused);
+  }
+
+  // Until the state has recorded what this node was started with (ClusterSettings::set_at_start).
+  void announce_parameters(Instant now) {
+    const state::State* state = node_->local_state();
+    const auto& command = *state::command_by_number(state::number::configure_at_start);
+    if (now < announce_at_ || ending_ || state == nullptr ||
+        !state::is_known_at(command, state->feature_level()) || !node_->not_ready_reason().empty())
+      return;
+    announce_at_ = now + announce_interval;
+    auto recorded = state->settings().started_with;
+    if (recorded[options_.node] == options_.cluster_parameters) return;
+    const std::string node = std::to_string(options_.node.value);
+    std::vector<std::string_view> args{node};
+    for (const auto& [name, text] : options_.cluster_parameters)
+      args.insert(args.end(), {name, text});
+    node_->write(command, 0, args);
+  }
+
+  // Others are told the ports that were really taken.
+  void advertise() {
+    world::HostPort listen = options_.advertised_listen;
+    if (listen.port == 0) listen.port = listener_->port();
+    world::HostPort http = options_.advertised_http;
+    if (http_ && http.port == 0) http.port = http_->port();
+    node_->set_addresses(listen.text(), http_ ? http.text() : "");
+  }
+
+  // TERM: no new clients, those that can move told to, leadership handed over, what is under way answered, the log ended
+  // cleanly. A second one: only the last.
+  void begin_end() {
+    if (std::exchange(ending_, true)) {
+      hurried_ = true;
+      hub_->failovers().stop_notifying_all();
+      return node_->hurry();
+    }
+    world_->log(world::LogLevel::info, "stopping: handing over and draining");
+    listener_->stop_accepting();
+    await_moving_clients(world_->now().monotonic + seconds(moving_seconds));
+  }
+
+  void await_moving_clients(Instant give_up) {
+    const Instant now = world_->now().monotonic;
+    if (!hurried_ && now < give_up && hub_->failovers().move_clients()) {
+      // The others must stop naming it as the primary: it accepts no connections.
+      node_->transfer_leadership(NodeId(0));
+      world_->call_at(now + milliseconds(50), [this, give_up] { await_moving_clients(give_up); });
+      return;
+    }
+    hub_->subscription_reports().withdraw();
+    node_->shut_down([this] {
+      hub_->failovers().stop_notifying_all();
+      await_last_replies(world_->now().monotonic + end_patience);
+    });
+    if (hurried_) node_->hurry();
+  }
+
+  void await_last_replies(Instant give_up) {
+    if (hurried_ || listener_->all_sent() || world_->now().monotonic >= give_up)
+      return world_->finish(0);
+    world_->call_at(world_->now().monotonic + milliseconds(5),
+                    [this, give_up] { await_last_replies(give_up); });
+  }
+
+  ServeOptions options_;
+  const world::DescriptorShares shares_;
+  MemoryGuard& guard_;
+  uint64_t refused_counted_ = 0;
+  Instant announce_at_{0};
+  ProcessMemory memory_;
+  std::unique_ptr<world::NetWorld> world_;
+  std::unique_ptr<ThisProcess> process_;
+  std::unique_ptr<Hub> hub_;
+  std::unique_ptr<node::Node> node_;
+  std::unique_ptr<ClientListener> listener_;
+  std::unique_ptr<http::HttpServer> http_;
+  bool ending_ = false;   // it was asked for
+  bool hurried_ = false;  // and asked for again
+};
+
+}  // namespace
+
+int run_server(const ServeOptions& options) {
+  const auto shares =
+      world::share_descriptors(world::raise_descriptor_limit(),
+                               std::max<size_t>(1, options.cluster.size()), options.clients_max);
+  if (!shares) {
+    std::fprintf(stderr, "coterie serve: %s\n", shares.error().message.c_str());
+    return exit_config;
+  }
+  MemoryGuard guard(options.memory_limit_bytes);
+  if (const auto reserved = guard.reserve(); !reserved) {
+    std::fprintf(stderr, "coterie serve: %s\n", reserved.error().message.c_str());
+    return exit_config;
+  }
+  if (const auto behaves = state::check_behaviour(); !behaves) {
+    std::fprintf(stderr, "coterie serve: %s\n", behaves.error().message.c_str());
+    return exit_software;
+  }
+  while (true) {
+    Server server(options, *shares, guard);
+    if (auto opened = server.open(); !opened) {
+      std::fprintf(stderr, "coterie serve: %s\n", opened.error().message.c_str());
+      return exit_code_of(opened.error().fault);
+    }
+    const int exit_code = server.run();
+    if (!server.starts_again()) return exit_code;
+  }
+}
+
+}  // namespace coterie::server

@@ -1,0 +1,60 @@
+// Runs a node as a process: the options that it gets at its start, and the call that runs it until
+// it is told to stop.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/time.h"
+#include "coterie/server/connection/settings.h"
+#include "coterie/server/log/log.h"
+#include "coterie/server/net/address.h"
+#include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/world/world.h"
+
+namespace coterie::server {
+
+enum class LogFormat : uint8_t { text, json };
+
+// Checked as a whole by the command line (cli/serve_options.h): `cluster` names `node`, what
+// listens beyond loopback was allowed to.
+struct ServeOptions {
+  NodeId node{1};
+  // Where the nodes hear each other, this one's own address included; empty: a single node, which
+  // listens to no peer.
+  std::map<NodeId, world::HostPort> cluster;
+  std::optional<world::HostPort> peer_listen;  // none: at this node's address in `cluster`
+  world::HostPort listen{"127.0.0.1", 7379};   // clients
+  world::HostPort http{"127.0.0.1", 7479};     // health, status; an empty host: no HTTP
+  // How clients and people elsewhere reach this node: what was given for that, or else the above
+  // with this node's host of `cluster` in place of a wildcard. Told to the other nodes.
+  world::HostPort advertised_listen{"127.0.0.1", 7379};
+  world::HostPort advertised_http{"127.0.0.1", 7479};
+  std::string data = "./coterie-data/1";  // made when it is not there
+  Personality personality = Personality::any;
+  std::string sentinel_name = "mymaster";
+  store::FsyncMode fsync = store::FsyncMode::always;
+  bool direct_io = true;  // with FsyncMode::always; see DiskLimits
+  Duration request_timeout = seconds(10);
+  Duration election_timeout = milliseconds(300);  // the shortest; other timeouts follow it
+  uint64_t memory_limit_bytes = 0;  // that the process may use; 0: what the system allows
+  size_t clients_max = 10'000;      // fewer where the process may not open so many files
+  size_t io_threads = 1;            // as in ClientLimits
+  std::string password;  // empty: none is asked for, and clients beyond loopback are refused
+  DebugAccess debug_access = DebugAccess::no;
+  // What flags and file say of the parameters of CONFIG SET (client/parameters.h).
+  Settings node_parameters;
+  state::SettingValues cluster_parameters;
+  world::LogLevel log_level = world::LogLevel::info;
+  LogFormat log_format = LogFormat::text;
+};
+
+// Runs the node. Returns the exit code: 0 after TERM or INT (leadership is handed over and clients
+// are drained first), otherwise as in sysexits, after one line on standard error that says what to
+// do.
+int run_server(const ServeOptions& options);
+
+}  // namespace coterie::server

@@ -1,0 +1,56 @@
+// See all_commands.h.
+#include "coterie/server/state/all_commands.h"
+
+#include "coterie/server/state/commands/definitions.h"
+
+namespace coterie::state {
+
+std::span<const CommandDefinition> core_commands();    // executor_wrappers.cc
+std::span<const CommandDefinition> script_commands();  // script_commands.cc
+
+const CommandTable& command_table() {
+  static const CommandTable table = [] {
+    const CommandTable::Part parts[] = {core_commands(),
+                                        script_commands(),
+                                        string_commands(),
+                                        counter_commands(),
+                                        increx_commands(),
+                                        string_range_commands(),
+                                        bitmap_commands(),
+                                        bitop_commands(),
+                                        lcs_commands(),
+                                        hyperloglog_commands(),
+                                        list_commands(),
+                                        blocking_commands(),
+                                        hash_commands(),
+                                        hash_expiry_commands(),
+                                        set_commands(),
+                                        set_combine_commands(),
+                                        sorted_set_commands(),
+                                        sorted_set_range_commands(),
+                                        sorted_set_combine_commands(),
+                                        geo_commands(),
+                                        stream_commands(),
+                                        stream_read_commands(),
+                                        stream_group_commands(),
+                                        stream_info_commands(),
+                                        stream_release_commands(),
+                                        key_commands(),
+                                        expiry_commands(),
+                                        sort_commands(),
+                                        dump_commands(),
+                                        object_commands(),
+                                        memory_commands(),
+                                        commands_elsewhere()};
+    return CommandTable(parts);
+  }();
+  return table;
+}
+
+const CommandDefinition* find_command(std::string_view name) { return command_table().find(name); }
+const CommandDefinition* command_by_number(uint16_t number) {
+  return command_table().by_number(number);
+}
+std::span<const CommandDefinition* const> all_commands() { return command_table().all(); }
+
+}  // namespace coterie::state

@@ -1,0 +1,255 @@
+// Applies an entry to the state (state.h), in this order, so that it is the same everywhere: time
+// moves; the feature level rises if it does; waiters whose time is over are answered; some of what
+// has expired is removed; then the commands; and after many changes, more of what has expired.
+//
+// Whatever the bytes of an entry, every replica does the same with it: a malformed block ends the
+// entry, an unknown session's block is passed over, a number that was applied is not applied again,
+// and behind a gap nothing is.
+#include <algorithm>
+#include <charconv>
+#include <string_view>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/name_limits.h"
+#include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/eviction.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/executor.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr uint64_t once_expired_per_entry_max = 16;
+constexpr uint64_t changes_counted_max = 32'768;  // of one entry, for keep_up_with_expiry()
+
+template <class T>
+bool parse(std::string_view text, T& value, int base = 10) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  return !text.empty() && error == std::errc{} && end == text.data() + text.size();
+}
+
+class Application {
+ public:
+  Application(const State& whole, StateData& state, ApplyEffects& effects)
+      : whole_(whole), state_(state), effects_(effects), executor_(state, effects) {}
+
+  void time_moved() {
+    while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
+    remove_expired(Limits::expired_removed_per_entry_max,
+                   Limits::expired_fields_removed_per_entry_max);
+    state_.once.expire(state_.now_ms, once_expired_per_entry_max);
+    state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
+    state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
+    executor_.serve_waiters();
+  }
+
+  // An entry of many changes may have set many deadlines. With a fixed number of removals for each
+  // entry, expired keys would pile up for as long as clients keep the log busy.
+  void keep_up_with_expiry(uint64_t changes) {
+    const uint64_t most = 2 * std::min(changes, changes_counted_max);
+    if (state_.feature_level < 5 || most <= Limits::expired_removed_per_entry_max) return;
+    if (state_.activity != nullptr) state_.activity->origin = {};
+    remove_expired(most, most);
+    executor_.serve_waiters();
+  }
+
+  void block(const BlockView& block) {
+    const BlockHeader header = block.header();
+    if (!header.session) {
+      block.each([this](uint64_t, const CommandView& command) { without_session(command); });
+      executor_.serve_waiters();
+      return;
+    }
+    session_id_ = header.session;
+    session_ = state_.sessions.find(header.session);
+    if (session_ == nullptr) {
+      COTERIE_COVERAGE_MARK("apply: a block of a session that is not open");
+      return;
+    }
+    session_->heard_ms = state_.now_ms;
+    session_->acknowledge(header.acknowledged);
+    stopped_ = false;
+    window_bytes_ = session_window_bytes(state_);
+    CommandView group[State::prefetch_commands_max];
+    size_t count = 0;
+    block.each([&](uint64_t number, const CommandView& command) {
+      group[count++] = command;
+      if (count < std::size(group) && number + 1 < header.first_number + header.count) return;
+      requests(number + 1 - count, {group, count});
+      count = 0;
+    });
+    if (state_.observer != nullptr) state_.observer->clear_origin();
+  }
+
+ private:
+  void remove_expired(uint64_t keys_max, uint64_t fields_max) {
+    state_.keyspace.remove_expired(
+        state_.now_ms, keys_max, [this](uint8_t db, std::string_view key) {
+          announce_change(state_, effects_, EventClass::expired, "expired", db, key);
+        });
+    state_.keyspace.remove_expired_fields(
+        state_.now_ms, fields_max, state_.revision,
+        [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); });
+  }
+
+  void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
+    if (loss == Keyspace::Loss::expired_key)
+      return announce_change(state_, effects_, EventClass::expired, "expired", db, key);
+    announce_change(state_, effects_, EventClass::hash, "hexpired", db, key);
+    if (loss == Keyspace::Loss::all_fields)
+      announce_change(state_, effects_, EventClass::generic, "del", db, key);
+  }
+
+  void requests(uint64_t first_number, std::span<const CommandView> commands) {
+    if (!stopped_) whole_.prefetch(commands);
+    for (size_t i = 0; i < commands.size() && !stopped_; ++i)
+      request(first_number + i, commands[i]);
+  }
+
+  void request(uint64_t number, const CommandView& command) {
+    if (number <= session_->last_applied) {
+      COTERIE_COVERAGE_MARK("apply: a request that was applied before");
+      if (COTERIE_MUTANT("retry-applied-again") && !waits(command)) apply_again(number, command);
+      if (COTERIE_MUTANT("retry-waits-again") && waits(command)) apply_again(number, command);
+      return;
+    }
+    if (number != session_->last_applied + 1) {
+      COTERIE_COVERAGE_MARK("apply: a gap in a session's numbers");
+      stopped_ = !COTERIE_MUTANT("gap-applied");
+      if (stopped_) return;
+    }
+    if (session_->window_is_full(window_bytes_)) {
+      COTERIE_COVERAGE_MARK("apply: a session's window is full");
+      stopped_ = true;
+      return;
+    }
+    if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
+    if (Observer* observer = state_.observer)
+      observer->set_origin({session_->node, number, session_id_ == observer->own_session});
+    if (effects_.current_command != nullptr) *effects_.current_command = command.command();
+    const Reply& reply = session_->applied(executor_.execute(session_id_, number, command));
+    if (!reply.empty() && effects_.wants_replies_of(session_id_))
+      effects_.replies.push_back({session_id_, number, reply});
+    executor_.serve_waiters();
+  }
+
+  // Both for planted bugs only.
+  static bool waits(const CommandView& command) {
+    const CommandDefinition* definition = command_by_number(command.command());
+    return definition != nullptr && definition->kind == CommandClass::blocking;
+  }
+  void apply_again(uint64_t number, const CommandView& command) {
+    executor_.execute(session_id_, number, command);
+    executor_.serve_waiters();
+  }
+
+  void without_session(const CommandView& command) {
+    switch (command.command()) {
+      case number::open_session:
+        return open(command);
+      case number::close_session:
+        return close(command);
+      case number::evict:
+      case number::out_of_memory:
+        return apply_eviction(state_, command, effects_);
+      case number::memory_ceiling:
+        return set_ceiling(command);
+      case skip_revisions_number:
+        if (state_.feature_level >= skip_revisions_level)
+          apply_revision_skip(command, state_.revision);
+        return;
+      default:
+        COTERIE_COVERAGE_MARK("apply: a command that needs a session has none");
+    }
+  }
+
+  void set_ceiling(const CommandView& command) {
+    uint64_t bytes = 0;
+    if (state_.feature_level >= feature_level_of_memory_limits && command.argc() == 1 &&
+        parse(command.arg(0), bytes) && bytes <= INT64_MAX)
+      state_.settings.memory_ceiling = bytes;
+  }
+
+  void open(const CommandView& command) {
+    uint64_t node = 0, nonce = 0;
+    ReplicaId replica;
+    if (command.argc() != 3 || !parse(command.arg(0), node) || command.arg(1).size() != 32 ||
+        !parse(command.arg(1).substr(0, 16), replica.high, 16) ||
+        !parse(command.arg(1).substr(16), replica.low, 16) || !parse(command.arg(2), nonce)) {
+      COTERIE_COVERAGE_MARK("apply: a malformed open_session");
+      return;
+    }
+    const auto opened =
+        state_.sessions.open(NodeId(node), replica, nonce, state_.applied, state_.now_ms);
+    if (opened.closed) session_closed(*opened.closed);
+    if (opened.id) effects_.opened.push_back({opened.id, NodeId(node), replica, nonce});
+  }
+
+  void close(const CommandView& command) {
+    uint64_t id = 0;
+    if (command.argc() != 1 || !parse(command.arg(0), id)) {
+      COTERIE_COVERAGE_MARK("apply: a malformed close_session");
+      return;
+    }
+    if (state_.sessions.close(SessionId(id))) session_closed(SessionId(id));
+  }
+
+  void session_closed(SessionId id) {
+    if (!COTERIE_MUTANT("closed-session-still-waits")) {
+      for (uint64_t waiter : state_.waiters.of_session(id)) state_.waiters.remove(waiter);
+    }
+    if (!COTERIE_MUTANT("closed-session-still-subscribes")) state_.subscribers.drop(id);
+    effects_.closed.push_back(id);
+  }
+
+  const State& whole_;
+  StateData& state_;
+  ApplyEffects& effects_;
+  Executor executor_;
+  SessionId session_id_;
+  Session* session_ = nullptr;
+  uint64_t window_bytes_ = 0;
+  bool stopped_ = false;
+};
+
+// Whatever a level brings begins with its first entry. What it keeps of the past begins empty.
+void raise_level(StateData& state, uint16_t level) {
+  if (level <= state.feature_level) return;
+  if (state.feature_level < 2) state.creations.begin(state.revision);
+  state.settings.raise_to(level);
+  state.feature_level = level;
+}
+
+}  // namespace
+
+void State::apply(const Entry& entry, ApplyEffects& out) {
+  COTERIE_ASSERT(entry.index == impl_->applied.next() || !impl_->applied);
+  impl_->applied = entry.index;
+  impl_->applied_term = entry.term;
+  impl_->now_ms = std::max(impl_->now_ms, entry.stamp_ms);
+  if (impl_->activity != nullptr) {
+    impl_->activity->now_ms = impl_->now_ms;
+    impl_->activity->origin = {};
+  }
+  raise_level(*impl_, entry.feature_level);
+  Application application(*this, *impl_, out);
+  application.time_moved();
+  reclaim_some();
+  if (entry.kind != EntryKind::commands) return;
+  const Payload body = entry.body();
+  const Revision before = impl_->revision;
+  if (!each_block(body.view(), [&](const BlockView& block) { application.block(block); })) {
+    COTERIE_COVERAGE_MARK("apply: a malformed block");
+  }
+  application.keep_up_with_expiry(impl_->revision.value - before.value);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,144 @@
+// BITOP combines strings bit by bit; a shorter one counts as if zeros followed it. The work is done
+// a page at a time.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/commands/string_handlers.h"
+#include "coterie/server/state/text/keywords.h"
+
+namespace coterie::state {
+
+namespace {
+
+// What is known of some bits of the first source, and of the same bits of the others.
+struct Tally {
+  uint64_t first = 0;
+  uint64_t any = 0;           // of the others, one at least is set
+  uint64_t several = 0;       // two at least
+  uint64_t all = UINT64_MAX;  // each
+  uint64_t odd = 0;           // an odd number
+
+  void add_other(uint64_t bits) {
+    several |= any & bits;
+    any |= bits;
+    all &= bits;
+    odd ^= bits;
+  }
+};
+
+struct Operation {
+  std::string_view name;
+  uint16_t feature_level;
+  size_t sources_least;
+  uint64_t (*result)(const Tally& of);
+};
+
+constexpr Operation operations[] = {
+    {"AND", 3, 1, [](const Tally& of) { return of.first & of.all; }},
+    {"OR", 3, 1, [](const Tally& of) { return of.first | of.any; }},
+    {"XOR", 3, 1, [](const Tally& of) { return of.first ^ of.odd; }},
+    {"NOT", 3, 1, [](const Tally& of) { return ~of.first; }},
+    {"DIFF", 5, 2, [](const Tally& of) { return of.first & ~of.any; }},
+    {"DIFF1", 5, 2, [](const Tally& of) { return ~of.first & of.any; }},
+    {"ANDOR", 5, 2, [](const Tally& of) { return of.first & of.any; }},
+    {"ONE", 5, 1, [](const Tally& of) { return (of.first ^ of.any) & ~of.several; }},
+};
+
+// Calls write(offset, bytes) for one page of the result after the other.
+template <class Write>
+void combine(const Operation& operation, const std::vector<StringText>& sources, uint64_t size,
+             Write&& write) {
+  std::vector<uint64_t> words;
+  std::vector<Tally> tallies;
+  for (uint64_t offset = 0; offset < size; offset += PagedString::page_bytes) {
+    const uint64_t count = std::min(PagedString::page_bytes, size - offset);
+    words.resize((count + 7) / 8);
+    tallies.assign(words.size(), {});
+    char* const bytes = reinterpret_cast<char*>(words.data());
+    bool has_ended_source = false;  // one of them stands for all: they are zeros alike
+    for (const StringText& source : std::span(sources).subspan(1)) {
+      if (source.size() <= offset && std::exchange(has_ended_source, true)) continue;
+      source.copy(offset, count, bytes);
+      for (size_t i = 0; i < words.size(); ++i) tallies[i].add_other(words[i]);
+    }
+    sources[0].copy(offset, count, bytes);
+    for (size_t i = 0; i < words.size(); ++i) {
+      tallies[i].first = words[i];
+      words[i] = operation.result(tallies[i]);
+    }
+    write(offset, std::string_view(bytes, count));
+  }
+}
+
+void store_combined(Execution& x, const Operation& operation,
+                    const std::vector<StringText>& sources, uint64_t size) {
+  if (size > Limits::value_bytes_max && x.feature_level() >= 5) {
+    Value result(ValueType::paged_string);
+    combine(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
+      result.as<PagedString>().overwrite(offset, bytes);
+    });
+    return x.put(x.arg(1), std::move(result));
+  }
+  std::string result;
+  result.reserve(size);
+  combine(operation, sources, size, [&](uint64_t, std::string_view bytes) { result += bytes; });
+  x.put(x.arg(1), result);
+}
+
+void bitop(Execution& x) {
+  const Operation* operation = std::ranges::find_if(operations, [&](const Operation& one) {
+    return same_word(x.arg(0), one.name) && one.feature_level <= x.feature_level();
+  });
+  if (operation == std::end(operations)) return x.reply().error(errors::syntax);
+  const auto keys = x.args().subspan(2);
+  if (operation->name == "NOT" && keys.size() != 1)
+    return x.reply().error("ERR BITOP NOT must be called with a single source key.");
+  if (keys.size() < operation->sources_least) {
+    return x.reply().error(
+        fmt::format("ERR BITOP {} must be called with at least two source keys.", operation->name));
+  }
+  std::vector<StringText> sources;
+  uint64_t size = 0;
+  for (const std::string_view key : keys) {
+    const auto record = find_string(x, key);
+    if (!record) return;
+    size = std::max(size, sources.emplace_back(*record).size());
+  }
+  if (size == 0) {
+    x.delete_key(x.arg(1));
+  } else {
+    // A result in one piece is made first, and then copied into its key.
+    if (!x.may_grow(estimate_of_string(size))) return;
+    if (size <= Limits::value_bytes_max && !x.may_use(size)) return;
+    store_combined(x, *operation, sources, size);
+    x.notify(EventClass::string, "set", x.arg(1));
+  }
+  x.reply().integer(static_cast<int64_t>(size));
+}
+
+constexpr KeySpecification keys_of_bitop[] = {
+    {.flags = key_ow | key_update, .begin = 2},
+    {.flags = key_ro | key_access, .begin = 3, .last = -1}};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 125,
+     .name = "bitop",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = 3,
+     .keys = keys_of_bitop,
+     .group = "bitmap",
+     .summary = "Combines strings bit by bit, and stores the result.",
+     .arguments = "AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destination key [key ...]",
+     .run = bitop},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> bitop_commands() { return definitions; }
+
+}  // namespace coterie::state

@@ -1,0 +1,363 @@
+// The commands on hashes (values/hash.h); those on the deadlines of fields are in
+// commands/hash_expiry.cc. Fields are answered in an order that is the same on every node.
+#include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/commands/scan_elements.h"
+#include "coterie/server/state/text/decimal.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+// None: the key or the field is absent.
+std::optional<ElementText> find_field(const Execution& x, const Record* record,
+                                      std::string_view field) {
+  return record == nullptr ? std::nullopt : record->value.hash().find(field, x.now_ms());
+}
+
+int64_t live_fields(const Execution& x, const HashValue& hash) {
+  return static_cast<int64_t>(hash.size() - hash.expired(x.now_ms()));
+}
+
+// Stores what HINCRBY or HINCRBYFLOAT has computed. The field keeps its deadline.
+void store_sum(Execution& x, std::string_view sum) {
+  Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
+  HashValue& hash = edit.change().hash();
+  const int64_t deadline = hash.deadline_ms(x.arg(1));
+  hash.set(x.arg(1), sum, deadline > x.now_ms() ? deadline : no_deadline);
+  edit.notify(x.command().name);
+}
+
+void reply_optional(Execution& x, const std::optional<ElementText>& value) {
+  if (!value) {
+    x.reply().null();
+  } else {
+    x.reply().bulk(value->view());
+  }
+}
+
+// Sets the pairs from the second argument on. None: an error has been answered. Otherwise how many
+// fields are new.
+std::optional<int64_t> set_fields(Execution& x) {
+  if (x.argc() % 2 == 0) {
+    reply_wrong_arity(x);
+    return std::nullopt;
+  }
+  Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
+  if (refuse_other_type(x, edit, ValueType::hash)) return std::nullopt;
+  HashValue& hash = edit.change().hash();
+  const int64_t before = live_fields(x, hash);
+  for (size_t i = 1; i < x.argc(); i += 2) hash.set(x.arg(i), x.arg(i + 1));
+  edit.notify("hset");
+  return live_fields(x, hash) - before;
+}
+
+void hset(Execution& x) {
+  if (const auto fresh = set_fields(x)) x.reply().integer(*fresh);
+}
+
+void hmset(Execution& x) {
+  if (set_fields(x)) x.reply().simple("OK");
+}
+
+void hsetnx(Execution& x) {
+  Edit edit = x.edit_or_create(x.arg(0), ValueType::hash);
+  if (refuse_other_type(x, edit, ValueType::hash)) return;
+  if (find_field(x, &edit.record(), x.arg(1))) return x.reply().integer(0);
+  edit.change().hash().set(x.arg(1), x.arg(2));
+  x.reply().integer(1);
+  edit.notify("hset");
+}
+
+void hget(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  reply_optional(x, find_field(x, *record, x.arg(1)));
+}
+
+void hmget(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  x.reply().array(x.argc() - 1);
+  for (std::string_view field : x.args().subspan(1)) {
+    reply_optional(x, find_field(x, *record, field));
+  }
+}
+
+void hdel(Execution& x) {
+  Edit edit = x.edit(x.arg(0));
+  if (refuse_other_type(x, edit, ValueType::hash)) return;
+  int64_t deleted = 0;
+  if (edit) {
+    for (std::string_view field : x.args().subspan(1)) {
+      if (find_field(x, &edit.record(), field)) deleted += edit.change().hash().erase(field);
+    }
+  }
+  x.reply().integer(deleted);
+  edit.notify("hdel");
+}
+
+void hexists(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  x.reply().integer(find_field(x, *record, x.arg(1)) ? 1 : 0);
+}
+
+void hlen(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  x.reply().integer(*record == nullptr ? 0 : live_fields(x, (*record)->value.hash()));
+}
+
+// The fields, the values, or both.
+template <bool fields, bool values>
+void write_hash(const Value& value, const Range& range, ReplyBuilder& reply) {
+  value.hash().visit(range.first, range.count, [&](const FieldText& element) {
+    if (fields) reply.bulk(element.field.view());
+    if (values) reply.bulk(element.value.view());
+  });
+}
+
+void reply_hash(Execution& x, ReplyHeader header, WriteElements write) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (record) reply_elements(x, *record, header, write);
+}
+void hgetall(Execution& x) { reply_hash(x, &ReplyBuilder::map, write_hash<true, true>); }
+void hkeys(Execution& x) { reply_hash(x, &ReplyBuilder::array, write_hash<true, false>); }
+void hvals(Execution& x) { reply_hash(x, &ReplyBuilder::array, write_hash<false, true>); }
+
+void hincrby(Execution& x) {
+  const auto amount = integer_arg(x, 2);
+  if (!amount) return;
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  int64_t value = 0;
+  if (const auto old = find_field(x, *record, x.arg(1))) {
+    const auto parsed = parse_integer(old->view());
+    if (!parsed) return x.reply().error(errors::hash_not_an_integer);
+    value = *parsed;
+  }
+  if (__builtin_add_overflow(value, *amount, &value))
+    return x.reply().error(errors::would_overflow);
+  store_sum(x, IntegerText(value).view());
+  x.reply().integer(value);
+}
+
+void hincrbyfloat(Execution& x) {
+  const FloatText amount = parse_float_text(x.arg(2));
+  if (amount.kind == FloatText::Kind::invalid) return x.reply().error(errors::not_a_float);
+  if (amount.kind == FloatText::Kind::infinite)
+    return x.reply().error("ERR value is NaN or Infinity");
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  FloatText old{FloatText::Kind::number, {}};
+  if (const auto value = find_field(x, *record, x.arg(1))) old = parse_float_text(value->view());
+  if (old.kind == FloatText::Kind::invalid) return x.reply().error("ERR hash value is not a float");
+  if (old.kind == FloatText::Kind::infinite) return x.reply().error(errors::not_finite);
+  const std::string sum = decimal_text(state::add(old.value, amount.value), x.feature_level());
+  store_sum(x, sum);
+  x.reply().bulk(sum);
+}
+
+void hstrlen(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  const auto value = find_field(x, *record, x.arg(1));
+  x.reply().integer(value ? static_cast<int64_t>(value->size()) : 0);
+}
+
+void hrandfield(Execution& x) {
+  const auto options = parse_pick_options(x, "WITHVALUES");
+  if (!options) return;
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  reply_picked(x, *record, *options,
+               [](const Value& value, uint64_t rank, bool with_value, ReplyBuilder& reply) {
+                 const FieldText element = value.hash().at(rank);
+                 reply.bulk(element.field.view());
+                 if (with_value) reply.bulk(element.value.view());
+               });
+}
+
+void hscan(Execution& x) {
+  const auto record = find_typed(x, x.arg(0), ValueType::hash);
+  if (!record) return;
+  auto scan = ElementScan::begin(x, *record != nullptr);
+  if (!scan) return;
+  const HashValue& hash = (*record)->value.hash();
+  const auto persistent = hash.persistent_fields();
+  const auto expiring = hash.expiring_fields();
+  scan->limit_by(persistent);
+  scan->limit_by(expiring);
+  const Range ranks = scan->covered(persistent);
+  std::vector<FieldText> found;
+  hash.visit(persistent.first_rank() + ranks.first, ranks.count, [&](const FieldText& element) {
+    if (scan->matches(element.field.view())) found.push_back(element);
+  });
+  scan->visit(expiring, [&](const ExpiringField& element) {
+    if (element.deadline_ms > x.now_ms()) found.push_back(element.text());
+  });
+  const bool values = !scan->options().no_values;
+  scan->reply_header(x.reply(), found.size() * (values ? 2 : 1));
+  for (const FieldText& element : found) {
+    x.reply().bulk(element.field.view());
+    if (values) x.reply().bulk(element.value.view());
+  }
+}
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 400,
+     .name = "hset",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .keys = one_key<key_rw | key_update>,
+     .group = "hash",
+     .summary = "Sets fields of a hash.",
+     .arguments = "key field value [field value ...]",
+     .run = hset},
+    {.number = 401,
+     .name = "hsetnx",
+     .arity = 4,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .keys = one_key<key_rw | key_insert>,
+     .group = "hash",
+     .summary = "Sets a field of a hash that does not exist.",
+     .arguments = "key field value",
+     .run = hsetnx},
+    {.number = 402,
+     .name = "hmset",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .keys = one_key<key_rw | key_update>,
+     .group = "hash",
+     .summary = "Sets fields of a hash; HSET with the reply OK.",
+     .arguments = "key field value [field value ...]",
+     .run = hmset},
+    {.number = 403,
+     .name = "hget",
+     .arity = 3,
+     .flags = flag_readonly | flag_fast,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "The value of a field of a hash.",
+     .arguments = "key field",
+     .run = hget},
+    {.number = 404,
+     .name = "hmget",
+     .arity = -3,
+     .flags = flag_readonly | flag_fast,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "The values of several fields of a hash.",
+     .arguments = "key field [field ...]",
+     .run = hmget},
+    {.number = 405,
+     .name = "hdel",
+     .arity = -3,
+     .flags = flag_write | flag_fast,
+     .keys = one_key<key_rw | key_delete>,
+     .group = "hash",
+     .summary = "Deletes fields of a hash.",
+     .arguments = "key field [field ...]",
+     .run = hdel},
+    {.number = 406,
+     .name = "hgetall",
+     .arity = 2,
+     .flags = flag_readonly | flag_large_reply,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "All fields and values of a hash.",
+     .arguments = "key",
+     .run = hgetall},
+    {.number = 407,
+     .name = "hexists",
+     .arity = 3,
+     .flags = flag_readonly | flag_fast,
+     .keys = one_key<key_ro>,
+     .group = "hash",
+     .summary = "Whether a field of a hash exists.",
+     .arguments = "key field",
+     .run = hexists},
+    {.number = 408,
+     .name = "hlen",
+     .arity = 2,
+     .flags = flag_readonly | flag_fast,
+     .keys = one_key<key_ro>,
+     .group = "hash",
+     .summary = "The number of fields of a hash.",
+     .arguments = "key",
+     .run = hlen},
+    {.number = 409,
+     .name = "hkeys",
+     .arity = 2,
+     .flags = flag_readonly | flag_large_reply,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "All fields of a hash.",
+     .arguments = "key",
+     .run = hkeys},
+    {.number = 410,
+     .name = "hvals",
+     .arity = 2,
+     .flags = flag_readonly | flag_large_reply,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "All values of a hash.",
+     .arguments = "key",
+     .run = hvals},
+    {.number = 411,
+     .name = "hincrby",
+     .arity = 4,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .keys = one_key<key_rw | key_access | key_update>,
+     .group = "hash",
+     .summary = "Adds to the integer at a field of a hash.",
+     .arguments = "key field increment",
+     .run = hincrby},
+    {.number = 412,
+     .name = "hstrlen",
+     .arity = 3,
+     .flags = flag_readonly | flag_fast,
+     .feature_level = 3,
+     .keys = one_key<key_ro>,
+     .group = "hash",
+     .summary = "The length in bytes of the value of a field.",
+     .arguments = "key field",
+     .run = hstrlen},
+    {.number = 413,
+     .name = "hincrbyfloat",
+     .arity = 4,
+     .flags = flag_write | flag_denyoom | flag_fast,
+     .feature_level = 3,
+     .keys = one_key<key_rw | key_access | key_update>,
+     .group = "hash",
+     .summary = "Adds to the decimal number at a field of a hash, exactly.",
+     .arguments = "key field increment",
+     .run = hincrbyfloat},
+    {.number = 414,
+     .name = "hrandfield",
+     .arity = -2,
+     .flags = flag_readonly | flag_large_reply,
+     .feature_level = 3,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "Fields of a hash, picked at random.",
+     .arguments = "key [count [WITHVALUES]]",
+     .run = hrandfield},
+    {.number = 415,
+     .name = "hscan",
+     .arity = -3,
+     .flags = flag_readonly,
+     .feature_level = 3,
+     .keys = one_key<key_ro | key_access>,
+     .group = "hash",
+     .summary = "Walks over the fields of a hash.",
+     .arguments = "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+     .run = hscan},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> hash_commands() { return definitions; }
+
+}  // namespace coterie::state

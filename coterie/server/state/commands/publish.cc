@@ -1,0 +1,69 @@
+// See commands/publish.h.
+#include "coterie/server/state/commands/publish.h"
+
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/execution.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+// What matching costs a script. Few patterns come near their worst case.
+constexpr uint64_t steps_per_pattern = 2, match_steps_per_step = 32;
+
+// Below feature level 5 no session has counts. The connection that asked then replaces the zero.
+void publish_to(Subscription kind, Execution& x) {
+  const StateData* state = x.context().state;
+  const auto receivers = state == nullptr ? SubscriberCounts::Receivers{}
+                                          : state->subscribers.receivers(kind, x.arg(0));
+  if (!receivers) {
+    x.note_work(SubscriberCounts::match_steps_max / match_steps_per_step);
+    return x.reply().error(
+        "ERR matching this channel against the subscribed patterns could take too long: use a "
+        "shorter name, or fewer and shorter patterns");
+  }
+  x.note_work(receivers->patterns_tried * steps_per_pattern +
+              receivers->match_steps / match_steps_per_step);
+  x.publish(x.arg(0), x.arg(1), kind == Subscription::shard_channel);
+  x.reply().integer(static_cast<int64_t>(receivers->count));
+}
+
+bool set_counts(SubscriberCounts& counts, SessionId session,
+                std::span<const std::string_view> args) {
+  for (; args.size() >= 3; args = args.subspan(3)) {
+    const int64_t kind = parse_integer(args[0]).value_or(-1);
+    const int64_t clients = parse_integer(args[1]).value_or(-1);
+    if (kind < 0 || kind > static_cast<int64_t>(Subscription::shard_channel) || clients < 0 ||
+        clients > UINT32_MAX)
+      return false;
+    if (!counts.set(session, static_cast<Subscription>(kind), args[2],
+                    static_cast<uint32_t>(clients)))
+      return false;
+  }
+  return args.empty();
+}
+
+}  // namespace
+
+void publish(Execution& x) { publish_to(Subscription::channel, x); }
+void spublish(Execution& x) { publish_to(Subscription::shard_channel, x); }
+
+void count_subscribers(StateData& state, SessionId session, std::span<const std::string_view> args,
+                       ReplyBuilder& reply) {
+  SubscriberCounts& counts = state.subscribers;
+  if (!args.empty() && args[0] == "begin") counts.begin(session);
+  const bool counted = !args.empty() && counts.by_session().contains(session) &&
+                       set_counts(counts, session, args.subspan(1));
+  if (!counted) counts.drop(session);
+  reply.integer(counted ? static_cast<int64_t>(session.value) : 0);
+}
+
+void drop_subscribers(StateData& state, std::span<const std::string_view> args,
+                      ReplyBuilder& reply) {
+  if (const auto session = args.size() == 1 ? parse_integer(args[0]) : std::nullopt)
+    state.subscribers.drop(SessionId(static_cast<uint64_t>(*session)));
+  reply.simple("OK");
+}
+
+}  // namespace coterie::state

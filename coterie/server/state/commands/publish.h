@@ -1,0 +1,34 @@
+// PUBLISH and SPUBLISH, and the internal commands by which nodes keep the counts of subscribers
+// (subscriber_counts.h) that those two answer from. Their definitions are in commands/key.cc.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/reply.h"
+
+namespace coterie::state {
+
+class Execution;
+struct StateData;
+
+inline constexpr uint16_t feature_level_of_subscriber_counts = 5;
+
+namespace number {
+// Args: `begin` or `change`, then three for each name: its kind (Subscription) and its number of
+// clients, both decimal, and the name. `begin` replaces the counts of the session that sends it.
+// The reply is that session, or 0 if it has no counts afterwards: its node has to begin again.
+inline constexpr uint16_t count_subscribers = 17;
+inline constexpr uint16_t drop_subscribers = 18;  // args: a session (decimal)
+}  // namespace number
+
+void publish(Execution& x);
+void spublish(Execution& x);
+void count_subscribers(StateData& state, SessionId session, std::span<const std::string_view> args,
+                       ReplyBuilder& reply);
+void drop_subscribers(StateData& state, std::span<const std::string_view> args,
+                      ReplyBuilder& reply);
+
+}  // namespace coterie::state

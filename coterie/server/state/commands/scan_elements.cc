@@ -1,0 +1,76 @@
+// See scan_elements.h.
+#include "coterie/server/state/commands/scan_elements.h"
+
+#include <algorithm>
+
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+// One call looks at no more, so that no turn of the node takes long; the cursor goes on from there.
+constexpr int64_t scan_count_max = 10'000;
+
+bool leaves_out_values(const Execution& x, std::string_view option) {
+  if (same_word(option, "NOVALUES")) return x.command().name == "hscan" && x.feature_level() >= 4;
+  return same_word(option, "NOSCORES") && x.command().name == "zscan" && x.feature_level() >= 5;
+}
+}  // namespace
+
+std::optional<ScanOptions> parse_scan_options(Execution& x, size_t first) {
+  ScanOptions options;
+  const auto refuse = [&]() -> std::optional<ScanOptions> {
+    x.reply().error(errors::syntax);
+    return std::nullopt;
+  };
+  for (size_t i = first; i < x.argc(); ++i) {
+    if (leaves_out_values(x, x.arg(i))) {
+      options.no_values = true;
+      continue;
+    }
+    if (i + 1 == x.argc()) return refuse();
+    if (same_word(x.arg(i), "COUNT")) {
+      const auto count = integer_arg(x, ++i);
+      if (!count) return std::nullopt;
+      if (*count < 1) return refuse();
+      options.count = static_cast<uint64_t>(std::min(*count, scan_count_max));
+    } else if (same_word(x.arg(i), "MATCH")) {
+      options.pattern = x.arg(++i);
+    } else if (first == 1 && same_word(x.arg(i), "TYPE")) {
+      options.type = x.arg(++i);
+    } else {
+      return refuse();
+    }
+  }
+  return options;
+}
+
+std::optional<uint64_t> cursor_arg(Execution& x, size_t i) {
+  const auto cursor = parse_cursor(x.arg(i));
+  if (!cursor) x.reply().error(errors::invalid_cursor);
+  return cursor;
+}
+
+std::optional<ElementScan> ElementScan::begin(Execution& x, bool present) {
+  const auto cursor = cursor_arg(x, 1);
+  if (!cursor) return std::nullopt;
+  ElementScan scan;
+  if (!present) {
+    scan.reply_header(x.reply(), 0);
+    return std::nullopt;
+  }
+  const auto options = parse_scan_options(x, 2);
+  if (!options) return std::nullopt;
+  scan.cursor_ = *cursor;
+  scan.options_ = *options;
+  return scan;
+}
+
+void ElementScan::reply_header(ReplyBuilder& reply, size_t elements) const {
+  reply.array(2);
+  reply.bulk(std::to_string(end_ == positions ? 0 : end_));
+  reply.array(elements);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,339 @@
+// Unions, intersections and differences of sorted sets (values/sorted_set.h). Plain sets can take
+// part: their members have score 1.
+#include <algorithm>
+#include <cmath>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+enum class Combination : uint8_t { all, common, difference };
+enum class Aggregate : uint8_t { sum, least, greatest, count };
+
+struct Source {
+  const Value* value = nullptr;  // nullptr: the key is absent
+  double weight = 1;
+
+  uint64_t size() const { return value == nullptr ? 0 : value->elements(); }
+  std::optional<double> score(std::string_view member) const {
+    if (value == nullptr) return std::nullopt;
+    if (value->is(ValueType::set))
+      return value->set().contains(member) ? std::optional(1.0) : std::nullopt;
+    return value->sorted_set().score(member);
+  }
+  template <class Visit>  // (member, score) -> bool
+  void visit(Visit&& visit) const {
+    if (value == nullptr) return;
+    if (value->is(ValueType::set)) {
+      value->set().visit_while(
+          0, [&](const ElementText& member) { return visit(member.view(), 1.0); });
+    } else {
+      value->sorted_set().visit(0, [&](ScoredView one) { return visit(one.member, one.score); });
+    }
+  }
+  double weighted(double score, Aggregate how) const {
+    const double product = how == Aggregate::count ? weight : score * weight;
+    return std::isnan(product) ? 0 : product;
+  }
+};
+
+struct Query {
+  Combination how = Combination::all;
+  bool store = false;
+  bool only_count = false;
+  std::vector<Source> sources;
+  Aggregate aggregate = Aggregate::sum;
+  bool scores = false;
+  uint64_t limit = 0;    // of what is counted; 0: none
+  uint64_t visited = 0;  // members, by an intersection
+};
+
+// The sources that the arguments name, from the one with their number on. Gives the first argument
+// behind them. None: the error has been answered.
+std::optional<size_t> parse_sources(Execution& x, size_t count_at, Query& query) {
+  const auto count = integer_arg(x, count_at);
+  if (!count) return std::nullopt;
+  const auto refuse = [&](std::string_view error) -> std::optional<size_t> {
+    x.reply().error(error);
+    return std::nullopt;
+  };
+  if (*count < 1) {
+    return refuse(
+        fmt::format("ERR at least 1 input key is needed for '{}' command", x.command().name));
+  }
+  const size_t first = count_at + 1;
+  if (static_cast<uint64_t>(*count) > x.argc() - first) return refuse(errors::syntax);
+  for (size_t i = first; i < first + static_cast<size_t>(*count); ++i) {
+    const Record* record = x.find(x.arg(i));
+    if (record != nullptr && !record->value.is(ValueType::sorted_set) &&
+        !record->value.is(ValueType::set))
+      return refuse(errors::wrong_type);
+    query.sources.push_back({record == nullptr ? nullptr : &record->value, 1});
+  }
+  return first + static_cast<size_t>(*count);
+}
+
+// The weights behind an argument. False: the error has been answered.
+bool parse_weights(Execution& x, size_t first, Query& query) {
+  for (size_t i = 0; i < query.sources.size(); ++i) {
+    const auto weight = parse_double(x.arg(first + i));
+    if (!weight) {
+      x.reply().error("ERR weight value is not a float");
+      return false;
+    }
+    query.sources[i].weight = *weight;
+  }
+  return true;
+}
+
+std::optional<Aggregate> parse_aggregate(std::string_view word, uint16_t feature_level) {
+  if (same_word(word, "SUM")) return Aggregate::sum;
+  if (same_word(word, "MIN")) return Aggregate::least;
+  if (same_word(word, "MAX")) return Aggregate::greatest;
+  if (same_word(word, "COUNT") && feature_level >= 5) return Aggregate::count;
+  return std::nullopt;
+}
+
+// False: the error has been answered.
+bool parse_options(Execution& x, size_t first, Query& query) {
+  const bool weighs = query.how != Combination::difference && !query.only_count;
+  const auto refuse = [&](std::string_view error) {
+    x.reply().error(error);
+    return false;
+  };
+  for (size_t i = first; i < x.argc(); ++i) {
+    const size_t left = x.argc() - i;
+    if (weighs && left > query.sources.size() && same_word(x.arg(i), "WEIGHTS")) {
+      if (!parse_weights(x, i + 1, query)) return false;
+      i += query.sources.size();
+    } else if (weighs && left >= 2 && same_word(x.arg(i), "AGGREGATE")) {
+      const auto aggregate = parse_aggregate(x.arg(++i), x.feature_level());
+      if (!aggregate) return refuse(errors::syntax);
+      query.aggregate = *aggregate;
+    } else if (!query.store && !query.only_count && same_word(x.arg(i), "WITHSCORES")) {
+      query.scores = true;
+    } else if (query.only_count && left >= 2 && same_word(x.arg(i), "LIMIT")) {
+      const auto limit = integer_arg(x, ++i, "ERR LIMIT can't be negative");
+      if (!limit) return false;
+      if (*limit < 0) return refuse("ERR LIMIT can't be negative");
+      query.limit = static_cast<uint64_t>(*limit);
+    } else {
+      return refuse(errors::syntax);
+    }
+  }
+  return true;
+}
+
+double aggregated(Aggregate how, double a, double b) {
+  switch (how) {
+    case Aggregate::sum:
+    case Aggregate::count:
+      return std::isnan(a + b) ? 0 : a + b;  // inf and -inf
+    case Aggregate::least:
+      return std::min(a, b);
+    case Aggregate::greatest:
+      return std::max(a, b);
+  }
+  return 0;
+}
+
+void unite(const Query& query, SortedSetValue& result) {
+  for (const Source& source : query.sources) {
+    source.visit([&](std::string_view member, double score) {
+      const auto old = result.score(member);
+      const double own = source.weighted(score, query.aggregate);
+      old ? result.update(member, aggregated(query.aggregate, *old, own))
+          : result.insert(member, own);
+      return true;
+    });
+  }
+}
+
+void intersect(Query& query, SortedSetValue& result) {
+  query.sources[0].visit([&](std::string_view member, double score) {
+    ++query.visited;
+    double combined = query.sources[0].weighted(score, query.aggregate);
+    for (size_t i = 1; i < query.sources.size(); ++i) {
+      const auto other = query.sources[i].score(member);
+      if (!other) return true;
+      combined =
+          aggregated(query.aggregate, combined, query.sources[i].weighted(*other, query.aggregate));
+    }
+    result.insert(member, combined);
+    return query.limit == 0 || result.size() < query.limit;
+  });
+}
+
+void subtract(const Query& query, SortedSetValue& result) {
+  query.sources[0].visit([&](std::string_view member, double score) {
+    for (size_t i = 1; i < query.sources.size(); ++i) {
+      if (query.sources[i].score(member)) return true;
+    }
+    result.insert(member, score);
+    return true;
+  });
+}
+
+Value combined(Query& query) {
+  // Sums of doubles depend on their order; Redis' is that of the sizes.
+  if (query.how != Combination::difference) {
+    std::stable_sort(query.sources.begin(), query.sources.end(),
+                     [](const Source& a, const Source& b) { return a.size() < b.size(); });
+  }
+  Value result(ValueType::sorted_set);
+  switch (query.how) {
+    case Combination::all:
+      unite(query, result.sorted_set());
+      break;
+    case Combination::common:
+      intersect(query, result.sorted_set());
+      break;
+    case Combination::difference:
+      subtract(query, result.sorted_set());
+      break;
+  }
+  return result;
+}
+
+void combine(Execution& x, Query query) {
+  const size_t count_at = query.store ? 1 : 0;
+  const auto options_at = parse_sources(x, count_at, query);
+  if (!options_at || !parse_options(x, *options_at, query)) return;
+  Value result = combined(query);
+  if (query.store) return store_result(x, x.arg(0), std::move(result));
+  const SortedSetValue& set = result.sorted_set();
+  if (query.only_count && x.feature_level() >= 5)
+    x.note_work(20 * query.visited * query.sources.size());
+  if (query.only_count) return x.reply().integer(static_cast<int64_t>(set.size()));
+  if (query.scores) {
+    x.reply().pairs(set.size());
+  } else {
+    x.reply().array(set.size());
+  }
+  set.visit(0, [&](ScoredView element) {
+    if (query.scores) x.reply().pair();
+    x.reply().bulk(element.member);
+    if (query.scores) x.reply().real(element.score);
+    return true;
+  });
+}
+
+void read_combined(Execution& x, Combination how) {
+  Query query;
+  query.how = how;
+  combine(x, std::move(query));
+}
+void zunion(Execution& x) { read_combined(x, Combination::all); }
+void zinter(Execution& x) { read_combined(x, Combination::common); }
+void zdiff(Execution& x) { read_combined(x, Combination::difference); }
+
+void store_combined(Execution& x, Combination how) {
+  Query query;
+  query.how = how;
+  query.store = true;
+  combine(x, std::move(query));
+}
+void zunionstore(Execution& x) { store_combined(x, Combination::all); }
+void zinterstore(Execution& x) { store_combined(x, Combination::common); }
+void zdiffstore(Execution& x) { store_combined(x, Combination::difference); }
+
+void zintercard(Execution& x) {
+  Query query;
+  query.how = Combination::common;
+  query.only_count = true;
+  combine(x, std::move(query));
+}
+
+constexpr KeySpecification keys_of_zunionstore[] = {
+    {.flags = key_ow | key_update}, {.flags = key_ro | key_access, .begin = 2, .counted = true}};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 624,
+     .name = "zunion",
+     .arity = -3,
+     .flags = flag_readonly,
+     .feature_level = 3,
+     .keys = counted_keys<key_ro | key_access>,
+     .group = "sorted-set",
+     .summary = "The members that any of the sorted sets has.",
+     .arguments = "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] "
+                  "[WITHSCORES]",
+     .run = zunion},
+    {.number = 625,
+     .name = "zinter",
+     .arity = -3,
+     .flags = flag_readonly,
+     .feature_level = 3,
+     .keys = counted_keys<key_ro | key_access>,
+     .group = "sorted-set",
+     .summary = "The members that all sorted sets have.",
+     .arguments = "numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] "
+                  "[WITHSCORES]",
+     .run = zinter},
+    {.number = 626,
+     .name = "zdiff",
+     .arity = -3,
+     .flags = flag_readonly,
+     .feature_level = 3,
+     .keys = counted_keys<key_ro | key_access>,
+     .group = "sorted-set",
+     .summary = "The members that only the first sorted set has.",
+     .arguments = "numkeys key [key ...] [WITHSCORES]",
+     .run = zdiff},
+    {.number = 627,
+     .name = "zunionstore",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = 3,
+     .keys = keys_of_zunionstore,
+     .group = "sorted-set",
+     .summary = "Stores the members that any of the sorted sets has.",
+     .arguments = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | "
+                  "MAX | COUNT]",
+     .run = zunionstore},
+    {.number = 628,
+     .name = "zinterstore",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = 3,
+     .keys = keys_of_zunionstore,
+     .group = "sorted-set",
+     .summary = "Stores the members that all sorted sets have.",
+     .arguments = "destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | "
+                  "MAX | COUNT]",
+     .run = zinterstore},
+    {.number = 629,
+     .name = "zdiffstore",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = 3,
+     .keys = keys_of_zunionstore,
+     .group = "sorted-set",
+     .summary = "Stores the members that only the first sorted set has.",
+     .arguments = "destination numkeys key [key ...]",
+     .run = zdiffstore},
+    {.number = 630,
+     .name = "zintercard",
+     .arity = -3,
+     .flags = flag_readonly,
+     .feature_level = 3,
+     .keys = counted_keys<key_ro | key_access>,
+     .group = "sorted-set",
+     .summary = "How many members all sorted sets have.",
+     .arguments = "numkeys key [key ...] [LIMIT limit]",
+     .run = zintercard},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> sorted_set_combine_commands() { return definitions; }
+
+}  // namespace coterie::state

@@ -1,0 +1,426 @@
+// XREAD and XREADGROUP: the entries of several streams above an id. With BLOCK they wait in the
+// state (waiters.h), so a change of the leader loses no entry; `$` is replaced by the id that it
+// means when the waiting begins. With CLAIM a waiter is also asked again when a pending entry has
+// been idle for long enough (stream_claims.h).
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/commands/stream_handlers.h"
+
+namespace coterie::state {
+
+namespace streams {
+
+namespace {
+
+struct ReadRequest {
+  std::optional<int64_t> deadline_ms;  // none: it does not wait
+  uint64_t count = UINT64_MAX;         // of each stream
+  std::optional<std::string_view> group;
+  std::string_view consumer;
+  bool acknowledged = false;  // NOACK: nothing becomes pending
+  std::optional<int64_t> claim_idle_ms;
+  size_t timeout_at = 0;  // among the arguments, that of BLOCK
+  std::span<const std::string_view> keys, ids;
+};
+
+bool has_option(std::span<const std::string_view> args, std::string_view option) {
+  for (size_t i = 0; i + 1 < args.size() && !same_word(args[i], "STREAMS"); ++i) {
+    if (same_word(args[i], option)) return true;
+    if (same_word(args[i], "GROUP")) i += 2;
+  }
+  return false;
+}
+
+bool has_block_option(std::span<const std::string_view> args) { return has_option(args, "BLOCK"); }
+
+Result<int64_t> parse_block(const Execution& x, std::string_view text) {
+  // A waiter with CLAIM has its deadline in this argument; any other does not need it here.
+  if (x.serving_key()) return parse_integer(text).value_or(no_deadline);
+  COTERIE_TRY(ms, parse_number(text, "ERR timeout is not an integer or out of range"));
+  if (ms < 0) return refuse(errors::timeout_negative);
+  if (ms > INT64_MAX - x.now_ms()) return refuse(errors::timeout_out_of_range);
+  return ms == 0 ? no_deadline : x.now_ms() + ms;
+}
+
+tl::unexpected<Error> refuse_unbalanced(const Execution& x, bool of_group) {
+  const std::string_view of_xread = x.feature_level() >= 5 ? "ID, '+', or '$'" : "ID or '$'";
+  return refuse(fmt::format(
+      "ERR Unbalanced '{}' list of streams: for each stream key an {} must be specified.",
+      x.command().name, of_group ? "ID or '>'" : of_xread));
+}
+
+Result<ReadRequest> parse_read(const Execution& x, bool of_group) {
+  const auto refuse_option = [](std::string_view name) {
+    return refuse(fmt::format(
+        "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.", name));
+  };
+  ReadRequest request;
+  Arguments in(x.args());
+  while (!in.option("STREAMS", 1)) {
+    if (in.option("BLOCK", 1)) {
+      request.timeout_at = x.argc() - in.rest().size();
+      COTERIE_CHECK(assign(request.deadline_ms, parse_block(x, in.take())));
+    } else if (in.option("COUNT", 1)) {
+      COTERIE_TRY(count, parse_number(in.take()));
+      request.count = count > 0 ? static_cast<uint64_t>(count) : UINT64_MAX;
+    } else if (in.option("GROUP", 2)) {
+      if (!of_group) return refuse_option("GROUP");
+      request.group = in.take();
+      request.consumer = in.take();
+    } else if (in.option("NOACK")) {
+      if (!of_group) return refuse_option("NOACK");
+      request.acknowledged = true;
+    } else if (x.feature_level() >= 5 && in.option("CLAIM", 1)) {
+      if (!of_group) return refuse_option("CLAIM");
+      COTERIE_TRY(idle_ms,
+                  parse_number(in.take(), "ERR min-idle-time is not an integer or out of range"));
+      if (idle_ms < 0) return refuse("ERR min-idle-time must be a positive integer");
+      request.claim_idle_ms = idle_ms;
+    } else {
+      return refuse(errors::syntax);
+    }
+  }
+  if (in.rest().size() % 2 != 0) return refuse_unbalanced(x, of_group);
+  if (of_group && !request.group) return refuse("ERR Missing GROUP option for XREADGROUP");
+  request.keys = in.rest().first(in.rest().size() / 2);
+  request.ids = in.rest().last(request.keys.size());
+  return request;
+}
+
+// --- XREAD
+
+class StreamsReply final : public LargeReply {
+ public:
+  struct Part {
+    std::string_view key;
+    StreamEntries entries;
+    StreamRange range;
+  };
+  StreamsReply(std::vector<Part> parts, uint64_t count) : parts_(std::move(parts)), count_(count) {}
+
+  Cost cost() const override {
+    constexpr uint64_t certainly_large = 1'000'000;
+    Cost sum;
+    for (size_t i = 0; i < parts_.size() && sum.elements < certainly_large; ++i) {
+      const Cost part = EntriesReply(parts_[i].entries, parts_[i].range, count_).cost();
+      sum.elements += part.elements;
+      sum.bytes += part.bytes;
+    }
+    return sum;
+  }
+  bool keeps_long_strings() const override { return true; }
+
+  bool write(uint64_t elements, ReplyBuilder& reply) override {
+    if (!current_) {
+      if (begun_ == 0) reply.nested_map(parts_.size());
+      const Part& part = parts_[begun_++];
+      reply.nested_pair();
+      reply.bulk(part.key);
+      current_.emplace(part.entries, part.range, count_);
+    }
+    if (!current_->write(elements, reply)) return false;
+    current_.reset();
+    return begun_ == parts_.size() || reply.too_large();
+  }
+
+ private:
+  std::vector<Part> parts_;
+  uint64_t count_;
+  size_t begun_ = 0;
+  std::optional<EntriesReply> current_;
+};
+
+// REQUIRES: the request has been made to wait
+void resolve_last_ids(Execution& x, const ReadRequest& request) {
+  std::vector<std::string> args(x.args().begin(), x.args().end());
+  const std::span<std::string> ids = std::span(args).last(request.ids.size());
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (ids[i] != "$" && ids[i] != "+") continue;
+    const Stream* stream = *find_stream(x, request.keys[i]);
+    const bool from_start = stream == nullptr || COTERIE_MUTANT("xread-waits-from-start");
+    const StreamId last = from_start ? StreamId{} : stream->last_id;
+    ids[i] = fmt::format("{}-{}", last.ms, last.sequence);
+  }
+  x.wait_with(std::move(args));
+}
+
+Result<void> xread(Execution& x) {
+  COTERIE_TRY(request, parse_read(x, false));
+  std::vector<StreamsReply::Part> parts;
+  for (size_t i = 0; i < request.keys.size(); ++i) {
+    auto found = find_stream(x, request.keys[i]);
+    if (!found && x.serving_key()) continue;  // it may become a stream again
+    COTERIE_TRY(stream, std::move(found));
+    if (request.ids[i] == "$") continue;
+    if (request.ids[i] == "+" && x.feature_level() >= 5) {
+      const auto last = stream == nullptr ? std::nullopt : stream->entries.last();
+      if (last) parts.push_back({request.keys[i], stream->entries, {last->id, last->id}});
+      continue;
+    }
+    if (request.ids[i] == ">") {
+      return refuse(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
+    }
+    COTERIE_TRY(id, parse_id(request.ids[i]));
+    const auto range = StreamRange::after(id);
+    if (stream != nullptr && stream->entries.first(range))
+      parts.push_back({request.keys[i], stream->entries, range});
+  }
+  if (!parts.empty()) {
+    x.reply_large<StreamsReply>(std::move(parts), request.count);
+  } else if (request.deadline_ms && x.block(request.keys, *request.deadline_ms)) {
+    resolve_last_ids(x, request);
+  } else {
+    x.reply().null_array();
+  }
+  return {};
+}
+
+// --- XREADGROUP
+
+// What `>` means. Redis takes the id itself for it, too.
+constexpr StreamId undelivered = StreamId::highest();
+
+// The id for each key.
+Result<std::vector<StreamId>> check_group_read(const Execution& x, const ReadRequest& request) {
+  std::vector<StreamId> ids;
+  for (size_t i = 0; i < request.keys.size(); ++i) {
+    auto found = find_stream(x, request.keys[i]);
+    if (x.serving_key() && found.value_or(nullptr) == nullptr)
+      return refuse("UNBLOCKED the stream key no longer exists");
+    COTERIE_TRY(stream, std::move(found));
+    const StreamGroup* group = stream == nullptr ? nullptr : stream->groups.find(*request.group);
+    if (group == nullptr) {
+      return refuse(fmt::format(
+          "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
+          request.keys[i], *request.group));
+    }
+    if (request.ids[i] == "$" || (request.ids[i] == "+" && x.feature_level() >= 5)) {
+      return refuse(
+          fmt::format("ERR The {0} ID is meaningless in the context of XREADGROUP: you want to "
+                      "read the history "
+                      "of this consumer by specifying a proper ID, or use the > ID to get new "
+                      "messages. The {0} "
+                      "ID would just return an empty result set.",
+                      request.ids[i]));
+    }
+    COTERIE_TRY(id, request.ids[i] == ">" ? undelivered : parse_id(request.ids[i]));
+    ids.push_back(id);
+  }
+  COTERIE_CHECK(check_name(request.consumer));
+  return ids;
+}
+
+// With CLAIM, each entry comes with how long it was idle and how often it was delivered before.
+void write_claimed(ReplyBuilder& reply, const StreamEntry& entry, int64_t idle_ms,
+                   uint64_t deliveries) {
+  write_entry(reply, entry, 2);
+  reply.integer(idle_ms);
+  reply.integer(static_cast<int64_t>(deliveries));
+}
+
+// The first `most` pending entries that have been idle for so long and are still in the stream.
+std::vector<StreamEntry> idle_entries(Execution& x, const GroupEdit& edit, int64_t idle_ms,
+                                      uint64_t most) {
+  std::vector<StreamEntry> entries;
+  edit.group().index_deliveries();
+  edit.group().by_delivery().visit(0, [&](const StreamGroup::Delivery& delivery) {
+    if (!edit.group().pending().find(delivery.id)->is_idle_for(idle_ms, x.now_ms())) return false;
+    x.note_work(40);
+    if (const auto entry = edit.stream().entries.find(delivery.id)) entries.push_back(*entry);
+    return entries.size() < most;
+  });
+  return entries;
+}
+
+// Writes pending entries of the group, and gives them to the consumer.
+void deliver_idle(Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
+                  std::span<const StreamEntry> entries, ReplyBuilder& reply) {
+  for (const StreamEntry& entry : entries) {
+    const PendingEntry& pending = *edit.group().pending().find(entry.id);
+    write_claimed(reply, entry, ms_since(std::max<int64_t>(pending.delivered_ms, 0), x.now_ms()),
+                  pending.deliveries);
+    edit.group().assign(entry.id, consumer, x.now_ms(), one_more_delivery(x, pending.deliveries));
+    consumer.active_ms = x.now_ms();
+  }
+}
+
+// Writes the next `count` entries of the group, which there are. They become pending for the
+// consumer, unless the request says NOACK.
+void deliver_new(const ReadRequest& request, const GroupEdit& edit, StreamConsumer& consumer,
+                 uint64_t count, int64_t now_ms, ReplyBuilder& reply) {
+  if (count == 0) return;
+  const Stream& stream = edit.stream();
+  StreamGroup& group = edit.group();
+  const StreamId first_id = stream.first_id();
+  const auto deliver = [&](const StreamEntry& entry) {
+    // Unless entries may have gone that it has not read.
+    const bool counts_on = group.entries_read && group.last_delivered >= first_id &&
+                           !stream.has_gap_from(group.last_delivered);
+    group.entries_read = counts_on ? *group.entries_read + 1 : stream.entries_up_to(entry.id);
+    group.last_delivered = entry.id;
+    if (!request.acknowledged) {
+      group.assign(entry.id, consumer, now_ms, 1);
+      consumer.active_ms = now_ms;
+    }
+    request.claim_idle_ms ? write_claimed(reply, entry, 0, 0) : write_entry(reply, entry);
+    return --count > 0;
+  };
+  stream.entries.visit(StreamRange::after(group.last_delivered), StreamOrder::rising, deliver);
+}
+
+// Writes an array of the consumer's pending entries from an id on; deleted ones have no fields.
+void deliver_again(const Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
+                   StreamId from, uint64_t most, ReplyBuilder& reply) {
+  StreamGroup& group = edit.group();
+  const uint64_t first = consumer.pending.rank_of(from);
+  const uint64_t count = std::min(most, consumer.pending.size() - first);
+  reply.array(count);
+  for (uint64_t rank = first; rank < first + count; ++rank) {
+    const StreamId id = *consumer.pending.at(rank);
+    if (const auto entry = edit.stream().entries.find(id)) {
+      group.assign(id, consumer, x.now_ms(),
+                   one_more_delivery(x, group.pending().find(id)->deliveries));
+      write_entry(reply, *entry);
+    } else {
+      reply.array(2);
+      write_id(reply, id);
+      reply.null_array();
+    }
+  }
+}
+
+// The request's deadline, or the earlier time at which one of its groups has an entry to claim.
+// REQUIRES: it has BLOCK and CLAIM, and has just found nothing
+int64_t next_attempt_ms(const Execution& x, const ReadRequest& request) {
+  int64_t next_ms = *request.deadline_ms;
+  const int64_t idle_ms = *request.claim_idle_ms;
+  for (const std::string_view key : request.keys) {
+    const auto& deliveries = (*find_stream(x, key))->groups.find(*request.group)->by_delivery();
+    // Those before it are idle already, but no longer in the stream.
+    const uint64_t rank = deliveries.rank_of(
+        StreamGroup::Delivery{std::max<int64_t>(x.now_ms() - idle_ms + 1, 0), {}});
+    if (rank < deliveries.size() && deliveries.at(rank)->ms < next_ms - idle_ms)
+      next_ms = deliveries.at(rank)->ms + idle_ms;
+  }
+  return next_ms;
+}
+
+// False: it may not wait.
+bool wait_for_entries(Execution& x, const ReadRequest& request) {
+  if (!request.deadline_ms) return false;
+  if (!request.claim_idle_ms) return x.block(request.keys, *request.deadline_ms);
+  if (!x.block(request.keys, next_attempt_ms(x, request))) return false;
+  std::vector<std::string> args(x.args().begin(), x.args().end());
+  args[request.timeout_at] = std::to_string(*request.deadline_ms);
+  x.wait_with(std::move(args));
+  return true;
+}
+
+// How much memory the groups may take for the consumer and its new pending entries.
+uint64_t growth_by(const Execution& x, const ReadRequest& request, std::span<const StreamId> ids) {
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const Stream& stream = **find_stream(x, request.keys[i]);
+    const StreamGroup& group = *stream.groups.find(*request.group);
+    const bool adds = ids[i] == undelivered && !request.acknowledged;
+    const auto unread = StreamRange::after(group.last_delivered);
+    bytes +=
+        group.growth_by(request.consumer, adds ? stream.entries.count(unread, request.count) : 0);
+  }
+  return bytes;
+}
+
+Result<void> xreadgroup(Execution& x) {
+  COTERIE_TRY(request, parse_read(x, true));
+  COTERIE_TRY(ids, check_group_read(x, request));
+  if (x.feature_level() >= 5 && !x.may_grow(growth_by(x, request, ids))) return {};
+  // Their number is known afterwards: a key may be named twice.
+  ReplyBuilder parts(64, x.feature_level() >= 5 ? x.reply().bytes_max() : reply_bytes_max);
+  size_t served = 0;
+  for (size_t i = 0; i < ids.size() && !parts.too_large(); ++i) {
+    GroupEdit edit(x, request.keys[i], *request.group);
+    StreamConsumer& consumer = edit.see_consumer(request.consumer);
+    const auto unread = StreamRange::after(edit.group().last_delivered);
+    const bool wants_new = ids[i] == undelivered;
+    // As in Redis, CLAIM has no effect from the first stream on whose history is asked for.
+    if (!wants_new) request.claim_idle_ms.reset();
+    std::vector<StreamEntry> idle;
+    if (request.claim_idle_ms) idle = idle_entries(x, edit, *request.claim_idle_ms, request.count);
+    const uint64_t count =
+        wants_new ? edit.stream().entries.count(unread, request.count - idle.size()) : 0;
+    if (wants_new && idle.empty() && count == 0) continue;
+    ++served;
+    parts.nested_pair();
+    parts.bulk(request.keys[i]);
+    if (wants_new) {
+      parts.array(idle.size() + count);
+      deliver_idle(x, edit, consumer, idle, parts);
+      deliver_new(request, edit, consumer, count, x.now_ms(), parts);
+      if (COTERIE_MUTANT("woken-group-stays") && x.serving_key())
+        edit.group().last_delivered = *unread.first.previous();
+    } else {
+      deliver_again(x, edit, consumer, *ids[i].next(), request.count, parts);
+    }
+  }
+  if (served > 0) {
+    if (!parts.too_large()) x.reply().nested_map(served);
+    x.reply().raw(parts.view());
+  } else if (!wait_for_entries(x, request)) {
+    x.reply().null_array();
+  }
+  return {};
+}
+
+template <int16_t sought_from>
+constexpr KeySpecification keys_after_streams[1] = {{.flags = key_ro | key_access,
+                                                     .keyword = "STREAMS",
+                                                     .begin = sought_from,
+                                                     .last = -1,
+                                                     .limit = 2}};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 708,
+     .name = "xread",
+     .arity = -4,
+     .flags = flag_readonly | flag_blocking | flag_large_reply,
+     .feature_level = 4,
+     .keys = keys_after_streams<1>,
+     .group = "stream",
+     .summary = "The entries of streams above an id; can wait for them.",
+     .arguments = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+     .run = handler<xread>,
+     .asks_to_wait = has_block_option},
+    {.number = 709,
+     .name = "xreadgroup",
+     .arity = -7,
+     .flags = flag_write | flag_blocking | flag_needs_streams,
+     .feature_level = 4,
+     .keys = keys_after_streams<4>,
+     .group = "stream",
+     .summary =
+         "Delivers new entries to a consumer of a group, or its pending ones again; can wait.",
+     .arguments = "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] "
+                  "[NOACK] STREAMS key [key ...] id [id ...]",
+     .run = handler<xreadgroup>,
+     .asks_to_wait = has_block_option},
+};
+
+}  // namespace
+
+bool waits_to_claim(std::span<const std::string_view> args) { return has_option(args, "CLAIM"); }
+
+int64_t next_claim_ms(const Execution& x) { return next_attempt_ms(x, *parse_read(x, true)); }
+
+}  // namespace streams
+
+std::span<const CommandDefinition> stream_read_commands() { return streams::definitions; }
+
+}  // namespace coterie::state

@@ -1,0 +1,107 @@
+// See stream_references.h.
+#include "coterie/server/state/commands/stream_references.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace coterie::state::streams {
+
+namespace {
+
+constexpr uint64_t steps_per_lookup = 20;  // in a group, or among the entries
+
+uint64_t trim_with_references(const Execution& x, Stream& stream, StreamTrim trim) {
+  trim.approximate = false;  // as in Redis, which looks at each entry anyway
+  const StreamEntries before = stream.entries;
+  const uint64_t removed = stream.entries.trim(trim);
+  if (removed == 0) return 0;
+  const StreamId first_removed = before.first()->id;
+  const auto first_kept = stream.entries.first();
+  std::vector<std::pair<Bytes, StreamId>> references;
+  stream.groups.all().visit(0, [&](const StreamGroup& group) {
+    x.note_work(steps_per_lookup);
+    group.pending().visit(group.pending().rank_of(first_removed), [&](const PendingEntry& entry) {
+      if (first_kept && entry.id >= first_kept->id) return false;
+      x.note_work(steps_per_lookup);
+      if (before.find(entry.id)) references.emplace_back(group.name, entry.id);
+      return true;
+    });
+    return true;
+  });
+  for (const auto& [group, id] : references) stream.groups.change(group.view())->acknowledge(id);
+  return removed;
+}
+
+StreamId last_read_by_all(const Execution& x, const Stream& stream) {
+  StreamId last = StreamId::highest();
+  stream.groups.all().visit(0, [&](const StreamGroup& group) {
+    return last = std::min(last, group.last_delivered), true;
+  });
+  x.note_work(stream.groups.all().size());
+  return last;
+}
+
+// As in Redis, it ends with the first block that could not go as a whole even without references.
+uint64_t trim_acknowledged(const Execution& x, Stream& stream, const StreamTrim& trim) {
+  const auto below = trim.below ? trim.below->previous() : StreamId::highest();
+  if (!below || stream.entries.size() <= trim.length) return 0;
+  const StreamId last = std::min(*below, last_read_by_all(x, stream));
+  const uint64_t excess = stream.entries.size() - trim.length;
+  std::vector<StreamId> going;
+  stream.entries.blocks().visit(0, [&](const StreamBlock& block) {
+    if (going.size() + block.entries > trim.most) return false;
+    const bool goes_on = going.size() + block.entries <= excess && block.last_added <= *below;
+    StreamBlockReader reader(block);
+    for (StreamEntry entry; reader.next(entry);) {
+      if (going.size() == excess || entry.id > last) return false;
+      if (!is_referred_to(x, stream, entry.id)) going.push_back(entry.id);
+    }
+    return goes_on;
+  });
+  for (const StreamId id : going) stream.entries.erase(id);
+  return going.size();
+}
+
+}  // namespace
+
+bool take_references(Arguments& in, std::optional<References>& references) {
+  if (references) return false;
+  if (in.option("KEEPREF")) {
+    references = References::keep;
+  } else if (in.option("DELREF")) {
+    references = References::remove;
+  } else if (in.option("ACKED")) {
+    references = References::respect;
+  }
+  return references.has_value();
+}
+
+bool is_referred_to(const Execution& x, const Stream& stream, StreamId id) {
+  bool found = false;
+  stream.groups.all().visit(0, [&](const StreamGroup& group) {
+    x.note_work(steps_per_lookup);
+    found = id > group.last_delivered || group.pending().find(id) != nullptr;
+    return !found;
+  });
+  return found;
+}
+
+void remove_references(const Execution& x, Stream& stream, StreamId id) {
+  std::vector<Bytes> groups;
+  stream.groups.all().visit(0, [&](const StreamGroup& group) {
+    x.note_work(steps_per_lookup);
+    if (group.pending().find(id) != nullptr) groups.push_back(group.name);
+    return true;
+  });
+  for (const Bytes& group : groups) stream.groups.change(group.view())->acknowledge(id);
+}
+
+uint64_t trim_stream(const Execution& x, Stream& stream, const StreamTrim& trim,
+                     References references) {
+  if (references == References::keep) return stream.entries.trim(trim);
+  return references == References::remove ? trim_with_references(x, stream, trim)
+                                          : trim_acknowledged(x, stream, trim);
+}
+
+}  // namespace coterie::state::streams

@@ -1,0 +1,101 @@
+// See string_handlers.h.
+#include "coterie/server/state/commands/string_handlers.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace coterie::state {
+
+namespace {
+
+void overwrite_in_pages(Execution& x, std::string_view key, uint64_t offset,
+                        std::string_view bytes) {
+  Edit edit = x.edit_or_create(key, ValueType::paged_string);
+  Value& value = edit.change();
+  if (value.is(ValueType::string)) {
+    Value paged(ValueType::paged_string);
+    paged.as<PagedString>().overwrite(0, value.string());
+    value = std::move(paged);
+  }
+  value.as<PagedString>().overwrite(offset, bytes);
+}
+
+}  // namespace
+
+StringText::StringText(const Value& string) {
+  if (string.is(ValueType::string)) {
+    whole_ = string.string();
+  } else {
+    paged_ = &string.as<PagedString>();
+  }
+}
+
+std::string_view StringText::piece_at(uint64_t offset, uint64_t most) const {
+  if (offset >= size()) return {};
+  return paged_ == nullptr ? whole_.substr(offset, most) : paged_->piece_at(offset).substr(0, most);
+}
+
+std::vector<std::string_view> StringText::pieces(const Range& range) const {
+  std::vector<std::string_view> all;
+  for (uint64_t done = 0; done < range.count; done += all.back().size())
+    all.push_back(piece_at(range.first + done, range.count - done));
+  return all;
+}
+
+void StringText::copy(uint64_t offset, uint64_t count, char* out) const {
+  while (count > 0 && offset < size()) {
+    const std::string_view piece = piece_at(offset, count);
+    out = std::ranges::copy(piece, out).out;
+    offset += piece.size();
+    count -= piece.size();
+  }
+  std::fill_n(out, count, '\0');
+}
+
+bool StringText::operator==(std::string_view other) const {
+  if (size() != other.size()) return false;
+  for (uint64_t at = 0; at < size();) {
+    const std::string_view piece = piece_at(at);
+    if (!other.substr(at).starts_with(piece)) return false;
+    at += piece.size();
+  }
+  return true;
+}
+
+uint64_t string_bytes_max(const Execution& x) {
+  return x.feature_level() >= 5 ? PagedString::bytes_max : Limits::value_bytes_max;
+}
+
+bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
+  if (end <= string_bytes_max(x)) {
+    if (end <= size) return true;
+    // The new part of a string in one piece is first built beside it.
+    if (end <= Limits::value_bytes_max && !x.may_use(end - size)) return false;
+    return x.may_grow(estimate_of_string(end) - estimate_of_string(size));
+  }
+  if (x.feature_level() < 5) {
+    x.reply().error(errors::too_large);
+  } else {
+    x.reply().error(
+        fmt::format("{}: a string has at most {} bytes", errors::too_large, string_bytes_max(x)));
+  }
+  return false;
+}
+
+void overwrite_string(Execution& x, std::string_view key, uint64_t size, uint64_t offset,
+                      std::string_view bytes) {
+  const uint64_t end = offset + bytes.size();
+  if (std::max(size, end) > Limits::value_bytes_max && x.feature_level() >= 5)
+    return overwrite_in_pages(x, key, offset, bytes);
+  Edit edit = x.edit_bytes(key, offset, bytes.size());
+  if (!edit) return x.put(key, offset == 0 ? bytes : std::string(offset, '\0').append(bytes));
+  Value& value = edit.change();
+  if (offset == size) return value.append_to_string(bytes);
+  if (end > size) value.append_to_string(std::string(end - size, '\0'));
+  std::ranges::copy(bytes, value.string_for_write() + offset);
+}
+
+}  // namespace coterie::state

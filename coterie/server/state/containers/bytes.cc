@@ -1,0 +1,105 @@
+// See bytes.h.
+#include "coterie/server/state/containers/bytes.h"
+
+#include <algorithm>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr std::string_view line_end = "\r\n";
+constexpr size_t bytes_max = size_t{1} << 30;
+constexpr size_t first_line_room = 16;  // "$", ten digits and the line end
+
+// Writes the first line of a bulk string so that it ends at `end`.
+void write_first_line(char* end, size_t size) {
+  end = std::copy_backward(line_end.begin(), line_end.end(), end);
+  do {
+    *--end = static_cast<char>('0' + size % 10);
+  } while ((size /= 10) > 0);
+  *--end = '$';
+}
+
+}  // namespace
+
+Bytes::Bytes(std::string_view bytes) : Bytes() {
+  if (bytes.size() <= inline_bytes_max) {
+    if (!bytes.empty()) std::memcpy(raw_, bytes.data(), bytes.size());
+    raw_[tag_at] = static_cast<char>(bytes.size());
+    return;
+  }
+  *this = with_room_for(bytes.size());
+  write_from(0, bytes);
+}
+
+Bytes Bytes::with_room_for(size_t bytes) {
+  const bool framed = bytes >= shared_reply_bytes_least;
+  const Slab* slab = Slab::allocate(bytes + (framed ? first_line_room + line_end.size() : 0));
+  Bytes made;
+  std::memcpy(made.raw_, &slab, sizeof(void*));
+  std::memset(made.raw_ + 8, 0, sizeof(uint32_t));
+  made.raw_[offset_at] = framed ? first_line_room : 0;
+  made.raw_[tag_at] = tag_long;
+  return made;
+}
+
+size_t Bytes::own_room() const {
+  if (slab()->references > 1 && !COTERIE_MUTANT("shared-string-overwritten")) return 0;
+  return slab()->capacity_bytes - (is_framed() ? first_line_room + line_end.size() : 0);
+}
+
+// The bytes then end with these. REQUIRES: first + bytes.size() <= own_room()
+void Bytes::write_from(size_t first, std::string_view bytes) {
+  COTERIE_ASSERT(first + bytes.size() <= bytes_max);
+  const auto size = static_cast<uint32_t>(first + bytes.size());
+  if (!bytes.empty()) std::memmove(long_data() + first, bytes.data(), bytes.size());
+  std::memcpy(raw_ + 8, &size, sizeof size);
+  if (!is_framed()) return;
+  write_first_line(long_data(), size);
+  std::ranges::copy(line_end, long_data() + size);
+}
+
+void Bytes::write_bulk(ReplyBuilder& reply) const {
+  if (!is_long() || !is_framed()) return reply.bulk(view());
+  const char* first = long_data() - 1;
+  while (*first != '$') --first;
+  reply.share(Reply(*slab(), {first, long_data() + long_size() + line_end.size()}));
+}
+
+void Bytes::assign(std::string_view bytes) {
+  const size_t room = is_long() ? own_room() : 0;
+  if (bytes.size() <= inline_bytes_max || bytes.size() > room || bytes.size() < room - room / 8) {
+    *this = Bytes(bytes);
+    return;
+  }
+  write_from(0, bytes);
+}
+
+void Bytes::append(std::string_view more) {
+  const size_t old_size = size();
+  const size_t new_size = old_size + more.size();
+  if (!is_long() && new_size <= inline_bytes_max) {
+    if (!more.empty()) std::memcpy(raw_ + old_size, more.data(), more.size());
+    raw_[tag_at] = static_cast<char>(new_size);
+    return;
+  }
+  if (is_long() && new_size <= own_room()) return write_from(old_size, more);
+  // With spare room, so that many small appends cost little each. The memory estimate does not count
+  // that room, so a large string gets less of it.
+  const size_t spare = new_size / (new_size < (64u << 10) ? 2 : 8);
+  Bytes larger = with_room_for(new_size + (old_size > 0 ? spare : 0));
+  larger.write_from(0, view());
+  larger.write_from(old_size, more);  // it may lie within the old bytes
+  swap(larger);
+}
+
+char* Bytes::mutable_data() {
+  if (!is_long()) return raw_;
+  if (slab()->references > 1) *this = Bytes(view());
+  return long_data();
+}
+
+}  // namespace coterie::state

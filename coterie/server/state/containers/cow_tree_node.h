@@ -1,0 +1,202 @@
+// The nodes of a CowTree (cow_tree.h): their layout in memory, making, copying, sharing and freeing
+// them.
+//
+// A leaf is one piece of memory: header, the places of its elements (ordered trees only: what is
+// searched lies densely), the elements. It grows by size classes to leaf_max elements. An inner node has
+// room for inner_max children, and for each the number of elements below it and the place of the
+// first.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
+#include <new>
+#include <type_traits>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/out_of_memory.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/containers/size_class.h"
+
+namespace coterie::state::tree {
+
+inline constexpr unsigned inner_max = 64;
+inline constexpr unsigned capacity_bits = 11;
+
+struct Node {
+  uint32_t references = 1;
+  uint16_t count = 0;                     // elements, or children
+  uint16_t capacity : capacity_bits = 0;  // of a leaf
+  uint16_t height : 4 = 0;                // 0: a leaf
+  uint16_t digest_known : 1 = false;
+  uint64_t digest = 0;
+};
+static_assert(sizeof(Node) == 16);
+
+template <class Place>
+struct Inner : Node {
+  uint64_t total = 0;  // elements below
+  Place places[inner_max];
+  Node* children[inner_max];
+  uint64_t totals[inner_max];
+
+  void move_children(unsigned to, unsigned from, unsigned n) {
+    std::memmove(children + to, children + from, n * sizeof *children);
+    std::memmove(totals + to, totals + from, n * sizeof *totals);
+    std::memmove(places + to, places + from, n * sizeof *places);
+  }
+  void take_children(unsigned to, const Inner& other, unsigned from, unsigned n) {
+    std::memcpy(children + to, other.children + from, n * sizeof *children);
+    std::memcpy(totals + to, other.totals + from, n * sizeof *totals);
+    std::memcpy(places + to, other.places + from, n * sizeof *places);
+  }
+  void recount() {
+    total = 0;
+    for (unsigned i = 0; i < count; ++i) total += totals[i];
+  }
+};
+
+template <class Traits>
+concept HasUniformPlaces = Traits::uniform_places;
+template <class Element>
+concept CanPrefetch = requires(const Element& element) {
+  element.prefetch();
+};
+
+// Nodes of trees of one kind of element.
+template <class Traits>
+struct Nodes {
+  using Element = typename Traits::Element;
+  static_assert(alignof(Element) <= alignof(Node));
+  static constexpr bool uniform = HasUniformPlaces<Traits>;
+  using Place = std::conditional_t<uniform, uint32_t, uint64_t>;
+  static constexpr size_t place_bytes = Traits::ordered ? sizeof(Place) : 0;
+  using Inner = tree::Inner<Place>;
+
+  static Inner& inner(Node* node) { return *static_cast<Inner*>(node); }
+  static const Inner& inner(const Node* node) { return *static_cast<const Inner*>(node); }
+  static uint64_t total(const Node* node) {
+    return node->height == 0 ? node->count : inner(node).total;
+  }
+  static Place* places(Node* leaf) { return reinterpret_cast<Place*>(leaf + 1); }
+  static const Place* places(const Node* leaf) { return reinterpret_cast<const Place*>(leaf + 1); }
+  static size_t elements_offset(size_t capacity) {
+    return sizeof(Node) +
+           (capacity * place_bytes + alignof(Node) - 1) / alignof(Node) * alignof(Node);
+  }
+  static size_t leaf_bytes(size_t capacity) {
+    return elements_offset(capacity) + capacity * sizeof(Element);
+  }
+  static Element* elements(Node* leaf) {
+    return reinterpret_cast<Element*>(reinterpret_cast<char*>(leaf) +
+                                      elements_offset(leaf->capacity));
+  }
+  static const Element* elements(const Node* leaf) { return elements(const_cast<Node*>(leaf)); }
+  static Place first_place(const Node* node) {
+    if constexpr (!Traits::ordered) return 0;
+    return node->height == 0 ? places(node)[0] : inner(node).places[0];
+  }
+
+  // Calls visit(const Element&) -> bool from an index on, until it returns false, as this then does.
+  template <class Visit>
+  static bool visit_leaf(const Node* leaf, unsigned first, Visit&& visit) {
+    const Element* all = elements(leaf);
+    [[maybe_unused]] unsigned prefetched = first;
+    for (unsigned i = first; i < leaf->count; ++i) {
+      if constexpr (CanPrefetch<Element>) {
+        constexpr unsigned ahead = 8;
+        while (prefetched < leaf->count && prefetched <= i + ahead) all[prefetched++].prefetch();
+      }
+      if (!visit(all[i])) return false;
+    }
+    return true;
+  }
+
+  // With room for `least` elements, and what else its size class holds. REQUIRES: least <= leaf_max
+  static Node* new_leaf(unsigned least) {
+    static_assert(Traits::leaf_max < 1u << capacity_bits);
+    const size_t room = size_class(leaf_bytes(least)) - sizeof(Node);
+    const size_t capacity =
+        std::min<size_t>(room / (place_bytes + sizeof(Element)), Traits::leaf_max);
+    void* memory = allocate_or_stop(leaf_bytes(capacity));
+    Node* leaf = new (memory) Node;
+    leaf->capacity = static_cast<uint16_t>(capacity);
+    return leaf;
+  }
+  static Inner* new_inner(unsigned height) {
+    void* memory = allocate_or_stop(sizeof(Inner));
+    Inner* node = new (memory) Inner;
+    node->height = static_cast<uint16_t>(height);
+    COTERIE_ASSERT(node->height == height);
+    return node;
+  }
+  // Frees the memory of a node whose elements or children have gone elsewhere.
+  static void free_shell(Node* node) { std::free(node); }
+
+  // Drops one reference. Leaves are freed at once, inner nodes later (reclaim.h).
+  static void release(Node* node) {
+    if (--node->references > 0) return;
+    if (node->height > 0) return reclaim_in_steps(node, release_last_child);
+    visit_leaf(node, 0, [](const Element& element) { return element.~Element(), true; });
+    note_freed(node->count);
+    free_shell(node);
+  }
+  static bool release_last_child(void* garbage) {
+    Inner* node = static_cast<Inner*>(static_cast<Node*>(garbage));
+    release(node->children[--node->count]);
+    if (node->count > 0) return false;
+    free_shell(node);
+    return true;
+  }
+
+  // Makes the node in `slot` this tree's own, to be changed.
+  static void unshare(Node*& slot) {
+    if (slot->references > 1) replace_by_copy(slot);
+    slot->digest_known = false;
+  }
+  static void replace_by_copy(Node*& slot) {
+    Node* copy = nullptr;
+    if (slot->height > 0) {
+      Inner* node = new_inner(slot->height);
+      node->count = slot->count;
+      node->total = inner(slot).total;
+      node->take_children(0, inner(slot), 0, slot->count);
+      for (unsigned i = 0; i < node->count; ++i) ++node->children[i]->references;
+      copy = node;
+    } else {
+      copy = new_leaf(slot->capacity);
+      copy->count = slot->count;
+      if constexpr (Traits::ordered)
+        std::memcpy(places(copy), places(slot), slot->count * place_bytes);
+      const Element* from = elements(slot);
+      Element* to = elements(copy);
+      for (unsigned i = 0; i < slot->count; ++i) new (to + i) Element(from[i]);
+    }
+    --slot->references;
+    slot = copy;
+  }
+
+  // Moves n elements within or between leaves that are our own; counts are the caller's.
+  static void move_elements(Node* to, unsigned to_at, Node* from, unsigned from_at, unsigned n) {
+    if constexpr (Traits::ordered) {
+      std::memmove(places(to) + to_at, places(from) + from_at, n * place_bytes);
+    }
+    std::memmove(static_cast<void*>(elements(to) + to_at),
+                 static_cast<void*>(elements(from) + from_at), n * sizeof(Element));
+  }
+
+  // Room for at least `least` elements in a leaf of our own. REQUIRES: least <= leaf_max
+  static void grow_leaf(Node*& slot, unsigned least) {
+    if (slot->capacity < least) resize_leaf(slot, least);
+  }
+  static void resize_leaf(Node*& slot, unsigned least) {
+    Node* resized = new_leaf(least);
+    resized->count = slot->count;
+    move_elements(resized, 0, slot, 0, slot->count);
+    free_shell(slot);
+    slot = resized;
+  }
+};
+
+}  // namespace coterie::state::tree

@@ -1,0 +1,188 @@
+// See cluster_settings.h.
+#include "coterie/server/state/data/cluster_settings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "volatile-random",
+                                             "volatile-ttl",   "allkeys-lru",  "allkeys-lfu",
+                                             "allkeys-random", "noeviction"};
+
+constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
+
+constexpr SettingSyntax fingerprint_bytes = syntax::bytes(4 << 20, int64_t{4} << 30);
+
+constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'000'000);
+// About what Redis does in ten seconds.
+constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
+
+constexpr ClusterSetting table[] = {
+    {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
+    {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
+    {"maxmemory-policy", &ClusterSettings::maxmemory_policy, syntax::one_of(policy_names)},
+    {"maxmemory-samples", &ClusterSettings::maxmemory_samples, syntax::integer(1, 64)},
+    {"lfu-log-factor", &ClusterSettings::lfu_log_factor, syntax::integer(0, INT32_MAX)},
+    {"lfu-decay-time", &ClusterSettings::lfu_decay_time, syntax::integer(0, INT32_MAX)},
+    {"script-steps-max", &ClusterSettings::script_steps_max,
+     syntax::integer(10'000, 20'000'000'000)},
+    {"stream-node-max-entries", &ClusterSettings::stream_node_max_entries, syntax::integer()},
+    {"stream-node-max-bytes", &ClusterSettings::stream_node_max_bytes, syntax::bytes()},
+    {"stream-idmp-duration", &ClusterSettings::stream_idmp_duration, syntax::integer(1, 86'400)},
+    {"stream-idmp-maxsize", &ClusterSettings::stream_idmp_maxsize, syntax::integer(1, 10'000)},
+    {"hll-sparse-max-bytes", &ClusterSettings::hll_sparse_max_bytes, syntax::bytes()},
+    {"once-memory", &ClusterSettings::once_memory, fingerprint_bytes, {}, 5},
+    {"once-retention", &ClusterSettings::once_retention, syntax::integer(60, INT32_MAX), {}, 5},
+    {"fence-memory", &ClusterSettings::fence_memory, fingerprint_bytes, {}, 5},
+};
+
+Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text,
+                       uint16_t feature_level = UINT16_MAX) {
+  const ClusterSetting* setting = find_cluster_setting(name);
+  if (setting == nullptr || setting->feature_level > feature_level)
+    return fail(Fault::invalid, setting_error(name, "no such setting"));
+  const bool narrower = feature_level < 5 && setting->field == &ClusterSettings::script_steps_max;
+  const Result<int64_t> value = (narrower ? script_steps_of_level_4 : setting->syntax).parse(text);
+  if (!value) return fail(Fault::invalid, setting_error(name, value.error().message));
+  if (!values.emplace(setting->name, setting->syntax.print(*value)).second)
+    return fail(Fault::invalid, setting_error(name, "duplicate parameter"));
+  return {};
+}
+
+Result<SettingValues> parse_values(std::span<const std::string_view> words,
+                                   uint16_t feature_level) {
+  if (words.size() % 2 != 0) return fail(Fault::invalid, "ERR syntax error");
+  SettingValues values;
+  for (size_t i = 0; i < words.size(); i += 2)
+    COTERIE_CHECK(add_value(values, words[i], words[i + 1], feature_level));
+  return values;
+}
+
+// REQUIRES: add_value() has taken them
+void assign(ClusterSettings& settings, const SettingValues& values) {
+  for (const auto& [name, text] : values) {
+    const ClusterSetting& setting = *find_cluster_setting(name);
+    settings.*setting.field = *setting.syntax.parse(text);
+  }
+  if (settings.maxmemory == 0) settings.out_of_memory = false;
+}
+
+}  // namespace
+
+std::string_view policy_name(EvictionPolicy policy) {
+  return policy_names[static_cast<size_t>(policy)];
+}
+
+const ClusterSettings& default_cluster_settings(uint16_t feature_level) {
+  static const ClusterSettings of_level_4, of_level_5 = [] {
+    ClusterSettings settings;
+    settings.defaults_level = 5;
+    settings.script_steps_max = default_script_steps_of_level_5;
+    return settings;
+  }();
+  return feature_level >= 5 ? of_level_5 : of_level_4;
+}
+
+const ClusterSettings& ClusterSettings::defaults() const {
+  return default_cluster_settings(defaults_level);
+}
+
+void ClusterSettings::raise_to(uint16_t level) {
+  const ClusterSettings& next = default_cluster_settings(level);
+  if (next.defaults_level <= defaults_level) return;
+  for (const ClusterSetting& setting : table) {
+    const bool named = std::ranges::any_of(started_with, [&](const auto& of_node) {
+      return of_node.second.contains(std::string(setting.name));
+    });
+    if (!named && this->*setting.field == defaults().*setting.field)
+      this->*setting.field = next.*setting.field;
+  }
+  defaults_level = next.defaults_level;
+}
+
+std::span<const ClusterSetting> cluster_setting_table() { return table; }
+
+const ClusterSetting* find_cluster_setting(std::string_view name) {
+  if (name.empty()) return nullptr;
+  for (const ClusterSetting& setting : table) {
+    if (same_word(name, setting.name) || same_word(name, setting.alias)) return &setting;
+  }
+  return nullptr;
+}
+
+Result<void> ClusterSettings::set(std::span<const std::string_view> words, uint16_t feature_level) {
+  COTERIE_TRY(values, parse_values(words, feature_level));
+  assign(*this, values);
+  return {};
+}
+
+Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> words,
+                                           uint16_t feature_level) {
+  const int64_t number = words.empty() ? 0 : parse_integer(words[0]).value_or(0);
+  if (number <= 0) return fail(Fault::invalid, "ERR malformed node");
+  const NodeId node(static_cast<uint64_t>(number));
+  COTERIE_TRY(values, parse_values(words.subspan(1), feature_level));
+  SettingValues changed = values;
+  for (const auto& [name, before] : started_with[node]) {
+    const ClusterSetting& setting = *find_cluster_setting(name);
+    if (values.contains(name)) {
+      if (values.at(name) == before) changed.erase(name);
+    } else if (setting.syntax.print(this->*setting.field) == before) {
+      changed[name] = setting.syntax.print(defaults().*setting.field);
+    }
+  }
+  assign(*this, changed);
+  started_with[node] = values;
+  if (values.empty()) started_with.erase(node);
+  return {};
+}
+
+std::string ClusterSettings::encode() const {
+  if (*this == defaults()) return {};
+  std::map<NodeId, SettingValues> all = started_with;  // and as node 0 those in force
+  for (const ClusterSetting& setting : table) {
+    if (this->*setting.field != defaults().*setting.field)
+      all[NodeId(0)].emplace(setting.name, setting.syntax.print(this->*setting.field));
+  }
+  PayloadBuilder bytes;
+  snapshot::FrameWriter out(bytes);
+  out.put(static_cast<uint8_t>((out_of_memory ? bit_out_of_memory : 0) |
+                               (memory_ceiling > 0 ? bit_has_ceiling : 0)));
+  if (memory_ceiling > 0) out.put(memory_ceiling);
+  for (const auto& [node, values] : all) {
+    for (const auto& [name, text] : values) {
+      out.put(uint64_t{node.value});
+      out.put_bytes(name);
+      out.put_bytes(text);
+    }
+  }
+  return std::string(bytes.view());
+}
+
+Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t level) {
+  ClusterSettings settings = default_cluster_settings(level);
+  snapshot::FrameReader in(bytes);
+  const auto bits = in.get<uint8_t>();
+  settings.out_of_memory = (bits & bit_out_of_memory) != 0;
+  if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
+  bool valid = true;
+  while (valid && !in.at_end()) {
+    const NodeId node(in.get<uint64_t>());
+    const std::string_view name = in.get_bytes();
+    valid = add_value(settings.started_with[node], name, in.get_bytes()).has_value();
+  }
+  assign(settings, settings.started_with[NodeId(0)]);
+  settings.started_with.erase(NodeId(0));
+  if (!valid || !in.ok() || settings.encode() != bytes)
+    return fail(Fault::corrupt, "snapshot with malformed settings");
+  return settings;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,103 @@
+// The settings that decide what commands do, and so must be the same on every replica. They are
+// part of the state: entries change them, and snapshots hold them. Their names and defaults are
+// format.
+//
+// A new one is a field here and a row in cluster_settings.cc.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/result.h"
+#include "coterie/server/state/data/setting_syntax.h"
+
+namespace coterie::state {
+
+enum class EvictionPolicy : uint8_t {
+  volatile_lru,
+  volatile_lfu,
+  volatile_random,
+  volatile_ttl,
+  allkeys_lru,
+  allkeys_lfu,
+  allkeys_random,
+  noeviction,
+};
+std::string_view policy_name(EvictionPolicy policy);
+constexpr bool only_volatile(EvictionPolicy policy) {
+  return policy <= EvictionPolicy::volatile_ttl;
+}
+constexpr bool goes_by_recency(EvictionPolicy policy) {
+  return policy == EvictionPolicy::volatile_lru || policy == EvictionPolicy::allkeys_lru;
+}
+constexpr bool goes_by_frequency(EvictionPolicy policy) {
+  return policy == EvictionPolicy::volatile_lfu || policy == EvictionPolicy::allkeys_lfu;
+}
+
+// By name, each as SettingSyntax::print() writes it.
+using SettingValues = std::map<std::string, std::string>;
+
+struct ClusterSettings {
+  int64_t notify_keyspace_events = 0;  // bits of EventClass
+  int64_t maxmemory = 0;               // bytes; 0: no limit
+  int64_t maxmemory_policy = static_cast<int64_t>(EvictionPolicy::noeviction);
+  int64_t maxmemory_samples = 5;
+  int64_t lfu_log_factor = 10;
+  int64_t lfu_decay_time = 1;             // minutes
+  int64_t script_steps_max = 50'000'000;  // feature level 5 has another default
+  int64_t stream_node_max_entries = 100;
+  int64_t stream_node_max_bytes = 4'096;
+  int64_t stream_idmp_duration = 100;  // seconds
+  int64_t stream_idmp_maxsize = 100;
+  int64_t hll_sparse_max_bytes = 3'000;
+  int64_t once_memory = 256 << 20;  // bytes; for these three see name_limits.h
+  int64_t once_retention = 3'600;   // seconds
+  int64_t fence_memory = 64 << 20;  // bytes
+
+  // The leader has found the data above maxmemory, and nothing to evict.
+  bool out_of_memory = false;
+  // What the data may take on the smallest voter, as the leader has found it; 0: not known. From
+  // feature level 5 on (memory_limits.h).
+  uint64_t memory_ceiling = 0;
+  // What the flags and the file of each node said when it last started.
+  std::map<NodeId, SettingValues> started_with;
+
+  // The feature level whose defaults apply; at least 4. It follows the state's level and is not encoded.
+  uint16_t defaults_level = 4;
+
+  // Settings that were left at their default take that of the new level.
+  void raise_to(uint16_t level);
+  const ClusterSettings& defaults() const;
+
+  EvictionPolicy policy() const { return static_cast<EvictionPolicy>(maxmemory_policy); }
+  bool operator==(const ClusterSettings&) const = default;
+
+  // `words`: name, value, name, value ... All are set or none; the error is that of CONFIG SET.
+  Result<void> set(std::span<const std::string_view> words, uint16_t feature_level = UINT16_MAX);
+  // `words`: a node, then as above. Sets those that differ from the node's start before, so that a
+  // mere restart does not take back a CONFIG SET. One that the node no longer names returns to its
+  // default, unless it was set to something else since.
+  Result<void> set_at_start(std::span<const std::string_view> words,
+                            uint16_t feature_level = UINT16_MAX);
+
+  // For snapshots and digests (docs/formats/state-snapshot.md). Empty: all is as by default.
+  std::string encode() const;
+  static Result<ClusterSettings> decode(std::string_view bytes, uint16_t level = 4);
+};
+const ClusterSettings& default_cluster_settings(uint16_t feature_level = 4);
+
+struct ClusterSetting {
+  std::string_view name;
+  int64_t ClusterSettings::*field;
+  SettingSyntax syntax;
+  std::string_view alias = {};  // an older name
+  uint16_t feature_level = 4;   // below it, entries do not know the setting
+};
+std::span<const ClusterSetting> cluster_setting_table();
+const ClusterSetting* find_cluster_setting(std::string_view name);  // any case; nullptr: none
+
+}  // namespace coterie::state

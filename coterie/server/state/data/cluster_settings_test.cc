@@ -1,0 +1,55 @@
+// Replicated settings: in the log, in snapshots, and at the start of a node.
+#include "coterie/server/state/data/cluster_settings.h"
+
+#include <gmock/gmock.h>
+
+#include "coterie/server/state/testing/log_driver.h"
+
+namespace coterie::state {
+namespace {
+
+TEST(ClusterSettings, AreSetAllOrNotAtAllAndSurviveASnapshot) {
+  LogDriver log;
+  const SessionId session = log.open(1);
+  EXPECT_THAT(log.run(session, {"#8", "maxmemory", "1kb", "maxmemory-policy", "x"}),
+              testing::StartsWith("-ERR CONFIG SET failed"));
+  EXPECT_EQ(log.state.settings().encode(), "");
+  log.run(session, {"#8", "MaxMemory", "1kb", "notify-keyspace-events", "nAK"});
+  log.run(session, {"#9", "2", "maxmemory-samples", "7"});
+  log.apply(block_of({}, {encoded({"#11", "1"})}));
+  Random random(1);
+  const Result<State> loaded = load(snapshot_of(log.state, random), random);
+  ASSERT_TRUE(loaded);
+  EXPECT_EQ(loaded->settings().maxmemory, 1'024);
+  EXPECT_TRUE(loaded->settings().out_of_memory);
+  EXPECT_TRUE(loaded->settings() == log.state.settings());
+}
+
+TEST(ClusterSettings, HaveTheDocumentedBytes) {
+  ClusterSettings settings;
+  settings.maxmemory = 100;
+  const std::string bytes = documented_example("state-snapshot.md", "## Settings");
+  EXPECT_EQ(settings.encode(), bytes);
+  EXPECT_FALSE(ClusterSettings::decode(bytes + bytes.substr(1)));
+  for (size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_FALSE(ClusterSettings::decode(bytes.substr(0, size))) << size;
+}
+
+TEST(ClusterSettings, AStartCountsOnlyWithOtherValuesThanTheOneBefore) {
+  LogDriver log;
+  const SessionId session = log.open(1);
+  const auto after = [&](const LogDriver::Words& words) {
+    EXPECT_EQ(log.run(session, words), "+OK\r\n");
+    return log.state.settings().maxmemory;
+  };
+  EXPECT_EQ(after({"#9", "1", "maxmemory", "1k"}), 1'000);
+  EXPECT_EQ(after({"#8", "maxmemory", "2k"}), 2'000);
+  EXPECT_EQ(after({"#9", "1", "maxmemory", "1000"}), 2'000);
+  EXPECT_EQ(after({"#9", "1"}), 2'000);
+  EXPECT_EQ(after({"#9", "1", "maxmemory", "3k"}), 3'000);
+  EXPECT_EQ(after({"#9", "2"}), 3'000);
+  EXPECT_EQ(after({"#9", "1"}), 0);
+}
+
+}  // namespace
+}  // namespace coterie::state

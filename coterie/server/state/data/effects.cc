@@ -1,0 +1,14 @@
+// See effects.h.
+#include "coterie/server/state/data/effects.h"
+
+namespace coterie::state {
+
+void ApplyEffects::clear() {
+  replies.clear();
+  published.clear();
+  opened.clear();
+  closed.clear();
+  unblocked.clear();
+}
+
+}  // namespace coterie::state

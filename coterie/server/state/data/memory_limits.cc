@@ -1,0 +1,118 @@
+// See memory_limits.h.
+#include "coterie/server/state/data/memory_limits.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/text/errors.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr uint64_t empty_state_bytes = 1'024;
+constexpr uint64_t working_bytes_least = 64u << 10;
+constexpr uint64_t allowance_bytes_least = 1u << 20;
+
+constexpr std::string_view above_ceiling =
+    "OOM command not allowed when used memory > the cluster's memory ceiling. Delete keys, or give "
+    "the smallest node more memory";
+
+bool checks_at_apply(const StateData& state) {
+  return state.feature_level >= feature_level_of_memory_limits;
+}
+
+bool can_evict(const StateData& state) {
+  return state.settings.maxmemory > 0 && evictable_keys(state) > 0;
+}
+
+// The data never grow beyond this, whatever is evicted later. REQUIRES: there is a limit
+uint64_t hard_limit_bytes(const StateData& state) {
+  return std::max(data_limit_bytes(state), state.settings.memory_ceiling) + working_bytes(state);
+}
+
+}  // namespace
+
+uint64_t evictable_in(const StateData& state, uint8_t db) {
+  const EvictionPolicy policy = state.settings.policy();
+  if (policy == EvictionPolicy::noeviction) return 0;
+  return only_volatile(policy) ? state.keyspace.deadlines(db).size() : state.keyspace.records(db);
+}
+
+uint64_t evictable_keys(const StateData& state) {
+  uint64_t count = 0;
+  for (uint8_t db = 0; db < databases; ++db) count += evictable_in(state, db);
+  return count;
+}
+
+uint64_t counted_bytes(const StateData& state) {
+  return empty_state_bytes + state.keyspace.memory_bytes();
+}
+
+uint64_t data_limit_bytes(const StateData& state) {
+  const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
+  return maxmemory > 0 ? maxmemory : state.settings.memory_ceiling;
+}
+
+uint64_t working_bytes(uint64_t ceiling) {
+  if (ceiling == 0) return reply_bytes_max;
+  return std::clamp<uint64_t>(ceiling / 4, working_bytes_least, reply_bytes_max);
+}
+
+uint64_t working_bytes(const StateData& state) {
+  return working_bytes(state.settings.memory_ceiling);
+}
+
+bool is_out_of_memory(const StateData& state) {
+  if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
+    return state.settings.out_of_memory;
+  const uint64_t limit = data_limit_bytes(state);
+  if (limit == 0) return false;
+  const uint64_t counted = counted_bytes(state);
+  if (counted <= limit) return false;
+  // While keys can be evicted, the leader's next decision makes room.
+  return !can_evict(state) || counted > hard_limit_bytes(state);
+}
+
+bool has_outgrown(const StateData& state, uint64_t counted_before) {
+  if (!checks_at_apply(state) || !is_out_of_memory(state)) return false;
+  const uint64_t allowance =
+      std::min(std::max(data_limit_bytes(state) / 4, allowance_bytes_least), working_bytes(state));
+  const uint64_t counted = counted_bytes(state);
+  // The second condition ends a series of scripts that are allowed to begin above the limit.
+  return counted > std::max(counted_before, data_limit_bytes(state)) + allowance ||
+         counted > hard_limit_bytes(state);
+}
+
+bool has_room_for(const StateData& state, uint64_t bytes) {
+  if (!checks_at_apply(state) || data_limit_bytes(state) == 0) return true;
+  const uint64_t hard_limit = hard_limit_bytes(state);
+  return bytes <= hard_limit - std::min(hard_limit, counted_bytes(state));
+}
+
+std::string_view out_of_memory_error(const StateData& state) {
+  const bool by_ceiling = state.settings.maxmemory == 0 && state.settings.memory_ceiling > 0;
+  return by_ceiling ? above_ceiling : errors::out_of_memory;
+}
+
+MemoryLevel memory_level(const StateData& state) {
+  if (is_out_of_memory(state)) return MemoryLevel::full;
+  const uint64_t limit = data_limit_bytes(state);
+  const bool near = limit > 0 && counted_bytes(state) > limit / 5 * 4;
+  return near && !can_evict(state) ? MemoryLevel::nearly_full : MemoryLevel::ok;
+}
+
+std::string reply_refused_error(uint64_t bytes_max) {
+  return fmt::format(
+      "ERR the reply is too large: more than {} bytes. Nothing was changed: ask for less at a time",
+      bytes_max);
+}
+
+uint64_t session_window_bytes(const StateData& state) {
+  return std::min(Limits::session_window_bytes, working_bytes(state) / 4);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,51 @@
+// How much memory a request may take, from feature level 5 on. Every replica applies the same
+// entry, so an entry that needed too much would kill all of them, again at every restart. All limits
+// here follow from the replicated state alone, so that every replica refuses the same requests
+// (docs/decisions/0031-memory-at-apply.md). The formulas are format: a change needs a new level.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace coterie::state {
+
+struct StateData;
+
+inline constexpr uint16_t feature_level_of_memory_limits = 5;
+
+// What is compared with the limit: the estimate of keys and values, and what an empty state takes.
+uint64_t counted_bytes(const StateData& state);
+// The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
+uint64_t data_limit_bytes(const StateData& state);
+
+// How many keys the eviction policy may remove, in one database and in all.
+uint64_t evictable_in(const StateData& state, uint8_t db);
+uint64_t evictable_keys(const StateData& state);
+
+// What one request may use beside the data: for its reply, its messages, a script's heap or a
+// temporary result. A ceiling of 0 means that none is known.
+uint64_t working_bytes(uint64_t ceiling);
+uint64_t working_bytes(const StateData& state);  // below level 5, as if there were no ceiling
+
+// Whether commands that may add data are refused now. Below level 5 the leader decides that.
+bool is_out_of_memory(const StateData& state);
+// The same within a transaction or script that began when `counted_before` bytes were counted. As
+// in Redis it may finish although it has crossed the limit, but only with a bounded allowance.
+bool has_outgrown(const StateData& state, uint64_t counted_before);
+// Whether one command may add so much at once. It may cross the limit, by working_bytes() at most.
+bool has_room_for(const StateData& state, uint64_t bytes);
+// The error for all three, which names the limit that was reached.
+std::string_view out_of_memory_error(const StateData& state);
+
+// For operators. Nearly full: above four fifths of a limit that eviction does not keep.
+enum class MemoryLevel : uint8_t { ok, nearly_full, full };
+MemoryLevel memory_level(const StateData& state);
+
+// For a command that has changed nothing because its reply would exceed `bytes_max`.
+std::string reply_refused_error(uint64_t bytes_max);
+
+// A session's further requests wait when more than this is kept of its replies.
+uint64_t session_window_bytes(const StateData& state);
+
+}  // namespace coterie::state

@@ -1,0 +1,31 @@
+// How much memory the fingerprints of ONCE and FENCE may take. They count against the memory limit,
+// so under a low limit they get a share of it and leave the rest to the data. The formulas are
+// format: a change needs a new feature level.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::state {
+
+inline constexpr uint16_t feature_level_of_fingerprints = 5;
+
+inline uint64_t within_share(const StateData& state, int64_t setting_bytes, uint64_t parts) {
+  const uint64_t limit = data_limit_bytes(state);
+  const auto bytes = static_cast<uint64_t>(setting_bytes);
+  return limit == 0 ? bytes : std::min(bytes, limit / parts);
+}
+
+inline OnceRetention once_retention(const StateData& state) {
+  return {within_share(state, state.settings.once_memory, 4),
+          state.settings.once_retention * 1'000};
+}
+
+inline uint64_t fence_table_bytes(const StateData& state) {
+  return within_share(state, state.settings.fence_memory, 8);
+}
+
+}  // namespace coterie::state

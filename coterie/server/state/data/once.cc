@@ -1,0 +1,202 @@
+// See once.h.
+#include "coterie/server/state/data/once.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/format/log_time.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr int64_t minute_ms = 60'000;
+constexpr uint64_t client_overhead_bytes = 256;
+constexpr uint64_t reply_overhead_bytes = 48;
+
+bool may_forget(const FingerprintRecord& retired, int64_t now_ms, const OnceRetention& retention) {
+  return add_ms(int64_t{retired.tag} * minute_ms, retention.least_ms) <= now_ms;
+}
+
+}  // namespace
+
+uint64_t OnceClientTraits::digest(const OnceClient& client) {
+  Digest digest;
+  digest.add(client.name.view());
+  digest.add(client.expired_below);
+  digest.add(static_cast<uint64_t>(client.used_ms));
+  digest.add(client.use);
+  digest.add(client.kept.digest());
+  return digest.value();
+}
+
+OnceTable::Answer OnceTable::ask(std::string_view name, uint64_t number, int64_t now_ms) {
+  OnceClient* client = clients_.find_for_write(name);
+  if (client == nullptr) return {number < retired_below(name) ? Fate::expired : Fate::fresh, {}};
+  if (add_ms(client->used_ms, Limits::once_silence_ms_max) <= now_ms) forget_replies(*client);
+  use(*client, now_ms);
+  if (const OnceReply* known = client->kept.find(number)) return {Fate::known, known->reply};
+  return {number < client->expired_below ? Fate::expired : Fate::fresh, {}};
+}
+
+uint64_t OnceTable::retired_below(std::string_view name) const {
+  const auto retired = retired_.find(FingerprintTable::fingerprint_of(name));
+  return retired ? retired->number : 0;
+}
+
+// The name's own bucket is asked, although the name goes there only later. So retiring a client
+// never fails, and the table exceeds its bound by no more than the clients that are not retired yet.
+bool OnceTable::has_room_for(std::string_view name, int64_t now_ms,
+                             const OnceRetention& retention) const {
+  const uint16_t bucket = FingerprintTable::bucket_of(FingerprintTable::fingerprint_of(name));
+  return retired_.bucket_bytes(bucket) + FingerprintTable::record_bytes_least <=
+             FingerprintTable::bucket_share(retention.table_bytes) ||
+         may_forget(*retired_.oldest(bucket), now_ms, retention) ||
+         clients_.find(name) != nullptr || retired_below(name) > 0;
+}
+
+void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_t now_ms,
+                     const std::optional<OnceRetention>& retention) {
+  OnceClient* client = clients_.find_for_write(name);
+  if (client == nullptr) {
+    OnceClient made;
+    made.name = Bytes(name);
+    made.expired_below = retired_below(name);
+    make_room(now_ms, retention);
+    name_bytes_ += name.size();
+    client = clients_.insert(std::move(made)).first;
+    client->use = ++uses_;
+    client->used_ms = now_ms;
+    without_replies_.insert({client->use, client->name});
+  }
+  if (client->kept.empty()) {
+    without_replies_.erase(client->use);
+    with_replies_.insert({client->use, client->name});
+  }
+  client->bytes += reply.size();
+  bytes_ += reply.size();
+  client->kept.insert({number, std::move(reply)});
+  ++replies_;
+  trim(*client);
+  // From feature level 5 on, the replies may take as much as the names, and each counts with what
+  // it costs to keep it. So they fit a small node, however many short ones there are.
+  constexpr uint64_t bytes_of_any_reply = 128;
+  const auto too_many = [&] {
+    return bytes_ > Limits::once_bytes_max ||
+           (retention && bytes_ + replies_ * bytes_of_any_reply > retention->table_bytes);
+  };
+  while (too_many()) {
+    COTERIE_COVERAGE_MARK("once: replies dropped for their bytes");
+    const Bytes longest_silent = with_replies_.at(0)->client;
+    forget_replies(*clients_.find_for_write(longest_silent.view()));
+  }
+}
+
+void OnceTable::expire(int64_t now_ms, uint64_t most) {
+  for (; most > 0 && !with_replies_.empty(); --most) {
+    const Bytes name = with_replies_.at(0)->client;
+    const OnceClient* client = clients_.find(name.view());
+    if (add_ms(client->used_ms, Limits::once_silence_ms_max) > now_ms) return;
+    COTERIE_COVERAGE_MARK("once: replies dropped after silence");
+    forget_replies(*clients_.find_for_write(name.view()));
+  }
+}
+
+void OnceTable::use(OnceClient& client, int64_t now_ms) {
+  auto& line = client.kept.empty() ? without_replies_ : with_replies_;
+  line.erase(client.use);
+  client.use = ++uses_;
+  client.used_ms = now_ms;
+  line.insert({client.use, client.name});
+}
+
+void OnceTable::forget_replies(OnceClient& client) {
+  if (client.kept.empty()) return;
+  client.expired_below =
+      std::max(client.expired_below, client.kept.at(client.kept.size() - 1)->number + 1);
+  replies_ -= client.kept.size();
+  client.kept.clear();
+  bytes_ -= std::exchange(client.bytes, 0);
+  with_replies_.erase(client.use);
+  without_replies_.insert({client.use, client.name});
+}
+
+void OnceTable::trim(OnceClient& client) {
+  while (client.kept.size() > Limits::once_replies_max) {
+    const OnceReply lowest = client.kept.erase_at(0);
+    client.expired_below = std::max(client.expired_below, lowest.number + 1);
+    client.bytes -= lowest.reply.size();
+    bytes_ -= lowest.reply.size();
+    --replies_;
+  }
+}
+
+void OnceTable::make_room(int64_t now_ms, const std::optional<OnceRetention>& retention) {
+  if (clients_.size() < Limits::once_clients_max) return;
+  COTERIE_COVERAGE_MARK("once: a client forgotten for a new one");
+  const auto& line = without_replies_.empty() ? with_replies_ : without_replies_;
+  const Bytes name = line.at(0)->client;
+  OnceClient& client = *clients_.find_for_write(name.view());
+  forget_replies(client);
+  if (retention) retire(client, now_ms, *retention);
+  without_replies_.erase(client.use);
+  name_bytes_ -= name.size();
+  clients_.erase(name.view());
+}
+
+void OnceTable::retire(const OnceClient& client, int64_t now_ms, const OnceRetention& retention) {
+  FingerprintRecord record{
+      FingerprintTable::fingerprint_of(client.name.view()),
+      static_cast<uint32_t>(std::min<int64_t>(now_ms / minute_ms + 1, UINT32_MAX)),
+      client.expired_below};
+  // Only another name with the same fingerprint can have left a higher number.
+  if (const auto replaced = retired_.put(record); replaced && replaced->number > record.number) {
+    record.number = replaced->number;
+    retired_.put(record);
+  }
+  retired_.trim(
+      FingerprintTable::bucket_of(record.fingerprint), retention.table_bytes,
+      [&](const FingerprintRecord& oldest) { return may_forget(oldest, now_ms, retention); });
+}
+
+void OnceTable::shrink(uint64_t step, int64_t now_ms, const OnceRetention& retention) {
+  retired_.shrink(step, retention.table_bytes, [&](const FingerprintRecord& oldest) {
+    return may_forget(oldest, now_ms, retention);
+  });
+}
+
+uint64_t OnceTable::memory_bytes() const {
+  return clients_.size() * client_overhead_bytes + name_bytes_ + replies_ * reply_overhead_bytes +
+         bytes_ + retired_.memory_bytes();
+}
+
+void OnceTable::add_to(Digest& digest) const {
+  digest.add(uses_);
+  digest.add(bytes_);
+  digest.add(clients_.digest());
+  if (!retired_.empty()) digest.add(retired_.digest());
+}
+
+bool OnceTable::restore(OnceClient client) {
+  auto& line = client.kept.empty() ? without_replies_ : with_replies_;
+  if (client.use > uses_ || with_replies_.find(client.use) != nullptr ||
+      without_replies_.find(client.use) != nullptr) {
+    return false;
+  }
+  if (clients_.size() >= Limits::once_clients_max || clients_.find(client.name.view()) != nullptr)
+    return false;
+  client.bytes = 0;
+  client.kept.visit(0,
+                    [&](const OnceReply& once) { return client.bytes += once.reply.size(), true; });
+  bytes_ += client.bytes;
+  replies_ += client.kept.size();
+  name_bytes_ += client.name.size();
+  line.insert({client.use, client.name});
+  clients_.insert(std::move(client));
+  return true;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,50 @@
+// See revision_skip.h.
+#include "coterie/server/state/data/revision_skip.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+constexpr int64_t start_of_2020_ms = 1'577'836'800'000;
+constexpr int64_t start_of_2089_ms = 3'755'376'000'000;
+constexpr int64_t revisions_per_ms = 4'096;
+constexpr int64_t floor_max = (start_of_2089_ms - start_of_2020_ms) * revisions_per_ms;
+static_assert(floor_max + (int64_t{1} << 46) < (int64_t{1} << 53));
+constexpr size_t entry_bytes_of_a_skip_max = 128;
+}  // namespace
+
+std::optional<Revision> revision_floor_at(int64_t time_ms) {
+  if (time_ms < start_of_2020_ms || time_ms >= start_of_2089_ms) return std::nullopt;
+  return Revision(static_cast<uint64_t>((time_ms - start_of_2020_ms) * revisions_per_ms));
+}
+
+void encode_revision_skip(Revision floor, PayloadBuilder& body) {
+  const std::string text = std::to_string(floor.value);
+  const std::string_view argument = text;
+  PayloadBuilder command;
+  const size_t size_bytes = encode_command(command, skip_revisions_number, 0, {&argument, 1});
+  encode_block_header(body, {SessionId(0), 0, 0, 1}, size_bytes);
+  body.append(command.view());
+}
+
+bool is_revision_skip(const Entry& entry) {
+  if (entry.kind != EntryKind::commands || entry.bytes.size() > entry_bytes_of_a_skip_max)
+    return false;
+  const auto block = BlockView::check(entry.bytes.view().substr(entry_header_bytes));
+  if (!block || block->header().session) return false;
+  const auto command = CommandView::check(block->bytes().substr(block_header_bytes));
+  return command && command->command() == skip_revisions_number;
+}
+
+void apply_revision_skip(const CommandView& command, Revision& revision) {
+  const auto floor = command.argc() == 1 ? parse_integer(command.arg(0)) : std::nullopt;
+  if (floor && *floor >= 0 && *floor <= floor_max)
+    revision = std::max(revision, Revision(static_cast<uint64_t>(*floor)));
+}
+
+}  // namespace coterie::state

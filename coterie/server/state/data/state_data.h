@@ -1,0 +1,44 @@
+// The data of a State. Every part shares its memory with its copies, or is small.
+#pragma once
+
+#include <cstdint>
+
+#include "coterie/base/ids.h"
+#include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/creations.h"
+#include "coterie/server/state/data/effects.h"
+#include "coterie/server/state/data/fence.h"
+#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/data/once.h"
+#include "coterie/server/state/data/scripts.h"
+#include "coterie/server/state/data/sessions.h"
+#include "coterie/server/state/data/subscriber_counts.h"
+#include "coterie/server/state/data/waiters.h"
+#include "coterie/server/state/format/limits.h"
+
+namespace coterie::state {
+
+class Activity;
+class Observer;
+
+struct StateData {
+  Index applied;
+  Term applied_term;
+  int64_t now_ms = 0;
+  Revision revision;
+  uint16_t feature_level = 1;  // the highest of any entry applied
+  Keyspace keyspace;
+  Creations creations;  // from feature level 2 on
+  ClusterSettings settings;
+  Activity* activity = nullptr;  // the node's own; not replicated
+  Observer* observer = nullptr;  // likewise
+  Sessions sessions;
+  Waiters waiters;
+  OnceTable once;
+  FenceTable fences;
+  ScriptCache scripts;  // both from feature level 4 on
+  Libraries libraries;
+  SubscriberCounts subscribers;  // from feature level 5 on
+};
+
+}  // namespace coterie::state

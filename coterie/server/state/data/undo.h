@@ -1,0 +1,78 @@
+// An Undo takes back what commands have done to keys since it was made, with all that follows from
+// it: revisions, what WATCH would notice, messages and events, waiters that were to be served.
+//
+// It keeps the records of the first few keys as they were before their first change, which shares
+// their content. Beyond those it keeps a copy of the keyspace, which shares everything but makes
+// each change copy the whole way to its record. Nothing is taken back unless roll_back() is called.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::state {
+
+class Undo {
+ public:
+  static constexpr size_t records_max = 64;
+  using Pushed = std::vector<std::pair<uint8_t, Bytes>>;
+
+  // All three outlive it.
+  Undo(StateData& state, ApplyEffects& effects, Pushed& pushed);
+  Undo(const Undo&) = delete;
+  Undo& operator=(const Undo&) = delete;
+  ~Undo() { note_creations(); }
+
+  // One of these comes before every change. After save_all() none has to.
+  void save(uint8_t db, const KeyPlace& place);
+  // Of a string that grows, or changes in these bytes alone. A long one would have to be copied if
+  // its record were kept.
+  void save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count);
+  void save_all();
+  // Instead of Creations::note, after the key was saved.
+  void note_creation(uint8_t db, const KeyPlace& place, Revision revision);
+
+  void roll_back();  // no other call may follow
+
+ private:
+  struct Saved {
+    uint8_t db = 0;
+    uint64_t hash = 0;
+    bool existed = false;
+    SharedRecord record;  // its key in any case
+    Revision created;     // the last creation, which is not noted yet; 0: none
+  };
+  struct SavedBytes {
+    uint8_t db = 0;
+    Bytes key;
+    Revision revision;
+    size_t size = 0;  // of the string
+    size_t first = 0;
+    Bytes bytes;
+  };
+  struct All {
+    Keyspace keyspace;
+    Creations creations;
+  };
+
+  Saved* find(uint8_t db, const KeyPlace& place);
+  void note_creations();
+  void restore_bytes();
+
+  StateData& state_;
+  ApplyEffects& effects_;
+  Pushed& pushed_;
+  Revision revision_;
+  size_t published_count_;
+  size_t pushed_count_;
+  size_t accesses_count_;
+  // What they have of one key was taken in this order.
+  std::vector<SavedBytes> saved_bytes_;
+  std::vector<Saved> saved_;
+  std::unique_ptr<All> all_;
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,136 @@
+// The definition of a command, with all that is known of it. The router of a connection, the state
+// machine, COMMAND, the reference page and the comparison with Redis read it; nothing about a
+// command is said twice. Definitions stand at the end of the file that has their functions: here in
+// commands_*.cc, those of commands about a connection or the node in server/connection. Tables join
+// them (command_table.h).
+//
+// Command numbers are format: they stand in the log, are never reused and never change their
+// meaning.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/state/execution/key_specification.h"
+
+namespace coterie::server {
+// What answers a command without the state, in server/connection/local_command.h.
+struct LocalCall;
+enum class Outcome : uint8_t;
+}  // namespace coterie::server
+
+namespace coterie::state {
+
+class Execution;  // execution.h
+
+enum class CommandClass : uint8_t {
+  connection,  // touches only the connection: answered by it (PING, SELECT, MULTI, SUBSCRIBE ...)
+  read,      // reads the state: served locally at a read index, or from the log in a mixed pipeline
+  write,     // changes the state: an entry
+  blocking,  // an entry whose reply may come later (BLPOP ...)
+  cluster,   // about the node or the cluster (COTERIE STATUS, INFO ...)
+  internal,  // only in the log or between modules; a client that sends one gets "unknown command"
+};
+
+enum CommandFlag : uint32_t {
+  flag_write = 1,
+  flag_readonly = 2,
+  flag_denyoom = 4,
+  flag_fast = 8,
+  flag_blocking = 16,
+  flag_pubsub = 32,
+  flag_noscript = 64,
+  flag_loading = 128,
+  flag_stale = 256,
+  flag_no_auth = 512,
+  flag_no_multi = 1024,
+  flag_admin = 2048,
+  // Our own, which COMMAND does not show.
+  flag_large_reply = 1 << 16,       // a read whose reply can be large (large_reply.h)
+  flag_runs_in_multi = 1 << 17,     // executed at once within MULTI (EXEC, DISCARD, RESET ...)
+  flag_refused_in_multi = 1 << 18,  // cannot be queued
+  flag_runs_subscribed = 1 << 19,   // allowed for a RESP2 subscriber
+  flag_needs_streams = 1 << 28,     // as a waiter it is asked again when a stream of its is removed
+};
+inline constexpr uint32_t flags_of_redis = (1 << 16) - 1;
+
+constexpr CommandClass class_of(uint32_t flags) {
+  if ((flags & flag_blocking) != 0) return CommandClass::blocking;
+  if ((flags & flag_write) != 0) return CommandClass::write;
+  return (flags & flag_readonly) != 0 ? CommandClass::read : CommandClass::connection;
+}
+
+struct CommandDefinition {
+  uint16_t number = 0;             // 0: of a subcommand that never stands in the log
+  std::string_view name = {};      // lower case; of a subcommand the whole: "xgroup|create"
+  int16_t arity = 0;               // as Redis counts: the name included; negative: at least
+  uint16_t exact_arity_below = 0;  // the feature level that brought its optional arguments
+  uint32_t flags = 0;              // CommandFlag
+  CommandClass kind = class_of(flags);
+  // The first feature level (base/entry.h) at which entries hold it. Below, the state answers as
+  // versions did that had no such command.
+  uint16_t feature_level = 1;
+  std::span<const KeySpecification> keys = {};
+  std::string_view group = {};      // "string", "list" ...: as in Redis' documentation
+  std::string_view summary = {};    // help; of a subcommand it may have several lines, or none
+  std::string_view arguments = {};  // "key value [NX | XX] ..."
+  // What carries it out: `run` on the state, `run_locally` in the connection. Neither: the core
+  // itself (executor.h), or it only holds subcommands. Of those the connection writes HELP.
+  void (*run)(Execution& execution) = nullptr;
+  server::Outcome (*run_locally)(server::LocalCall& call) = nullptr;
+  // Of a blocking command that waits only with an option (XREAD): whether `args` have it. Without
+  // it a request is an ordinary read or write.
+  bool (*asks_to_wait)(std::span<const std::string_view> args) = nullptr;
+  std::span<const CommandDefinition> subcommands = {};  // in the order of HELP
+  std::string_view alone = {};  // for HELP: what it does without a subcommand
+  // Of the words of a request those that are its name: the others are its arguments.
+  uint8_t name_words = name.find('|') == name.npos ? 1 : 2;
+};
+
+constexpr bool is_known_at(const CommandDefinition& command, uint16_t feature_level) {
+  return command.feature_level <= feature_level;
+}
+
+inline CommandClass class_of_request(const CommandDefinition& command,
+                                     std::span<const std::string_view> args) {
+  if (command.asks_to_wait == nullptr || command.asks_to_wait(args)) return command.kind;
+  return class_of(command.flags & ~uint32_t{flag_blocking});
+}
+
+// HELP of a command that holds subcommands: "xgroup|help".
+constexpr CommandDefinition help_of(std::string_view name) {
+  return {.name = name, .arity = 2, .flags = flag_loading | flag_stale};
+}
+
+// Numbers of the internal commands and of those that code must name.
+namespace number {
+// Args: node (decimal), replica (32 hex), nonce. In a block of session 0
+inline constexpr uint16_t open_session = 1;
+inline constexpr uint16_t close_session = 2;  // args: session (decimal). In a block of session 0
+// Args: number (decimal) of a waiting request of the same session
+inline constexpr uint16_t cancel_request = 3;
+// A read: args: keys; an array of their revisions, 0 for absent keys
+inline constexpr uint16_t revisions = 4;
+inline constexpr uint16_t exec = 5;       // args: transaction.h
+inline constexpr uint16_t once = 6;       // a client's: ONCE client number COMMAND [argument ...]
+inline constexpr uint16_t fence = 7;      // a client's: FENCE resource token COMMAND [argument ...]
+inline constexpr uint16_t configure = 8;  // args: ClusterSettings::set
+inline constexpr uint16_t configure_at_start = 9;  // args: ClusterSettings::set_at_start
+inline constexpr uint16_t evict = 10;              // args: keys. In a block of session 0
+inline constexpr uint16_t out_of_memory = 11;      // args: 1 or 0. In a block of session 0
+inline constexpr uint16_t memory_ceiling = 12;     // args: bytes (decimal). In a block of session 0
+inline constexpr uint16_t data_first = 16;         // numbers of the data commands begin here
+inline constexpr uint16_t publish = 802;  // a client's; its connection counts the receivers
+}  // namespace number
+
+// `words`: how many, the name included.
+inline bool arity_fits(const CommandDefinition& command, size_t words,
+                       uint16_t feature_level = UINT16_MAX) {
+  if (feature_level < command.exact_arity_below)
+    return words == static_cast<size_t>(-command.arity);
+  return command.arity >= 0 ? words == static_cast<size_t>(command.arity)
+                            : words >= static_cast<size_t>(-command.arity);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,28 @@
+// See nesting.h.
+#include "coterie/server/state/execution/nesting.h"
+
+#include <fmt/format.h>
+
+namespace coterie::state {
+
+std::string nesting_error(const CommandDefinition& outer, const CommandDefinition& inner) {
+  if (outer.number == number::exec) {
+    if (inner.number == number::exec) return "ERR a transaction cannot hold another one";
+    const bool refused = (inner.flags & flag_refused_in_multi) != 0;
+    return refused ? "ERR Command not allowed inside a transaction" : std::string();
+  }
+  if (inner.number == number::once || inner.number == outer.number) {
+    return fmt::format("ERR '{}' cannot hold '{}': ONCE stands outside, FENCE within it",
+                       outer.name, inner.name);
+  }
+  if (inner.kind == CommandClass::read || inner.kind == CommandClass::write) return {};
+  if (inner.asks_to_wait != nullptr) return {};  // as in a transaction, it does not wait there
+  if (inner.kind == CommandClass::blocking) {
+    return fmt::format("ERR '{}' cannot hold '{}', which waits: use its form that does not wait",
+                       outer.name, inner.name);
+  }
+  return fmt::format("ERR '{}' cannot hold '{}': it takes commands that read or write data",
+                     outer.name, inner.name);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,425 @@
+// See executor.h.
+#include "coterie/server/state/executor.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/publish.h"
+#include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/containers/reclaim_pace.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/eviction.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/text/errors.h"
+
+namespace coterie::state {
+
+namespace {
+
+inline bool refuse_arity(const CommandDefinition& command, std::span<const std::string_view> args,
+                         uint16_t feature_level, ReplyBuilder& reply) {
+  if (arity_fits(command, args.size() + command.name_words, feature_level)) return false;
+  reply.error(fmt::format("ERR wrong number of arguments for '{}' command", command.name));
+  return true;
+}
+
+inline void fill_for_reading(Execution::Context& context, const StateData& state) {
+  context.state = &state;
+  context.keyspace = &state.keyspace;
+  context.now_ms = state.now_ms;
+  context.feature_level = state.feature_level;
+  context.settings = &state.settings;
+  context.event_classes = state.settings.notify_keyspace_events;
+  context.activity = state.activity;
+}
+
+// The keys of a blocking command, each once: a waiter stands once in the line of a key.
+std::vector<Bytes> distinct_keys(const std::vector<std::string_view>& keys) {
+  std::vector<std::string_view> sorted(keys);
+  std::sort(sorted.begin(), sorted.end());
+  sorted.erase(std::unique(sorted.begin(), sorted.end()), sorted.end());
+  return {sorted.begin(), sorted.end()};
+}
+
+void reply_done(const Result<void>& done, ReplyBuilder& reply) {
+  done ? reply.simple("OK") : reply.error(done.error().message);
+}
+
+Payload with_args(const CommandView& command, const std::vector<std::string>& args) {
+  PayloadBuilder out;
+  encode_command(out, command.command(), command.db(),
+                 std::vector<std::string_view>(args.begin(), args.end()));
+  return out.take();
+}
+
+bool needs_streams(const Waiter& waiter) {
+  const uint16_t number = CommandView::check(waiter.command.view())->command();
+  return (command_by_number(number)->flags & flag_needs_streams) != 0;
+}
+
+bool waits_to_claim(const Waiter& waiter) {
+  if (!needs_streams(waiter)) return false;
+  std::vector<std::string_view> args;
+  CommandView::check(waiter.command.view())->args(args);
+  return streams::waits_to_claim(args);
+}
+
+// Whether the keys of a command hold so much that its reply might not take it all.
+bool may_take_too_much(const StateData& state, Execution& x) {
+  const uint64_t safe_bytes = x.reply().room() / 4;  // a reply adds framing, and prints scores
+  if (x.command().keys.empty() || state.keyspace.memory_bytes() <= safe_bytes) return false;
+  std::vector<std::string_view> words(x.command().name_words);
+  words.insert(words.end(), x.args().begin(), x.args().end());
+  uint64_t bytes = 0;
+  for (const size_t place : find_keys(x.command().keys, words).value_or(std::vector<size_t>{})) {
+    if (const Record* record = state.keyspace.find(x.db(), KeyPlace(words[place]), state.now_ms))
+      bytes += record->value.content_bytes();
+  }
+  return bytes > safe_bytes;
+}
+
+// One write can wake thousands of readers, and the state keeps a reply for each of them.
+uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
+  constexpr uint64_t bytes_least = 1'024;
+  const uint64_t most = working_bytes(state);
+  if (state.feature_level < feature_level_of_memory_limits) return most;
+  const uint64_t kept = state.sessions.find(session)->kept_bytes;
+  const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
+  return std::max(most - std::min(most, beyond_window), bytes_least);
+}
+
+// A client has one waiting request at most, so the small ones are bounded by the number of clients.
+bool has_room_to_wait(const StateData& state, const CommandView& request, size_t keys) {
+  constexpr uint64_t small_bytes_max = 4'096, bytes_of_any_key = 128;
+  const auto cost = [](size_t request_bytes, size_t count) {
+    return 2 * request_bytes + count * bytes_of_any_key;
+  };
+  uint64_t bytes = cost(request.size_bytes(), keys);
+  if (state.feature_level < feature_level_of_memory_limits || bytes <= small_bytes_max) return true;
+  state.waiters.visit(0, [&](const Waiter& waiter) {
+    bytes += cost(waiter.command.size(), waiter.keys.size());
+    return true;
+  });
+  return bytes <= working_bytes(state);
+}
+
+bool answers_with_data(const CommandDefinition& command) {
+  const auto is_read = [](const KeySpecification& keys) { return (keys.flags & key_access) != 0; };
+  return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
+}
+
+}  // namespace
+
+Execution::Context reading_context(const StateData& state) {
+  Execution::Context context = blank_context;
+  fill_for_reading(context, state);
+  return context;
+}
+
+void run_function(Execution& execution) {
+  ReplyBuilder& reply = execution.reply();
+  const size_t before = reply.size();
+  const CommandDefinition& command = execution.command();
+  const Keyspace* changed = execution.context().writable;
+  const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
+  const size_t pieces_before = reclaim_backlog();
+  if (command.run != nullptr) {
+    command.run(execution);
+  } else {
+    reply.error(fmt::format("ERR unknown command '{}'", command.name));
+  }
+  if (reclaim_backlog() > 0 && execution.context().state != nullptr) {
+    const uint64_t bytes = changed != nullptr ? changed->memory_bytes() : 0;
+    pace_reclaiming(pieces_before, static_cast<int64_t>(bytes - bytes_before),
+                    working_bytes(execution.state()));
+  }
+  COTERIE_ASSERT(reply.size() > before || execution.replies_later());
+}
+
+void run_read(const StateData& state, std::optional<uint64_t> chance,
+              const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
+              ReplyBuilder& reply, LargeReplyUse* large, Executor* executor) {
+  if (refuse_arity(command, args, state.feature_level, reply)) return;
+  if (command.number == number::revisions) {
+    reply.array(args.size());
+    for (std::string_view key : args) reply.integer(static_cast<int64_t>(seen(state, db, key)));
+    return;
+  }
+  if (class_of_request(command, args) != CommandClass::read) {
+    return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
+  }
+  if (!is_known_at(command, state.feature_level)) {  // as through the log, but there is more to say
+    return reply.error(
+        fmt::format("ERR '{}' can be used when all nodes run this version", command.name));
+  }
+  reply.limit_to(working_bytes(state));
+  Execution execution(blank_context, command, db, args, reply);
+  Execution::Context& context = execution.context();
+  fill_for_reading(context, state);
+  if (chance) context.chance = *chance;
+  context.large = large;
+  context.executor = executor;
+  if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
+  run_function(execution);
+}
+
+Executor::Executor(StateData& state, ApplyEffects& effects)
+    : state_(state),
+      effects_(effects),
+      entry_seed_(mix_seed(state.applied.value, static_cast<uint64_t>(state.now_ms))) {}
+
+const CommandDefinition* Executor::known(uint16_t number) const {
+  const CommandDefinition* command = commands_.by_number(number);
+  return command != nullptr && is_known_at(*command, state_.feature_level) ? command : nullptr;
+}
+
+Execution::Context Executor::context(const CommandDefinition& command) {
+  Execution::Context context = blank_context;
+  fill_context(context, command);
+  return context;
+}
+
+void Executor::fill_context(Execution::Context& context, const CommandDefinition& command) {
+  fill_for_reading(context, state_);
+  if (command.kind == CommandClass::read) return;
+  context.executor = this;
+  context.writable = &state_.keyspace;
+  context.revision = &state_.revision;
+  context.published = &effects_.published;
+  context.pushed = state_.waiters.empty() ? nullptr : &pushed_;
+  if (state_.feature_level >= 2) context.creations = &state_.creations;
+  // At level 2 only reads took one, and each moves those behind it.
+  if (state_.feature_level >= 3) context.chance = *next_chance();
+}
+
+// From the place in the log, so that it is the same on every replica.
+std::optional<uint64_t> Executor::next_chance() {
+  if (state_.feature_level < 2) return std::nullopt;
+  return mix_seed(entry_seed_, chances_++);
+}
+
+Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
+  request.args(args_);
+  ReplyBuilder reply(64, working_bytes(state_));
+  const CommandDefinition* command = known(request.command());
+  if (command == nullptr) {
+    COTERIE_COVERAGE_MARK("apply: a command this version does not know");
+    reply.error(fmt::format("ERR unknown command number {}", request.command()));
+  } else if (command->number == number::cancel_request) {
+    cancel(session, args_, reply);
+  } else if (command->number == number::count_subscribers) {
+    count_subscribers(state_, session, args_, reply);
+  } else if (command->number == number::drop_subscribers) {
+    drop_subscribers(state_, args_, reply);
+  } else if ((command->flags & flag_denyoom) != 0 && command->number != number::once &&
+             is_out_of_memory(state_) && needs_memory(*command, args_)) {
+    reply.error(out_of_memory_error(state_));
+    if (state_.observer != nullptr && state_.observer->interested())
+      state_.observer->refused(*command, out_of_memory_error(state_));
+  } else if (command->kind == CommandClass::blocking &&
+             arity_fits(*command, args_.size() + command->name_words)) {
+    const Observation observation(state_.observer, *command, request.db(), args_, reply);
+    Execution::Context with_leave = context(*command);
+    with_leave.may_block = true;
+    Execution execution(with_leave, *command, request.db(), args_, reply);
+    run_write(execution);
+    const auto& asked = execution.block_request();
+    if (asked && has_room_to_wait(state_, request, asked->keys.size())) {
+      wait(session, number, request, *asked);
+      return {};
+    }
+    if (asked) reply.error("OOM too many large requests are waiting: wait for fewer keys at once");
+  } else {
+    run(*command, request.db(), args_, reply);
+  }
+  return reply.take();
+}
+
+void Executor::run(const CommandDefinition& command, uint8_t db,
+                   std::span<const std::string_view> args, ReplyBuilder& reply) {
+  if (refuse_arity(command, args, state_.feature_level, reply)) return;
+  const Observation observation(state_.observer, command, db, args, reply);
+  switch (command.number) {
+    case number::exec:
+      return run_transaction(command, args, reply);
+    case number::once:
+      return run_once(command, db, args, reply);
+    case number::fence:
+      return run_fence(command, db, args, reply);
+    case number::configure:
+      return reply_done(state_.settings.set(args, state_.feature_level), reply);
+    case number::configure_at_start:
+      return reply_done(state_.settings.set_at_start(args, state_.feature_level), reply);
+    default:
+      return run_data(command, db, args, reply);
+  }
+}
+
+void Executor::run_data(const CommandDefinition& command, uint8_t db,
+                        std::span<const std::string_view> args, ReplyBuilder& reply) {
+  if (command.kind == CommandClass::read || command.number == number::revisions) {
+    return run_read(state_, next_chance(), command, db, args, reply, nullptr, this);
+  }
+  if (command.kind != CommandClass::write && command.kind != CommandClass::blocking) {
+    return reply.error(fmt::format("ERR '{}' cannot be executed from the log", command.name));
+  }
+  Execution execution(blank_context, command, db, args, reply);
+  fill_context(execution.context(), command);
+  run_write(execution);
+}
+
+void Executor::run_write(Execution& x) {
+  // Scripts have an Undo of their own.
+  const CommandDefinition& command = x.command();
+  const bool guarded = state_.feature_level >= feature_level_of_memory_limits &&
+                       (command.flags & flag_denyoom) == 0 && answers_with_data(command) &&
+                       command.group != "scripting" && x.reply().size() == 0 &&
+                       may_take_too_much(state_, x);
+  if (!guarded) return run_function(x);
+  Undo undo(state_, effects_, pushed_);
+  x.context().undo = &undo;
+  run_function(x);
+  x.context().undo = nullptr;
+  if (!x.reply().too_large()) return;
+  undo.roll_back();
+  x.reply().take();
+  x.reply().error(reply_refused_error(x.reply().bytes_max()));
+}
+
+bool Executor::has_published_too_much() {
+  constexpr uint64_t bytes_of_any_message = 128;
+  if (state_.feature_level < feature_level_of_memory_limits) return false;
+  const auto messages = std::span(effects_.published).subspan(published_before_);
+  if (published_sums_.size() > messages.size()) published_sums_.resize(messages.size());  // undone
+  uint64_t bytes = published_sums_.empty() ? 0 : published_sums_.back();
+  for (const Published& one : messages.subspan(published_sums_.size())) {
+    bytes += bytes_of_any_message + one.channel.size() + one.message.size();
+    published_sums_.push_back(bytes);
+  }
+  return bytes > working_bytes(state_);
+}
+
+void Executor::wait(SessionId session, uint64_t number, const CommandView& command,
+                    const Execution::BlockRequest& request) {
+  Waiter waiter;
+  waiter.session = session;
+  waiter.number = number;
+  waiter.deadline_ms = request.deadline_ms;
+  waiter.command =
+      request.args.empty() ? Payload::copy_of(command.bytes()) : with_args(command, request.args);
+  waiter.keys = distinct_keys(request.keys);
+  waiter.db = command.db();
+  state_.waiters.add(std::move(waiter));
+}
+
+void Executor::answer(const Waiter& waiter, Reply reply) {
+  Session* session = state_.sessions.find(waiter.session);
+  COTERIE_ASSERT(session != nullptr);  // a session takes its waiters with it
+  session->answered(waiter.number, reply);
+  effects_.unblocked.push_back(session->node);
+  if (effects_.wants_replies_of(waiter.session))
+    effects_.replies.push_back({waiter.session, waiter.number, std::move(reply)});
+  state_.waiters.remove(waiter.id);
+}
+
+void Executor::time_out(uint64_t waiter_id) {
+  const Waiter waiter = *state_.waiters.find(waiter_id);
+  if (waits_to_claim(waiter)) {
+    ask_again(waiter, "");
+    const Waiter* still = state_.waiters.find(waiter_id);
+    if (still == nullptr || still->deadline_ms > state_.now_ms) return;
+  }
+  ReplyBuilder reply(8);
+  reply.null_array();
+  answer(waiter, reply.take());
+}
+
+// Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
+void Executor::push_swapped_keys() {
+  state_.waiters.visit(0, [&](const Waiter& waiter) {
+    if (state_.creations.last_swap(waiter.db) <= swap_served_) return true;
+    for (const Bytes& key : waiter.keys) {
+      const bool first_in_line = state_.waiters.next(waiter.db, key.view(), 0)->id == waiter.id;
+      if (first_in_line) pushed_.emplace_back(waiter.db, key);
+    }
+    return true;
+  });
+  swap_served_ = state_.creations.last_swap();
+}
+
+void Executor::serve_concerned_waiters() {
+  if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
+  // Serving may push in turn, as a command that moves between lists does.
+  for (size_t i = 0; i < pushed_.size(); ++i) {
+    const auto [db, key] = pushed_[i];
+    if (state_.observer != nullptr) state_.observer->clear_origin();
+    serve_key(db, key.view());
+  }
+  pushed_.clear();
+  if (!state_.keyspace.has_removed_streams()) return;
+  for (const auto& removed : state_.keyspace.take_removed_streams()) serve_removed(removed);
+}
+
+void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
+  std::vector<Waiter> concerned;
+  const auto consider = [&](const Waiter& waiter) {
+    if (waiter.db == removed.db && needs_streams(waiter)) concerned.push_back(waiter);
+    return true;
+  };
+  const std::string_view key = removed.key ? removed.key->view() : "";
+  if (removed.key) {
+    for (uint64_t id = 0; const Waiter* next = state_.waiters.next(removed.db, key, id);
+         id = next->id) {
+      consider(*next);
+    }
+  } else {
+    state_.waiters.visit(0, consider);
+  }
+  for (Waiter& waiter : concerned) ask_again(std::move(waiter), key);
+}
+
+void Executor::serve_key(uint8_t db, std::string_view key) {
+  const KeyPlace place(key);
+  uint64_t last_asked = 0;
+  while (const Waiter* next = state_.waiters.next(db, key, last_asked)) {
+    if (state_.keyspace.find(db, place, state_.now_ms) == nullptr) return;
+    last_asked = next->id;
+    ask_again(*next, key);
+    if (COTERIE_MUTANT("push-wakes-one-waiter")) return;
+  }
+}
+
+void Executor::ask_again(Waiter waiter, std::string_view key) {
+  const auto command = CommandView::check(waiter.command.view());
+  COTERIE_ASSERT(command.has_value());
+  const CommandDefinition* definition = command_by_number(command->command());
+  COTERIE_ASSERT(definition != nullptr);
+  std::vector<std::string_view> args;
+  command->args(args);
+  ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
+  if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
+  Execution::Context serving = context(*definition);
+  serving.serving_key = key;
+  Execution execution(serving, *definition, waiter.db, args, reply);
+  run_write(execution);
+  if (execution.would_block()) {
+    COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
+    if (waits_to_claim(waiter))
+      state_.waiters.set_deadline(waiter.id, streams::next_claim_ms(execution));
+    return;
+  }
+  const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
+  if (own && reply.view().starts_with('-')) state_.observer->failed_late(*definition);
+  answer(waiter, reply.take());
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,122 @@
+// The Executor carries out the commands of one entry, one after the other, on the state: data
+// commands by their handlers, and itself those that wrap others (EXEC, ONCE, FENCE) or are about
+// requests (cancel_request).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/data/undo.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/execution.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/script_host.h"
+
+namespace coterie::state {
+
+class Executor {
+ public:
+  // REQUIRES: `state` has the index and the time of the entry
+  Executor(StateData& state, ApplyEffects& effects);
+  Executor(const Executor&) = delete;
+  Executor& operator=(const Executor&) = delete;
+
+  // Executes a request of a session. Empty: it waits, its reply comes later.
+  Reply execute(SessionId session, uint64_t number, const CommandView& request);
+  // Serves who waits for keys that have been pushed to, or for streams that were removed, since the
+  // last call. To be called after each request, and after whatever else removes keys.
+  void serve_waiters() {
+    if (!pushed_.empty() || state_.creations.last_swap() > swap_served_ ||
+        state_.keyspace.has_removed_streams())
+      serve_concerned_waiters();
+  }
+  // Answers a waiter and takes it out of its lines.
+  void answer(const Waiter& waiter, Reply reply);
+  // For a waiter whose deadline has come. It is answered, or gets a later one (stream_claims.h).
+  void time_out(uint64_t waiter_id);
+
+  // For scripts, which execute commands in turn.
+  Execution::Context context(const CommandDefinition& command);
+  void begin_undo(std::optional<Undo>& undo) { undo.emplace(state_, effects_, pushed_); }
+  ScriptCache& scripts() { return state_.scripts; }
+  Libraries& libraries() { return state_.libraries; }
+  ScriptBudget& script_budget() { return script_budget_; }
+  // Whether the messages and notifications of this entry take more than working_bytes(). They are
+  // kept until the entry is applied, and a script can make any number of them.
+  bool has_published_too_much();
+
+ private:
+  // nullptr: unknown, or of a higher feature level than the state's.
+  const CommandDefinition* known(uint16_t number) const;
+  void fill_context(Execution::Context& context, const CommandDefinition& command);
+  void run(const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
+           ReplyBuilder& reply);
+  void run_data(const CommandDefinition& command, uint8_t db,
+                std::span<const std::string_view> args, ReplyBuilder& reply);
+  // As run_function(), for a command that may change the state. From feature level 5 on, one that
+  // takes data out of a key is undone if they do not fit into its reply, so that they are not lost.
+  void run_write(Execution& execution);
+  void run_transaction(const CommandDefinition& transaction, std::span<const std::string_view> args,
+                       ReplyBuilder& reply);
+  void run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
+                          size_t count, ReplyBuilder& reply);
+  // Of a transaction that began when `counted_before` bytes were counted.
+  void run_queued(const CommandDefinition& transaction, const CommandView& queued,
+                  std::span<const std::string_view> args, uint64_t counted_before,
+                  ReplyBuilder& reply);
+  void run_once(const CommandDefinition& once, uint8_t db, std::span<const std::string_view> args,
+                ReplyBuilder& reply);
+  void run_fence(const CommandDefinition& fence, uint8_t db, std::span<const std::string_view> args,
+                 ReplyBuilder& reply);
+  // The command that ONCE or FENCE names; nullptr: it may not hold it, and the error was answered.
+  const CommandDefinition* nested_command(const CommandDefinition& outer,
+                                          std::span<const std::string_view> words,
+                                          ReplyBuilder& reply) const;
+  bool guards_hold(std::string_view encoded, ReplyBuilder& reply) const;
+  void cancel(SessionId session, std::span<const std::string_view> args, ReplyBuilder& reply);
+  void wait(SessionId session, uint64_t number, const CommandView& command,
+            const Execution::BlockRequest& request);
+  void serve_concerned_waiters();
+  void push_swapped_keys();
+  void serve_key(uint8_t db, std::string_view key);
+  void serve_removed(const Keyspace::RemovedStream& removed);
+  void ask_again(Waiter waiter, std::string_view key);
+  std::optional<uint64_t> next_chance();
+
+  StateData& state_;
+  Revision swap_served_ = state_.creations.last_swap();
+  ApplyEffects& effects_;
+  std::vector<std::string_view> args_;
+  std::vector<std::pair<uint8_t, Bytes>> pushed_;
+  const CommandTable& commands_ = command_table();
+  uint64_t entry_seed_;
+  uint64_t chances_ = 0;  // given out
+  ScriptBudget script_budget_;
+  const size_t published_before_ = effects_.published.size();  // by earlier entries
+  std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
+};
+
+// What every command gets. One that changes the state gets more, from Executor::context().
+Execution::Context reading_context(const StateData& state);
+
+// An Execution begins with a copy of this, which is then filled in where it lies. Clearing a context
+// and copying it just after it was written would take as long as the handler of GET.
+extern const Execution::Context blank_context;
+
+// Calls the handler of a command whose arity fits.
+void run_function(Execution& execution);
+
+// Serves a command of class read, and number::revisions. `large`: for a reply that is not to be
+// written at once (large_reply.h); `args` live as long as what it holds then. `executor`: that of
+// the entry, if the read stands in one.
+void run_read(const StateData& state, std::optional<uint64_t> chance,
+              const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
+              ReplyBuilder& reply, LargeReplyUse* large = nullptr, Executor* executor = nullptr);
+
+}  // namespace coterie::state

@@ -1,0 +1,396 @@
+// The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others,
+// and cancel_request.
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+
+#include <fmt/format.h>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/name_limits.h"
+#include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/eviction.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/keywords.h"
+
+namespace coterie::state {
+
+namespace {
+
+// Digits only, up to 2^63 - 1, so that it is an integer for every client.
+std::optional<uint64_t> parse_number(std::string_view text) {
+  uint64_t value = 0;
+  if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc{} || end != text.data() + text.size() || value > INT64_MAX)
+    return std::nullopt;
+  return value;
+}
+
+// As the first command of a transaction it does not come here.
+void onerror(Execution& x) { x.reply().error(misplaced_onerror); }
+
+bool begins_with_rollback(std::string_view commands) {
+  const auto first = CommandView::check(commands);
+  return first && first->command() == number::onerror && first->argc() == 1 &&
+         same_word(first->arg(0), "rollback");
+}
+
+// What one command of a transaction may answer, so that the `others` behind it can still answer
+// with an error.
+size_t share_of(const ReplyBuilder& whole, size_t others) {
+  constexpr size_t error_bytes = 256;
+  const size_t reserved = std::min(whole.room(), (others + 1) * error_bytes);
+  return std::max(whole.room() - reserved, error_bytes);
+}
+
+}  // namespace
+
+const CommandDefinition* Executor::nested_command(const CommandDefinition& outer,
+                                                  std::span<const std::string_view> words,
+                                                  ReplyBuilder& reply) const {
+  const CommandDefinition* inner = command_table().find(words);
+  if (inner == nullptr || !is_known_at(*inner, state_.feature_level)) {
+    reply.error(fmt::format("ERR unknown command '{}'", words[0].substr(0, 128)));
+    return nullptr;
+  }
+  if (const std::string error = nesting_error(outer, *inner); !error.empty()) {
+    reply.error(error);
+    return nullptr;
+  }
+  if (!arity_fits(*inner, words.size(), state_.feature_level)) {
+    reply.error(fmt::format("ERR wrong number of arguments for '{}' command", inner->name));
+    return nullptr;
+  }
+  return inner;
+}
+
+bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const {
+  const auto guards = decode_guards(encoded);
+  if (!guards) {
+    COTERIE_COVERAGE_MARK("apply: a transaction with malformed guards");
+    reply.error("ERR malformed transaction");
+    return false;
+  }
+  for (const Guard& guard : *guards) {
+    if (unchanged(state_, guard)) continue;
+    reply.null_array();
+    return false;
+  }
+  return true;
+}
+
+void Executor::run_transaction(const CommandDefinition& transaction,
+                               std::span<const std::string_view> args, ReplyBuilder& reply) {
+  const bool out_of_memory = is_out_of_memory(state_);
+  size_t count = 0;
+  for (std::string_view rest = args[1]; !rest.empty(); ++count) {
+    const auto queued = CommandView::check(rest);
+    if (!queued) {
+      COTERIE_COVERAGE_MARK("apply: a transaction with malformed commands");
+      return reply.error("ERR malformed transaction");
+    }
+    if (out_of_memory && needs_memory(*queued)) {
+      return reply.error(fmt::format("EXECABORT Transaction discarded because of: {}",
+                                     out_of_memory_error(state_)));
+    }
+    rest.remove_prefix(queued->size_bytes());
+  }
+  if (!guards_hold(args[0], reply)) return;
+  if (known(number::onerror) != nullptr && begins_with_rollback(args[1]))
+    return run_all_or_nothing(transaction, args[1], count, reply);
+  reply.array(count);
+  const uint64_t counted_before = counted_bytes(state_);
+  std::vector<std::string_view> queued_args;
+  for (std::string_view rest = args[1]; !rest.empty();) {
+    const auto queued = CommandView::check(rest);
+    rest.remove_prefix(queued->size_bytes());
+    queued->args(queued_args);
+    if (state_.feature_level < feature_level_of_memory_limits) {
+      run_queued(transaction, *queued, queued_args, counted_before, reply);
+      continue;
+    }
+    // A reply that is too large costs only its own place in the array.
+    ReplyBuilder own(64, share_of(reply, --count));
+    run_queued(transaction, *queued, queued_args, counted_before, own);
+    reply.raw(own.view());
+  }
+}
+
+void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
+                                  size_t count, ReplyBuilder& reply) {
+  Undo undo(state_, effects_, pushed_);
+  undo.save_all();
+  // What commands can change besides keys.
+  auto tables =
+      std::tie(state_.once, state_.fences, state_.scripts, state_.libraries, state_.settings);
+  auto tables_before = std::apply([](const auto&... all) { return std::tuple(all...); }, tables);
+  const bool bounded = state_.feature_level >= feature_level_of_memory_limits;
+  const uint64_t counted_before = counted_bytes(state_);
+  ReplyBuilder replies(64, reply.bytes_max());
+  replies.array(count);
+  replies.simple("OK");
+  commands.remove_prefix(CommandView::check(commands)->size_bytes());
+  std::vector<std::string_view> args;
+  for (size_t place = 1; !commands.empty(); ++place) {
+    const auto queued = CommandView::check(commands);
+    commands.remove_prefix(queued->size_bytes());
+    queued->args(args);
+    ReplyBuilder own(64, bounded ? share_of(replies, 0) : reply_bytes_max);
+    run_queued(transaction, *queued, args, counted_before, own);
+    if (bounded && (own.too_large() || own.size() > replies.room())) {
+      own.take();
+      own.error(reply_refused_error(replies.bytes_max()));
+    }
+    if (own.view().starts_with('-') && !own.too_large()) {
+      undo.roll_back();
+      if (!COTERIE_MUTANT("rollback-keeps-tables")) tables = std::move(tables_before);
+      return reply.error(
+          fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
+                      own.view().substr(1, own.size() - 3)));
+    }
+    replies.raw(own.view());
+  }
+  reply.raw(replies.view());
+}
+
+void Executor::run_queued(const CommandDefinition& transaction, const CommandView& queued,
+                          std::span<const std::string_view> args, uint64_t counted_before,
+                          ReplyBuilder& reply) {
+  const CommandDefinition* command = known(queued.command());
+  if (command == nullptr)
+    return reply.error(fmt::format("ERR unknown command number {}", queued.command()));
+  if (arity_fits(*command, args.size() + command->name_words, state_.feature_level)) {
+    const std::string error = nesting_error(transaction, *command);
+    if (!error.empty()) return reply.error(error);
+  }
+  if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before) &&
+      needs_memory(*command, args) && !COTERIE_MUTANT("transaction-grows-without-bound"))
+    return reply.error(out_of_memory_error(state_));
+  run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
+}
+
+void Executor::run_once(const CommandDefinition& once, uint8_t db,
+                        std::span<const std::string_view> args, ReplyBuilder& reply) {
+  const std::string_view client = args[0];
+  if (client.empty() || client.size() > Limits::once_client_bytes_max) {
+    return reply.error(fmt::format("ERR ONCE takes a client name of 1 to {} bytes",
+                                   Limits::once_client_bytes_max));
+  }
+  const auto number = parse_number(args[1]);
+  if (!number) return reply.error("ERR ONCE takes a number from 0 to 9223372036854775807");
+  const auto words = args.subspan(arguments_before_nested);
+  const CommandDefinition* command = nested_command(once, words, reply);
+  if (command == nullptr) return;
+  const OnceTable::Answer answer = state_.once.ask(client, *number, state_.now_ms);
+  switch (answer.fate) {
+    case OnceTable::Fate::known:
+      return reply.raw(answer.reply.view());
+    case OnceTable::Fate::expired:
+      COTERIE_COVERAGE_MARK("once: a number that is no longer kept");
+      return reply.error(
+          "ONCEEXPIRED the reply of this number is no longer kept: whether it was applied is not "
+          "known");
+    case OnceTable::Fate::fresh:
+      break;
+  }
+  // Not kept as the reply of this number: it can be sent again when there is room.
+  if (is_out_of_memory(state_) && needs_memory(once, args))
+    return reply.error(out_of_memory_error(state_));
+  std::optional<OnceRetention> retention;
+  if (state_.feature_level >= feature_level_of_fingerprints) retention = once_retention(state_);
+  if (retention && !state_.once.has_room_for(client, state_.now_ms, *retention)) {
+    return reply.error(
+        "ONCEFULL not executed: the table of client names is full, and none of them may be "
+        "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention");
+  }
+  ReplyBuilder own(64, reply.bytes_max());
+  run(*command, db, words.subspan(command->name_words), own);
+  Reply kept = own.take();
+  reply.raw(kept.view());
+  state_.once.keep(client, *number, std::move(kept), state_.now_ms, retention);
+}
+
+void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
+                         std::span<const std::string_view> args, ReplyBuilder& reply) {
+  const std::string_view resource = args[0];
+  if (resource.empty() || resource.size() > Limits::fence_resource_bytes_max) {
+    return reply.error(fmt::format("ERR FENCE takes a resource name of 1 to {} bytes",
+                                   Limits::fence_resource_bytes_max));
+  }
+  const auto token = parse_number(args[1]);
+  if (!token) return reply.error("ERR FENCE takes a token from 0 to 9223372036854775807");
+  const auto words = args.subspan(arguments_before_nested);
+  const CommandDefinition* command = nested_command(fence, words, reply);
+  if (command == nullptr) return;
+  const FenceTable::Threshold least = state_.fences.threshold(resource);
+  if (*token < least.token && !COTERIE_MUTANT("fence-takes-stale-token")) {
+    return reply.error(
+        fmt::format("STALETOKEN {} is below {}, the highest token {}", *token, least.token,
+                    least.seen ? "this resource has seen"
+                               : "of similar resources that are no longer kept one by one (see "
+                                 "fence-memory): take the lock again"));
+  }
+  if (state_.feature_level >= feature_level_of_fingerprints) {
+    state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
+  } else if (least.seen || !state_.fences.full()) {
+    state_.fences.raise_by_name(resource, std::max(*token, least.token));
+  } else {
+    COTERIE_COVERAGE_MARK("fence: no room for one more resource");
+    return reply.error(
+        fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
+                    Limits::fence_resources_max));
+  }
+  run(*command, db, words.subspan(command->name_words), reply);
+}
+
+void Executor::cancel(SessionId session, std::span<const std::string_view> args,
+                      ReplyBuilder& reply) {
+  const auto number = args.size() == 1 ? parse_number(args[0]) : std::nullopt;
+  if (!number) return reply.error("ERR malformed cancellation");
+  const auto id = state_.waiters.of_request(session, *number);
+  if (id) {
+    const Waiter waiter = *state_.waiters.find(*id);
+    answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
+  }
+  state_.sessions.find(session)->drop_late(*number);
+  reply.integer(id ? 1 : 0);
+}
+
+namespace {
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1,
+     .name = "open-session",
+     .arity = 4,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .group = "internal",
+     .summary = "Opens the session of a node; its id is the entry's index.",
+     .arguments = "node replica nonce"},
+    {.number = 2,
+     .name = "close-session",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .group = "internal",
+     .summary = "Closes a session and drops its waiting requests.",
+     .arguments = "session"},
+    {.number = 3,
+     .name = "cancel-request",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .group = "internal",
+     .summary = "Takes a waiting request of the same session out of the line.",
+     .arguments = "number"},
+    {.number = 4,
+     .name = "revisions",
+     .arity = -2,
+     .flags = flag_readonly,
+     .kind = CommandClass::internal,
+     .keys = all_keys<key_ro>,
+     .group = "internal",
+     .summary = "The revisions of keys, 0 for those that are absent.",
+     .arguments = "key [key ...]"},
+    {.number = 5,
+     .name = "transaction",
+     .arity = 3,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .group = "internal",
+     .summary = "Guards and commands of a transaction, applied as a whole.",
+     .arguments = "guards commands"},
+    {.number = 6,
+     .name = "once",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .group = "coterie",
+     .summary = "Applies a command once for a client's number; asked again, replays its reply.",
+     .arguments = "client number command [argument ...]"},
+    {.number = 7,
+     .name = "fence",
+     .arity = -4,
+     .flags = flag_write | flag_denyoom,
+     .group = "coterie",
+     .summary =
+         "Applies a command unless the token is below the highest that the resource has seen.",
+     .arguments = "resource token command [argument ...]"},
+    {.number = number::onerror,
+     .name = "onerror",
+     .arity = 2,
+     .flags = flag_fast | flag_noscript,
+     .kind = CommandClass::write,
+     .feature_level = 4,
+     .group = "coterie",
+     .summary = "Directly after MULTI: the transaction is undone if one of its commands fails.",
+     .arguments = "ROLLBACK",
+     .run = onerror},
+    {.number = 8,
+     .name = "configure",
+     .arity = -3,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 4,
+     .group = "internal",
+     .summary = "Changes settings of the cluster.",
+     .arguments = "name value [name value ...]"},
+    {.number = 9,
+     .name = "configure-at-start",
+     .arity = -2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 4,
+     .group = "internal",
+     .summary = "Changes the settings that a node was started with, if they are new.",
+     .arguments = "node [name value ...]"},
+    {.number = 10,
+     .name = "evict",
+     .arity = -2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 4,
+     .group = "internal",
+     .summary = "Removes keys that the leader has chosen.",
+     .arguments = "key [key ...]"},
+    {.number = 11,
+     .name = "out-of-memory",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 4,
+     .group = "internal",
+     .summary = "Begins or ends the refusal of commands that need memory.",
+     .arguments = "1 | 0"},
+    {.number = number::memory_ceiling,
+     .name = "memory-ceiling",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = 5,
+     .group = "internal",
+     .summary = "Sets what the data may take on the smallest voter.",
+     .arguments = "bytes"},
+    {.number = skip_revisions_number,
+     .name = "skip-revisions",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = skip_revisions_level,
+     .group = "internal",
+     .summary = "Raises the revision above all that a lost end of the log can have used.",
+     .arguments = "floor"},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> core_commands() { return definitions; }
+
+}  // namespace coterie::state

@@ -1,0 +1,340 @@
+// See dump.h. Streams are in dump_stream.cc.
+#include "coterie/server/state/rdb/dump.h"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/format/work_limits.h"
+#include "coterie/server/state/rdb/dump_stream.h"
+#include "coterie/server/state/rdb/rdb_packed.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+using rdb::Packing;
+
+// The first byte of a payload; for streams see rdb::StreamFormat.
+enum Encoding : uint8_t {
+  plain_string = 0,
+  plain_list = 1,
+  plain_set = 2,
+  plain_hash = 4,
+  plain_sorted_set = 5,
+  set_as_intset = 11,
+  sorted_set_as_ziplist = 12,
+  hash_as_ziplist = 13,
+  list_of_ziplists = 14,
+  hash_as_listpack = 16,
+  sorted_set_as_listpack = 17,
+  list_of_listpacks = 18,
+  set_as_listpack = 20,
+  expiring_hash_of_valkey = 22,  // its highest; what follows is Redis' alone
+  expiring_hash = 24,
+  expiring_hash_as_listpack = 25,
+};
+
+// Elements that follow their number, read like those of an rdb::PackedReader. An element of a hash
+// or sorted set is more than one string.
+class PlainReader {
+ public:
+  explicit PlainReader(rdb::Reader& in) : in_(in), left_(in.length()) {}
+
+  bool has_next() { return in_.ok() && left_-- > 0; }
+  std::string string() { return in_.counted_string(); }
+
+ private:
+  rdb::Reader& in_;
+  uint64_t left_;
+};
+
+// Faults are latched in the reader. Nothing is allocated by a number that the payload announces.
+class ValueReader {
+ public:
+  explicit ValueReader(rdb::Reader& in) : in_(in) {}
+
+  Value read(uint16_t version, int64_t now_ms) {
+    const uint8_t encoding = in_.byte();
+    if (version == rdb::version_of_valkey_9) {
+      if (encoding == expiring_hash_of_valkey) return hash_of_valkey();
+      in_.require(encoding < expiring_hash_of_valkey);
+    }
+    switch (encoding) {
+      case plain_string:
+        return string();
+      case plain_list:
+      case list_of_ziplists:
+      case list_of_listpacks:
+        return list(encoding);
+      case plain_set:
+        return set(PlainReader(in_));
+      case set_as_intset:
+        return set(packed(Packing::intset));
+      case set_as_listpack:
+        return set(packed(Packing::listpack));
+      case plain_sorted_set:
+        return sorted_set(PlainReader(in_));
+      case sorted_set_as_ziplist:
+        return sorted_set(packed(Packing::ziplist));
+      case sorted_set_as_listpack:
+        return sorted_set(packed(Packing::listpack));
+      case plain_hash:
+        return hash(PlainReader(in_));
+      case hash_as_ziplist:
+        return hash(packed(Packing::ziplist));
+      case hash_as_listpack:
+        return hash(packed(Packing::listpack));
+      case expiring_hash:
+        return hash_with_deadlines();
+      case expiring_hash_as_listpack:
+        return packed_hash_with_deadlines();
+      default:
+        return stream(static_cast<rdb::StreamFormat>(encoding), now_ms);
+    }
+  }
+
+ private:
+  rdb::PackedReader packed(Packing packing) { return {in_, packing}; }
+
+  Value string() {
+    const std::string bytes = in_.string();
+    if (bytes.size() <= Limits::value_bytes_max || in_.feature_level() < 5) {
+      in_.count_string(bytes.size());
+      return Value(bytes);
+    }
+    Value value(ValueType::paged_string);
+    if (in_.require(bytes.size() <= PagedString::bytes_max))
+      value.as<PagedString>().overwrite(0, bytes);
+    return value;
+  }
+
+  Value list(uint8_t encoding) {
+    constexpr uint64_t one_element = 1, packed_elements = 2;
+    Value value(ValueType::list);
+    for (PlainReader nodes(in_); nodes.has_next();) {
+      uint64_t content = encoding == plain_list ? one_element : packed_elements;
+      if (encoding == list_of_listpacks) content = in_.length();
+      if (content == one_element) {
+        value.list().push_back(nodes.string());
+      } else if (in_.require(content == packed_elements)) {
+        auto node = packed(encoding == list_of_ziplists ? Packing::ziplist : Packing::listpack);
+        while (node.has_next()) value.list().push_back(node.string());
+      }
+    }
+    return value;
+  }
+
+  template <class Elements>
+  Value set(Elements elements) {
+    Value value(ValueType::set);
+    while (elements.has_next()) in_.require(value.set().add(elements.string()));
+    return value;
+  }
+
+  double score(PlainReader&) { return std::bit_cast<double>(in_.little_endian(8)); }
+  double score(rdb::PackedReader& elements) {
+    return parse_double(elements.string()).value_or(NAN);
+  }
+
+  template <class Elements>
+  Value sorted_set(Elements elements) {
+    Value value(ValueType::sorted_set);
+    while (elements.has_next()) {
+      const std::string member = elements.string();
+      const double number = score(elements);
+      in_.require(!std::isnan(number) && value.sorted_set().set(member, number));
+    }
+    return value;
+  }
+
+  // `deadline_ms`: 0 for none.
+  void add_field(Value& value, std::string_view field, std::string_view text,
+                 uint64_t deadline_ms) {
+    in_.require(
+        deadline_ms <= HashValue::deadline_ms_max &&
+        value.hash().set(field, text,
+                         deadline_ms == 0 ? no_deadline : static_cast<int64_t>(deadline_ms)));
+  }
+
+  template <class Elements>
+  Value hash(Elements elements) {
+    Value value(ValueType::hash);
+    while (elements.has_next()) {
+      const std::string field = elements.string(), text = elements.string();
+      add_field(value, field, text, 0);
+    }
+    return value;
+  }
+
+  Value hash_with_deadlines() {
+    Value value(ValueType::hash);
+    const uint64_t first_deadline_ms = in_.little_endian(8);
+    for (PlainReader elements(in_); elements.has_next();) {
+      const uint64_t later = in_.length();
+      const std::string field = elements.string(), text = elements.string();
+      add_field(value, field, text, later == 0 ? 0 : first_deadline_ms + later - 1);
+    }
+    return value;
+  }
+
+  // Valkey allows later deadlines than Redis; those become the latest that a field can have.
+  Value hash_of_valkey() {
+    constexpr int64_t none = -1;
+    Value value(ValueType::hash);
+    for (PlainReader elements(in_); elements.has_next();) {
+      const std::string field = elements.string(), text = elements.string();
+      const int64_t deadline_ms = in_.signed_little_endian(8);
+      in_.require(deadline_ms >= none);
+      const auto kept = std::clamp<int64_t>(deadline_ms, 1, HashValue::deadline_ms_max);
+      add_field(value, field, text, deadline_ms == none ? 0 : static_cast<uint64_t>(kept));
+    }
+    return value;
+  }
+
+  Value packed_hash_with_deadlines() {
+    Value value(ValueType::hash);
+    in_.raw(8);  // the first deadline
+    for (auto elements = packed(Packing::listpack); elements.has_next();) {
+      const std::string field = elements.string(), text = elements.string();
+      add_field(value, field, text, static_cast<uint64_t>(elements.integer()));
+    }
+    return value;
+  }
+
+  Value stream(rdb::StreamFormat format, int64_t now_ms) {
+    Value value(ValueType::stream);
+    value.stream().change() = rdb::read_stream(in_, format, now_ms);
+    return value;
+  }
+
+  rdb::Reader& in_;
+};
+
+}  // namespace
+
+Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t feature_level,
+                            const rdb::Reader::Allowance* allowance) {
+  const auto body = rdb::body_of(payload, feature_level);
+  if (!body) return fail(Fault::corrupt, "ERR DUMP payload version or checksum are wrong");
+  rdb::Reader in(*body, feature_level, allowance);
+  Value value = ValueReader(in).read(rdb::version_of(payload), now_ms);
+  if (in.too_large()) {
+    return fail(Fault::refused,
+                fmt::format("ERR the value is too large for RESTORE (at most {} strings of {} MiB "
+                            "each, {} MiB in all): copy it in parts",
+                            WorkLimits::restored_strings_max, Limits::value_bytes_max >> 20,
+                            WorkLimits::restored_bytes_max >> 20));
+  }
+  if (!in.require(in.remaining() == 0 && value.elements() > 0))
+    return fail(Fault::corrupt, "ERR Bad data format");
+  if (value.is(ValueType::hash)) value.hash().remove_expired(now_ms, UINT64_MAX);
+  return value;
+}
+
+Dump::Dump(Value value, int64_t now_ms, uint16_t feature_level)
+    : value_(std::move(value)), feature_level_(feature_level), end_(value_.elements()) {
+  switch (value_.type()) {
+    case ValueType::string:
+      out_.byte(plain_string);
+      return;
+    case ValueType::paged_string:
+      out_.byte(plain_string);
+      out_.length(value_.as<PagedString>().size());
+      return;
+    case ValueType::list:
+      out_.byte(plain_list);
+      break;
+    case ValueType::set:
+      out_.byte(plain_set);
+      break;
+    case ValueType::sorted_set:
+      out_.byte(plain_sorted_set);
+      break;
+    case ValueType::hash:
+      begin_hash(now_ms);
+      break;
+    case ValueType::stream: {
+      const rdb::StreamFormat format = rdb::format_for(value_.stream().get());
+      out_.byte(static_cast<uint8_t>(format));
+      version_ = rdb::first_version_with(format);
+      end_ = value_.stream().get().entries.blocks().size();
+    }
+  }
+  out_.length(end_ - next_);
+}
+
+void Dump::begin_hash(int64_t now_ms) {
+  const HashValue& hash = value_.hash();
+  next_ = hash.expired(now_ms);
+  const int64_t first = hash.deadline_ms(hash.at(next_).field.view());
+  if (first == no_deadline) return out_.byte(plain_hash);
+  first_deadline_ms_ = first;
+  version_ = rdb::version_of_redis_7_4;
+  out_.byte(expiring_hash);
+  out_.little_endian(static_cast<uint64_t>(first), 8);
+}
+
+void Dump::write_field(const FieldText& field) {
+  if (first_deadline_ms_ != 0) {
+    const int64_t deadline = value_.hash().deadline_ms(field.field.view());
+    out_.length(deadline == no_deadline ? 0
+                                        : static_cast<uint64_t>(deadline - first_deadline_ms_) + 1);
+  }
+  out_.string(field.field.view());
+  out_.string(field.value.view());
+}
+
+// A server that expects the other form of a back length aborts when it reads the stream. The version
+// makes all of those refuse the payload instead.
+void Dump::write_block(const StreamBlock& block) {
+  if (feature_level_ < 5) {
+    rdb::write_stream_block(block, rdb::BackLength::padded, out_);
+  } else if (rdb::write_stream_block(block, rdb::BackLength::shortest, out_)) {
+    version_ = rdb::version_of_redis_8_8;
+  }
+}
+
+bool Dump::advance(uint64_t elements) {
+  const uint64_t first = next_;
+  uint64_t count = std::min(value_.is(ValueType::stream) ? 1 : elements, end_ - first);
+  next_ += count;
+  const auto write = [&](const ElementText& element) { out_.string(element.view()); };
+  switch (value_.type()) {
+    case ValueType::string:
+      out_.string(value_.string());
+      break;
+    case ValueType::paged_string:
+      for (uint64_t page = first; page < next_; ++page)
+        out_.raw(value_.as<PagedString>().piece_at(page * PagedString::page_bytes));
+      break;
+    case ValueType::list:
+      value_.list().visit(first, count, write);
+      break;
+    case ValueType::set:
+      value_.set().visit(first, count, write);
+      break;
+    case ValueType::sorted_set:
+      value_.sorted_set().visit(first, [&](ScoredView element) {
+        out_.string(element.member);
+        out_.little_endian(std::bit_cast<uint64_t>(element.score), 8);
+        return --count > 0;
+      });
+      break;
+    case ValueType::hash:
+      value_.hash().visit(first, count, [&](const FieldText& field) { write_field(field); });
+      break;
+    case ValueType::stream: {
+      const Stream& stream = value_.stream().get();
+      if (count > 0) write_block(*stream.entries.blocks().at(first));
+      if (next_ == end_) rdb::write_stream_end(stream, out_);
+    }
+  }
+  return next_ == end_;
+}
+
+}  // namespace coterie::state

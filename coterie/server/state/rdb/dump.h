@@ -1,0 +1,47 @@
+// Values as payloads of DUMP and RESTORE, in Redis' format (docs/formats/dump.md). Every encoding
+// of Redis 6 to 8.8 and of Valkey up to 9.1 is read; what is written is the plainest and oldest that
+// holds the value.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "coterie/base/result.h"
+#include "coterie/server/state/rdb/rdb.h"
+#include "coterie/server/state/values/value.h"
+
+namespace coterie::state {
+
+struct StreamBlock;
+
+// Writes a payload, a part at a time. The bytes do not depend on the sizes of the parts.
+class Dump {
+ public:
+  // Expired fields of a hash are left out. REQUIRES: some element is left
+  Dump(Value value, int64_t now_ms, uint16_t feature_level = feature_level_known);
+
+  bool advance(uint64_t elements);  // by as many, or by a block of a stream. True: it is complete
+  size_t size() const { return out_.size(); }
+  std::string take() { return out_.take_payload(version_); }
+
+ private:
+  void begin_hash(int64_t now_ms);
+  void write_field(const FieldText& field);
+  void write_block(const StreamBlock& block);
+
+  Value value_;
+  uint16_t feature_level_;
+  rdb::Writer out_;
+  uint16_t version_ = rdb::version_of_redis_6;
+  uint64_t next_ = 0, end_ = 0;    // ranks of elements; of a stream those of its blocks
+  int64_t first_deadline_ms_ = 0;  // of the fields of a hash; 0: none has one
+};
+
+// The value of any bytes, or the text of the error reply. It has no elements if it is a hash whose
+// fields have all expired. When the allowance refuses, reading stops with an error.
+Result<Value> restore_value(std::string_view payload, int64_t now_ms,
+                            uint16_t feature_level = feature_level_known,
+                            const rdb::Reader::Allowance* allowance = nullptr);
+
+}  // namespace coterie::state

@@ -1,0 +1,285 @@
+// See script_host.h.
+#include "coterie/server/state/script_host.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
+#include "coterie/server/script/shebang.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/undo.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/script_memory.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+using script::Words;
+
+constexpr std::string_view not_allowed = "ERR This Redis command is not allowed from script";
+constexpr std::string_view too_many_messages =
+    "OOM too many messages and notifications at once: publish less at a time";
+
+// Commands about a node or a connection that the table of the state does not name.
+bool is_about_node(std::string_view name) {
+  constexpr std::string_view names[] = {
+      "acl",        "asking",       "bgrewriteaof", "bgsave",   "cluster", "debug",
+      "failover",   "lastsave",     "latency",      "memory",   "module",  "monitor",
+      "replicaof",  "save",         "sentinel",     "shutdown", "slaveof", "slowlog",
+      "ssubscribe", "sunsubscribe", "wait",         "waitaof"};
+  return std::ranges::any_of(names, [&](std::string_view one) { return same_word(name, one); });
+}
+
+// Of the commands of connections, those whose answer is the same on every replica.
+bool is_answered_by_host(const CommandDefinition& command) {
+  constexpr std::string_view names[] = {"echo", "info", "ping", "select"};
+  return std::ranges::find(names, command.name) != std::end(names);
+}
+
+bool is_callable(const CommandDefinition& command) {
+  if (command.run == nullptr) return is_answered_by_host(command);
+  return (command.flags & flag_noscript) == 0;
+}
+
+// TIME is of class write only to get the time of a new entry.
+bool changes_state(const CommandDefinition& command) {
+  return (command.flags & flag_write) != 0 ||
+         (command.kind == CommandClass::write && command.name != "time");
+}
+
+class StateHost final : public script::Host {
+ public:
+  // `may_grow`: it may go on when the state is out of memory.
+  StateHost(Execution& execution, bool may_write, bool may_grow)
+      : state_(execution.state()),
+        executor_(may_write ? execution.executor() : nullptr),
+        db_(execution.db()),
+        chance_(execution.chance().value_or(0)),
+        may_grow_(may_grow) {}
+
+  Answer call(Words words, uint64_t steps_left) override {
+    reply_ = {};
+    ReplyBuilder reply(64, script_bytes_max(state_));
+    const CommandDefinition* command = find(words);
+    uint64_t steps = 50;
+    if (const std::string error = refusal(command, words); !error.empty()) {
+      reply.error(error);
+      if (command != nullptr && state_.observer != nullptr)
+        state_.observer->refused(*command, error);
+    } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
+      return stop_with(out_of_memory_error(state_));
+    } else {
+      steps = steps_of(state_, db_, *command, words);
+      if (steps <= steps_left) steps += execute(*command, words, reply);
+      // A command that finds no room must not leave the script half done.
+      if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
+      if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
+    }
+    if (reply.too_large() || memory_.exceeded())
+      return {.reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.feature_level >= 5};
+    reply_ = reply.take();
+    return {reply_.view(), steps + reply_.size() / 16};
+  }
+
+  bool is_command(Words words) const override {
+    return find(words) != nullptr || is_about_node(words[0]);
+  }
+
+  void log(int level, std::string_view text) override {
+    constexpr int notice = 2, lines_max = 100;
+    if (level >= notice && state_.observer != nullptr && ++lines_ <= lines_max)
+      state_.observer->logged(text);
+  }
+
+  // Why the script was stopped for the sake of the cluster's memory; empty: it was not.
+  const std::string& memory_error() const { return memory_error_; }
+
+  void roll_back() {
+    if (undo_) undo_->roll_back();
+  }
+  void finish_accesses(Words keys) { accesses_.finish(keys); }
+
+ private:
+  static std::string_view error_text(std::string_view reply) {
+    return reply.substr(1, reply.size() - 3);
+  }
+  Answer stop_with(std::string_view error) {
+    memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
+    return {.reply = {}, .out_of_memory = true};
+  }
+
+  const CommandDefinition* find(Words words) const {
+    const CommandDefinition* command = command_table().find(words);
+    if (command == nullptr || !is_known_at(*command, state_.feature_level)) return nullptr;
+    return command->subcommands.empty() || words.size() == 1 ? command : nullptr;
+  }
+
+  // Empty: it may be executed.
+  std::string refusal(const CommandDefinition* command, Words words) const {
+    if (command == nullptr && !is_about_node(words[0]))
+      return "ERR Unknown Redis command called from script";
+    if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
+      return "ERR Wrong number of args calling Redis command from script";
+    if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
+    if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)))
+      return fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
+                         command->name);
+    if (changes_state(*command) && executor_ == nullptr)
+      return "ERR Write commands are not allowed from read-only scripts.";
+    if ((command->flags & flag_denyoom) != 0 && !may_grow_ && is_out_of_memory(state_))
+      return std::string(out_of_memory_error(state_));
+    return {};
+  }
+
+  // Returns the steps that steps_of() could not foresee.
+  uint64_t execute(const CommandDefinition& command, Words words, ReplyBuilder& reply) {
+    const Words args = words.subspan(command.name_words);
+    const Observation observation(state_.observer, command, db_, args, reply);
+    if (command.run == nullptr) {
+      answer(command.name, args, reply);
+      return 0;
+    }
+    const bool changes = changes_state(command);
+    if (changes && !undo_) executor_->begin_undo(undo_);
+    Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
+    context.chance = mix_seed(chance_, ++calls_);
+    context.undo = changes ? &*undo_ : nullptr;
+    // As in Redis, a script that has begun to write is not stopped half way.
+    may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
+    const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
+    Execution execution(context, command, db_, args, reply);
+    memory_.before(context, command, db_, words);
+    run_function(execution);
+    memory_.after(context, command, words);
+    accesses_.after_command();
+    const uint64_t bytes = changes ? state_.keyspace.memory_bytes() : 0;
+    return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
+  }
+
+  void answer(std::string_view name, Words args, ReplyBuilder& reply) {
+    if (name == "select") return select(args[0], reply);
+    if (name == "info") return info(args, reply);
+    if (args.size() > 1) return reply.error("ERR wrong number of arguments for 'ping' command");
+    args.empty() ? reply.simple("PONG") : reply.bulk(args[0]);
+  }
+
+  void select(std::string_view text, ReplyBuilder& reply) {
+    const auto db = parse_integer(text);
+    if (!db) return reply.error(errors::not_an_integer);
+    if (*db < 0 || *db >= databases) return reply.error("ERR DB index is out of range");
+    db_ = static_cast<uint8_t>(*db);
+    reply.simple("OK");
+  }
+
+  // The fields that every replica knows alike.
+  void info(Words sections, ReplyBuilder& reply) const {
+    std::string text;
+    const auto begin = [&](std::string_view section) {
+      const bool wanted = sections.empty() || std::ranges::any_of(sections, [&](auto word) {
+                            return same_word(word, section) || same_word(word, "all") ||
+                                   same_word(word, "default") || same_word(word, "everything");
+                          });
+      if (wanted) text += fmt::format("{}# {}\r\n", text.empty() ? "" : "\r\n", section);
+      return wanted;
+    };
+    if (begin("Server"))
+      text += fmt::format("redis_version:{}\r\n", script::redis_version(state_.feature_level));
+    if (begin("Memory")) {
+      text += fmt::format("maxmemory:{}\r\nmaxmemory_policy:{}\r\n", state_.settings.maxmemory,
+                          policy_name(state_.settings.policy()));
+    }
+    if (begin("Replication")) text += "role:master\r\n";
+    const bool with_keyspace = begin("Keyspace");
+    for (uint8_t db = 0; with_keyspace && db < databases; ++db) {
+      if (const uint64_t keys = state_.keyspace.size(db, state_.now_ms); keys > 0) {
+        text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, keys,
+                            state_.keyspace.expiring(db, state_.now_ms));
+      }
+    }
+    reply.bulk(text);
+  }
+
+  const StateData& state_;
+  Executor* executor_;  // nullptr: it may only read
+  uint8_t db_;
+  uint64_t chance_;
+  uint64_t counted_before_ = counted_bytes(state_);
+  std::string memory_error_;
+  uint64_t calls_ = 0;
+  int lines_ = 0;  // of redis.log
+  bool may_grow_;
+  std::optional<Undo> undo_;  // from the first change on
+  ScriptMemory memory_{state_};
+  ScriptAccesses accesses_{state_};
+  Reply reply_;
+};
+
+std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
+                          uint64_t setting) {
+  const uint64_t steps = invocation.steps_max;
+  const auto error = [](uint64_t budget, std::string_view rest) {
+    return fmt::format(
+        "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
+        "{}",
+        budget, rest);
+  };
+  if (ending == script::Ending::out_of_memory)
+    return error(invocation.bytes_max, "bytes of memory. Let it do less at a time");
+  if (steps < setting)
+    return error(steps, "steps, which was lowered after other long scripts. Send it again");
+  return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
+}
+
+}  // namespace
+
+uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
+  // What follows from the budget grows with it only up to this size, from feature level 5 on.
+  constexpr uint64_t moderate_steps = 50'000'000;
+  const uint64_t base = feature_level >= 5 ? std::min(usual, moderate_steps) : usual;
+  const uint64_t least = base / 1024;
+  if (used_ > std::max(100 * base, 2 * usual)) return least;
+  return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
+}
+
+uint64_t script_bytes_max(const StateData& state) {
+  return std::min(script::Limits::heap_bytes_max, working_bytes(state));
+}
+
+void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
+  const bool read_only_command = (x.command().flags & flag_readonly) != 0;
+  const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
+  const bool allow_oom = (flags.value_or(0) & script::flag_allow_oom) != 0;
+  if (flags && !no_writes) {
+    if (read_only_command)
+      return x.reply().error("ERR Can not execute a script with write flag using *_ro command.");
+    if (!allow_oom && is_out_of_memory(x.state()))
+      return x.reply().error(out_of_memory_error(x.state()));
+  }
+  const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
+  ScriptBudget of_read;
+  ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
+  invocation.steps_max = budget.next(setting, x.feature_level());
+  invocation.bytes_max = script_bytes_max(x.state());
+  invocation.feature_level = x.feature_level();
+  invocation.seed = x.chance().value_or(0);
+  StateHost host(x, !read_only_command && !no_writes, allow_oom);
+  const script::Outcome outcome = script::run(invocation, host);
+  const bool exceeded = outcome.ending != script::Ending::answered;
+  budget.note(outcome.steps, exceeded);
+  if (exceeded && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  host.finish_accesses(invocation.keys);
+  if (!exceeded) return x.reply().share(outcome.reply);
+  if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
+  x.reply().error(overrun_error(outcome.ending, invocation, setting));
+}
+
+}  // namespace coterie::state

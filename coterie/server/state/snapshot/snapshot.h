@@ -1,0 +1,41 @@
+// A State as a stream of bytes and back, in pieces of bounded cost. The bytes are described in
+// format/snapshot_format.h.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "coterie/base/payload.h"
+#include "coterie/base/result.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::state {
+
+// A frozen copy turned into bytes, piece by piece: next() costs about `size_bytes` whatever the
+// size of the state (one key with a large value may cost more than asked: values are cut too).
+class SnapshotSource {
+ public:
+  explicit SnapshotSource(State frozen);
+  ~SnapshotSource();
+  SnapshotSource(SnapshotSource&&) noexcept;
+  SnapshotSource& operator=(SnapshotSource&&) noexcept;
+  std::optional<Payload> next(size_t size_bytes);  // none: the end
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+// The reverse. Faces bytes from a disk or a peer.
+class SnapshotLoader {
+ public:
+  SnapshotLoader();
+  ~SnapshotLoader();
+  Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
+  Result<State> finish();                     // Fault::corrupt when incomplete
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,446 @@
+// Frames (snapshot_format.h) turned into a State. The bytes come from a disk or a peer: everything
+// is checked before it is believed, and nothing is allocated for a count alone.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "coterie/base/crc32c.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/snapshot/snapshot.h"
+
+namespace coterie::state {
+
+using snapshot::FrameKind;
+using snapshot::FrameReader;
+
+namespace {
+Error malformed(const char* what) { return {Fault::corrupt, std::string("snapshot with ") + what}; }
+}  // namespace
+
+struct SnapshotLoader::Impl {
+  StateData state;
+  std::string waiting;  // of a frame that is not complete
+  uint64_t bytes_before = 0;
+  uint32_t crc = 0;
+  bool begun = false;
+  bool ended = false;
+  std::optional<Error> failed;
+
+  // The record whose elements are coming.
+  uint8_t db = 0;
+  struct {
+    Bytes key;
+    Value value;
+    Revision revision;
+    int64_t deadline_ms = no_deadline;
+  } record;
+  uint64_t elements_missing = 0;
+  bool timed_hash = false;
+  // The session whose replies are coming.
+  SessionId session_id;
+  Session session;
+  // The client whose replies are coming.
+  OnceClient client;
+  uint64_t replies_missing = 0;
+  uint64_t last_session = 0, last_waiter = 0, once_uses = 0;
+
+  Result<void> frames(std::string_view& bytes);
+  Result<void> frame(std::string_view whole);
+  Result<void> take(FrameKind kind, FrameReader& in);
+  Result<void> take_header(FrameReader& in);
+  Result<void> take_settings(FrameReader& in);
+  Result<void> take_swaps(FrameReader& in);
+  Result<void> take_record(FrameReader& in);
+  Result<void> take_elements(FrameReader& in);
+  Result<void> take_session(FrameReader& in);
+  Result<void> take_kept_replies(FrameReader& in);
+  Result<void> take_late_reply(FrameReader& in);
+  Result<void> take_waiter(FrameReader& in);
+  Result<void> take_once_client(FrameReader& in);
+  Result<void> take_once_reply(FrameReader& in);
+  Result<void> take_once_retired(FrameReader& in);
+  Result<void> take_fence(FrameKind kind, FrameReader& in);
+  Result<void> take_creations(FrameReader& in);
+  Result<void> take_subscribers(FrameReader& in);
+  Result<void> complete_session();
+  Result<void> complete_client();
+};
+
+SnapshotLoader::SnapshotLoader() : impl_(std::make_unique<Impl>()) {}
+SnapshotLoader::~SnapshotLoader() = default;
+
+Result<void> SnapshotLoader::feed(std::string_view piece) {
+  Impl& impl = *impl_;
+  if (impl.failed) return tl::unexpected(*impl.failed);
+  Result<void> result;
+  if (impl.waiting.empty()) {
+    result = impl.frames(piece);
+    impl.waiting.assign(piece);
+  } else {
+    // Only the frame that was cut is put together; what follows it is read in place.
+    while (!piece.empty() && !impl.waiting.empty() && result) {
+      size_t wanted = snapshot::frame_size_bytes;
+      if (impl.waiting.size() >= wanted) wanted += load_le<uint32_t>(impl.waiting.data());
+      const size_t count = std::min(piece.size(), wanted - impl.waiting.size());
+      impl.waiting.append(piece.substr(0, count));
+      piece.remove_prefix(count);
+      std::string_view bytes = impl.waiting;
+      result = impl.frames(bytes);
+      if (bytes.empty()) impl.waiting.clear();
+    }
+    if (result && impl.waiting.empty()) {
+      result = impl.frames(piece);
+      impl.waiting.assign(piece);
+    }
+  }
+  if (!result) impl.failed = result.error();
+  return result;
+}
+
+// Takes all whole frames off the front.
+Result<void> SnapshotLoader::Impl::frames(std::string_view& bytes) {
+  // Many frames are summed at once, which is several times as fast.
+  const char* summed = bytes.data();
+  const auto sum_taken = [&] {
+    crc = crc32c({summed, static_cast<size_t>(bytes.data() - summed)}, crc);
+    summed = bytes.data();
+  };
+  while (bytes.size() >= snapshot::frame_size_bytes) {
+    const uint64_t size_bytes =
+        uint64_t{load_le<uint32_t>(bytes.data())} + snapshot::frame_size_bytes;
+    if (size_bytes == snapshot::frame_size_bytes || size_bytes > payload_bytes_max) {
+      return tl::unexpected(malformed("a frame of an impossible size"));
+    }
+    if (ended) return tl::unexpected(malformed("bytes after its end"));
+    if (size_bytes > bytes.size()) break;
+    if (static_cast<FrameKind>(bytes[snapshot::frame_size_bytes]) == FrameKind::end) sum_taken();
+    COTERIE_CHECK(frame(bytes.substr(0, size_bytes)));
+    bytes.remove_prefix(size_bytes);
+  }
+  sum_taken();
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
+  const auto kind = static_cast<FrameKind>(whole[snapshot::frame_size_bytes]);
+  FrameReader in(whole.substr(snapshot::frame_size_bytes + 1));
+  if (begun == (kind == FrameKind::header))
+    return tl::unexpected(malformed("its header out of place"));
+  if (elements_missing > 0 && kind != FrameKind::elements)
+    return tl::unexpected(malformed("a key cut short"));
+  if (replies_missing > 0 && kind != FrameKind::once_reply)
+    return tl::unexpected(malformed("a ONCE client cut short"));
+  const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
+  if (session_id && !of_session) COTERIE_CHECK(complete_session());
+  COTERIE_CHECK(take(kind, in));
+  if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
+  bytes_before += whole.size();
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
+  switch (kind) {
+    case FrameKind::header:
+      return take_header(in);
+    case FrameKind::settings:
+      return take_settings(in);
+    case FrameKind::swaps:
+      return take_swaps(in);
+    case FrameKind::record:
+    case FrameKind::timed_hash:
+      timed_hash = kind == FrameKind::timed_hash;
+      return take_record(in);
+    case FrameKind::elements:
+      return take_elements(in);
+    case FrameKind::session:
+      return take_session(in);
+    case FrameKind::kept_reply:
+      return take_kept_replies(in);
+    case FrameKind::late_reply:
+      return take_late_reply(in);
+    case FrameKind::waiter:
+      return take_waiter(in);
+    case FrameKind::once_client:
+      return take_once_client(in);
+    case FrameKind::once_reply:
+      return take_once_reply(in);
+    case FrameKind::once_retired:
+      return take_once_retired(in);
+    case FrameKind::fence:
+    case FrameKind::fence_bucket:
+    case FrameKind::fence_family:
+      return take_fence(kind, in);
+    case FrameKind::script:
+      if (state.feature_level >= 4 && state.scripts.read(in)) return {};
+      return tl::unexpected(malformed("an impossible script"));
+    case FrameKind::library:
+      if (state.feature_level >= 4 && state.libraries.read(in)) return {};
+      return tl::unexpected(malformed("an impossible library"));
+    case FrameKind::creations:
+      return take_creations(in);
+    case FrameKind::subscribers:
+      return take_subscribers(in);
+    case FrameKind::end:
+      if (in.get<uint64_t>() != bytes_before || in.get<uint32_t>() != crc) {
+        return tl::unexpected(malformed("a wrong checksum"));
+      }
+      ended = true;
+      return {};
+  }
+  return tl::unexpected(malformed("a frame of a kind this version does not know"));
+}
+
+Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
+  const auto version = in.get<uint32_t>();
+  if (version == 0 || version > snapshot::format_version) {
+    return fail(Fault::invalid, "snapshot of a format this version does not know");
+  }
+  state.applied = Index(in.get<uint64_t>());
+  state.applied_term = Term(in.get<uint64_t>());
+  state.now_ms = in.get<int64_t>();
+  state.revision = Revision(in.get<uint64_t>());
+  last_session = in.get<uint64_t>();
+  last_waiter = in.get<uint64_t>();
+  once_uses = in.get<uint64_t>();
+  state.once.restore_uses(once_uses);
+  if (version > 1) {
+    state.feature_level = in.get<uint16_t>();
+    state.settings.raise_to(state.feature_level);
+    state.creations.begin(Revision(in.get<uint64_t>()));
+    if (state.feature_level > feature_level_known) {
+      return fail(Fault::invalid,
+                  "snapshot of feature level " + std::to_string(state.feature_level) +
+                      ", written by a newer version: install that version here too");
+    }
+    if (in.ok() && version != snapshot::format_version_of(state.feature_level))
+      return tl::unexpected(malformed("a level that has another format"));
+  }
+  begun = true;
+  if (state.now_ms < 0) return tl::unexpected(malformed("a time before 1970"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
+  if (state.feature_level < 4 || state.settings != state.settings.defaults())
+    return tl::unexpected(malformed("settings out of place"));
+  COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes(), state.feature_level));
+  state.settings = std::move(settings);
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
+  if (state.feature_level < 4 || state.creations.last_swap())
+    return tl::unexpected(malformed("swaps out of place"));
+  for (uint8_t each = 0; each < databases; ++each)
+    state.creations.note_swap(each, Revision(in.get<uint64_t>()));
+  if (state.creations.last_swap() > state.revision)
+    return tl::unexpected(malformed("a swap above the revision of the state"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
+  db = in.get<uint8_t>();
+  const auto type = in.get<uint8_t>();
+  record.revision = Revision(in.get<uint64_t>());
+  record.deadline_ms = in.get<int64_t>();
+  elements_missing = in.get<uint64_t>();
+  record.key = Bytes(in.get_bytes());
+  const bool known = type >= 1 && type <= (state.feature_level >= 5 ? value_classes : value_types);
+  if (!in.ok() || db >= databases || !known || elements_missing == 0) {
+    return tl::unexpected(malformed("a malformed key"));
+  }
+  record.value = Value(static_cast<ValueType>(type));
+  if (record.value.is(ValueType::string) && elements_missing != 1)
+    return tl::unexpected(malformed("a malformed key"));
+  if (record.value.is(ValueType::stream) && state.feature_level < 4)
+    return tl::unexpected(malformed("a stream where there can be none"));
+  if (timed_hash && (!record.value.is(ValueType::hash) || state.feature_level < 4))
+    return tl::unexpected(malformed("deadlines of fields where there can be none"));
+  return take_elements(in);
+}
+
+Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
+  if (elements_missing == 0) return tl::unexpected(malformed("elements of no key"));
+  for (; elements_missing > 0 && in.ok() && !in.at_end(); --elements_missing) {
+    if (!(timed_hash ? record.value.hash().read_element(in, true) : record.value.read_element(in)))
+      return tl::unexpected(malformed("an element that is malformed or there twice"));
+  }
+  if (!in.ok() || elements_missing > 0) return {};
+  const uint64_t records_before = state.keyspace.records(db);
+  const Record* stored = nullptr;
+  state.keyspace.put(db, KeyPlace(record.key.view()), std::exchange(record.value, Value()),
+                     record.revision, record.deadline_ms, &stored);
+  stored->usage.set(state.now_ms);
+  if (state.keyspace.records(db) == records_before)
+    return tl::unexpected(malformed("a key that is there twice"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_session(FrameReader& in) {
+  session = Session{};
+  session_id = SessionId(in.get<uint64_t>());
+  session.node = NodeId(in.get<uint64_t>());
+  session.replica.high = in.get<uint64_t>();
+  session.replica.low = in.get<uint64_t>();
+  session.nonce = in.get<uint64_t>();
+  session.last_applied = in.get<uint64_t>();
+  session.acknowledged = in.get<uint64_t>();
+  session.heard_ms = in.get<int64_t>();
+  if (!session_id || session.acknowledged > session.last_applied || session.heard_ms < 0 ||
+      state.sessions.all().size() >= Limits::sessions_max) {
+    return tl::unexpected(malformed("a malformed session"));
+  }
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_kept_replies(FrameReader& in) {
+  if (!session_id) return tl::unexpected(malformed("a reply of no session"));
+  while (in.ok() && !in.at_end()) {
+    Reply reply = Payload::copy_of(in.get_bytes());
+    session.kept_bytes += reply.size();
+    session.kept.push_back(std::move(reply));
+  }
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_late_reply(FrameReader& in) {
+  LateReply late;
+  late.number = in.get<uint64_t>();
+  late.given_after = in.get<uint64_t>();
+  late.reply = Payload::copy_of(in.get_bytes());
+  session.kept_bytes += late.reply.size();
+  const bool fits = session_id && late.number <= session.last_applied &&
+                    late.given_after <= session.last_applied && !late.reply.empty();
+  if (!fits || !session.late.insert(std::move(late)).second)
+    return tl::unexpected(malformed("a malformed late reply"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::complete_session() {
+  if (session.kept.size() != session.last_applied - session.acknowledged) {
+    return tl::unexpected(malformed("a session cut short"));
+  }
+  if (!state.sessions.restore(std::exchange(session_id, SessionId{}),
+                              std::exchange(session, Session{}))) {
+    return tl::unexpected(malformed("sessions out of order"));
+  }
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
+  Waiter waiter;
+  waiter.id = in.get<uint64_t>();
+  waiter.session = SessionId(in.get<uint64_t>());
+  waiter.number = in.get<uint64_t>();
+  waiter.deadline_ms = in.get<int64_t>();
+  const auto keys = in.get<uint32_t>();
+  for (uint32_t i = 0; i < keys && in.ok(); ++i) waiter.keys.emplace_back(in.get_bytes());
+  waiter.command = Payload::copy_of(in.get_bytes());
+  if (!in.ok()) return {};
+  const Session* of = state.sessions.find(waiter.session);
+  const auto command = CommandView::check(waiter.command.view());
+  const CommandDefinition* definition = command ? command_by_number(command->command()) : nullptr;
+  if (of == nullptr || waiter.number > of->last_applied || definition == nullptr ||
+      definition->kind != CommandClass::blocking ||
+      command->size_bytes() != waiter.command.size() ||
+      !arity_fits(*definition, size_t{command->argc()} + 1)) {
+    return tl::unexpected(malformed("a malformed waiting request"));
+  }
+  const bool answered = of->reply(waiter.number).has_value();
+  const bool repeated =
+      !std::is_sorted(waiter.keys.begin(), waiter.keys.end(),
+                      [](const Bytes& a, const Bytes& b) { return a.view() <= b.view(); });
+  waiter.db = command->db();
+  if (answered || repeated || !state.waiters.restore(std::move(waiter))) {
+    return tl::unexpected(malformed("a waiting request out of order"));
+  }
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_once_client(FrameReader& in) {
+  client = OnceClient{};
+  client.name = Bytes(in.get_bytes());
+  client.expired_below = in.get<uint64_t>();
+  client.used_ms = in.get<int64_t>();
+  client.use = in.get<uint64_t>();
+  replies_missing = in.get<uint64_t>();
+  if (replies_missing > Limits::once_replies_max)
+    return tl::unexpected(malformed("a malformed ONCE client"));
+  return replies_missing == 0 ? complete_client() : Result<void>{};
+}
+
+Result<void> SnapshotLoader::Impl::take_once_reply(FrameReader& in) {
+  if (replies_missing == 0) return tl::unexpected(malformed("a reply of no ONCE client"));
+  const auto number = in.get<uint64_t>();
+  Reply reply = Payload::copy_of(in.get_bytes());
+  if (number > INT64_MAX || !client.kept.insert({number, std::move(reply)}).second) {
+    return tl::unexpected(malformed("a malformed ONCE reply"));
+  }
+  return --replies_missing == 0 ? complete_client() : Result<void>{};
+}
+
+Result<void> SnapshotLoader::Impl::complete_client() {
+  if (!state.once.restore(std::exchange(client, OnceClient{}))) {
+    return tl::unexpected(malformed("contradicting ONCE clients"));
+  }
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
+  if (state.feature_level >= 5 && state.once.restore_retired(in)) return {};
+  return tl::unexpected(malformed("malformed retired ONCE clients"));
+}
+
+Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
+  bool good = false;
+  if (kind == FrameKind::fence) {
+    good = state.fences.read_named(in);
+  } else if (state.feature_level >= 5) {
+    good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
+                                           : state.fences.read_family(in);
+  }
+  if (!good) return tl::unexpected(malformed("a malformed FENCE resource"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
+  CreationBucket bucket;
+  bucket.number = in.get<uint32_t>();
+  bucket.forgotten = Revision(in.get<uint64_t>());
+  while (in.ok() && !in.at_end() && bucket.named < CreationBucket::named_max) {
+    Creation& creation = bucket.creations[bucket.named++];
+    creation.hash = in.get<uint64_t>();
+    creation.revision = Revision(in.get<uint64_t>());
+  }
+  if (state.feature_level < 2 || !state.creations.restore(bucket))
+    return tl::unexpected(malformed("malformed creations"));
+  return {};
+}
+
+Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
+  const SessionId of(in.get<uint64_t>());
+  if (state.feature_level < 5 || state.sessions.find(of) == nullptr ||
+      !state.subscribers.read(of, in))
+    return tl::unexpected(malformed("malformed counts of subscribers"));
+  return {};
+}
+
+Result<State> SnapshotLoader::finish() {
+  if (impl_->failed) return tl::unexpected(*impl_->failed);
+  if (!impl_->ended || !impl_->waiting.empty())
+    return fail(Fault::corrupt, "snapshot that ends too early");
+  if (impl_->state.sessions.last_id().value > impl_->last_session ||
+      impl_->state.waiters.last_id() > impl_->last_waiter) {
+    return fail(Fault::corrupt, "snapshot whose counters are below what they count");
+  }
+  impl_->state.sessions.restore_last_id(SessionId(impl_->last_session));
+  impl_->state.waiters.restore_last_id(impl_->last_waiter);
+  State state(std::move(impl_->state));
+  impl_ = std::make_unique<Impl>();
+  return state;
+}
+
+}  // namespace coterie::state

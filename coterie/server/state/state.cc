@@ -1,0 +1,159 @@
+// See state.h. Applying is in apply.cc, snapshots in snapshot/.
+#include "coterie/server/state/state.h"
+
+#include <algorithm>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/executor.h"
+
+namespace coterie::state {
+
+// Out of the sight of its users, where the compiler would turn the copy into a clearing.
+constinit const Execution::Context blank_context = {};
+
+State::State() : impl_(std::make_unique<StateData>()) {}
+State::State(StateData data) : impl_(std::make_unique<StateData>(std::move(data))) {}
+State::State(const State& other) : impl_(std::make_unique<StateData>(*other.impl_)) {}
+State& State::operator=(const State& other) {
+  if (this != &other) impl_ = std::make_unique<StateData>(*other.impl_);
+  return *this;
+}
+State::State(State&&) noexcept = default;
+State& State::operator=(State&&) noexcept = default;
+State::~State() = default;
+
+Reply State::read(const CommandDefinition& definition, uint8_t db,
+                  std::span<const std::string_view> args, uint64_t chance) const {
+  ReplyBuilder reply(0);  // its first element tells the size
+  {
+    const Observation observation(impl_->observer, definition, db, args, reply);
+    run_read(*impl_, chance, definition, db, args, reply);
+  }
+  return reply.take();
+}
+
+// Only a first argument is looked at: that is the key of nearly all commands.
+void State::prefetch(std::span<const CommandView> commands) const {
+  COTERIE_ASSERT(commands.size() <= prefetch_commands_max);
+  if (commands.size() < 2) return;
+  const CommandTable& table = command_table();
+  const uint8_t db = commands.front().db();
+  std::string_view keys[prefetch_commands_max];
+  size_t count = 0;
+  for (const CommandView& command : commands) {
+    const CommandDefinition* definition = table.by_number(command.command());
+    if (definition == nullptr || definition->keys.empty() || command.argc() == 0) continue;
+    if (command.db() == db && definition->keys.front().begin == definition->name_words)
+      keys[count++] = command.arg(0);
+  }
+  impl_->keyspace.prefetch(db, {keys, count});
+}
+
+const StateData& State::data() const { return *impl_; }
+
+void State::report_to(Activity* activity) { impl_->activity = activity; }
+const ClusterSettings& State::settings() const { return impl_->settings; }
+const SubscriberCounts& State::subscriber_counts() const { return impl_->subscribers; }
+
+void State::observe_by(Observer* observer) { impl_->observer = observer; }
+Observer* State::observer() const { return impl_->observer; }
+
+Index State::applied() const { return impl_->applied; }
+Term State::applied_term() const { return impl_->applied_term; }
+int64_t State::now_ms() const { return impl_->now_ms; }
+Revision State::revision() const { return impl_->revision; }
+uint16_t State::feature_level() const { return impl_->feature_level; }
+
+int64_t State::next_deadline_ms() const {
+  return std::min({impl_->keyspace.next_deadline_ms(), impl_->waiters.next_deadline_ms(),
+                   impl_->sessions.next_deadline_ms(impl_->now_ms)});
+}
+
+uint64_t State::keys() const {
+  uint64_t sum = 0;
+  for (uint8_t db = 0; db < databases; ++db) sum += keys_in(db);
+  return sum;
+}
+uint64_t State::keys_in(uint8_t db) const { return impl_->keyspace.size(db, impl_->now_ms); }
+uint64_t State::expiring_in(uint8_t db) const {
+  return impl_->keyspace.expiring(db, impl_->now_ms);
+}
+uint64_t State::memory_bytes() const { return impl_->keyspace.memory_bytes(); }
+
+State::SlotKeys State::keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const {
+  SlotKeys keys{data().keyspace.slot_size(db, slot), {}};
+  data().keyspace.visit_slot(db, slot, 0, [&](const Record& record) {
+    if (keys.first.size() == most) return false;
+    keys.first.push_back(record.key());
+    return true;
+  });
+  return keys;
+}
+
+std::optional<SessionView> State::session(SessionId id) const {
+  const Session* session = impl_->sessions.find(id);
+  if (session == nullptr) return std::nullopt;
+  return SessionView{session->node,
+                     session->replica,
+                     session->last_applied,
+                     session->acknowledged,
+                     session->heard_ms,
+                     session->kept_bytes,
+                     session->kept_bytes > session_window_bytes(*impl_)};
+}
+
+std::vector<SessionId> State::sessions_of(NodeId node) const {
+  std::vector<SessionId> ids;
+  for (const auto& [id, session] : impl_->sessions.all()) {
+    if (session.node == node) ids.push_back(id);
+  }
+  return ids;
+}
+
+std::optional<Reply> State::kept_reply(SessionId id, uint64_t number) const {
+  const Session* session = impl_->sessions.find(id);
+  return session == nullptr ? std::nullopt : session->reply(number);
+}
+
+bool State::waiting(SessionId id, uint64_t number) const {
+  return impl_->waiters.of_request(id, number).has_value();
+}
+
+std::vector<SessionId> State::silent_sessions(int64_t now_ms) const {
+  return impl_->sessions.silent(now_ms);
+}
+
+uint64_t State::digest() const {
+  Digest digest;
+  digest.add(impl_->applied.value);
+  digest.add(impl_->applied_term.value);
+  digest.add(static_cast<uint64_t>(impl_->now_ms));
+  digest.add(impl_->revision.value);
+  digest.add(impl_->keyspace.digest());
+  impl_->sessions.add_to(digest);
+  impl_->waiters.add_to(digest);
+  impl_->once.add_to(digest);
+  impl_->fences.add_to(digest);
+  impl_->subscribers.add_to(digest);
+  if (impl_->scripts.size() + impl_->libraries.size() > 0) {
+    digest.add(impl_->scripts.digest());
+    digest.add(impl_->libraries.digest());
+  }
+  if (const std::string settings = impl_->settings.encode(); !settings.empty())
+    digest.add(settings);
+  if (impl_->feature_level >= 2) {
+    digest.add(impl_->feature_level);
+    impl_->creations.add_to(digest);
+  }
+  return digest.value();
+}
+
+uint64_t State::slot_digest(uint16_t slot) const {
+  return impl_->keyspace.slot_digest(slot % slots);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,123 @@
+// The replicated state machine: the same entries in the same order give the same state and the same
+// replies, on every node, with every compiler. It reads an entry and itself, nothing else: no
+// clock, flag, locale or random source. Time is the stamp of the entry that is applied.
+//
+// The keyspace is an array of 16384 hash slots (Redis Cluster's CRC16 of the key or its {tag}),
+// each a small table behind a reference; a write to a slot that a copy still shares copies that
+// slot first. So a copy is cheap: snapshots without fork, frozen views for KEYS and SCAN.
+//
+// Copying a State costs the references, not the data. All copies belong to one thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "coterie/base/entry.h"
+#include "coterie/base/ids.h"
+#include "coterie/base/payload.h"
+#include "coterie/base/reply.h"
+#include "coterie/base/result.h"
+#include "coterie/server/state/data/effects.h"
+#include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/format/slot.h"
+
+namespace coterie::state {
+
+class Activity;
+class Observer;
+class SubscriberCounts;
+struct ClusterSettings;
+struct StateData;
+
+// Of a session, for its node: after a snapshot or a restart.
+struct SessionView {
+  NodeId node;
+  ReplicaId replica;
+  uint64_t last_applied = 0;  // highest request number applied
+  // Every number up to it was applied, and its reply received or known to be waited for
+  uint64_t acknowledged = 0;
+  int64_t heard_ms = 0;  // log time of its last block
+  uint64_t kept_bytes = 0;
+  bool replies_full = false;  // so much is kept that nothing is applied until it is acknowledged
+};
+
+class State {
+ public:
+  State();
+  explicit State(StateData data);
+  State(const State&);
+  State& operator=(const State&);
+  State(State&&) noexcept;
+  State& operator=(State&&) noexcept;
+  ~State();
+
+  // Applies the next entry. REQUIRES: entry.index == applied() + 1 (the first one may be any after
+  // a snapshot's index). Entries of other kinds than commands advance index and time only. Effects
+  // are appended.
+  void apply(const Entry& entry, ApplyEffects& out);
+
+  // Serves a command of class read from this state. `args` without the name. `chance`: any number,
+  // for a command that picks at random.
+  Reply read(const CommandDefinition& definition, uint8_t db,
+             std::span<const std::string_view> args, uint64_t chance = 0) const;
+  // A hint that these commands are executed next: the cache misses of their keys then overlap.
+  // REQUIRES: at most prefetch_commands_max
+  static constexpr size_t prefetch_commands_max = 16;
+  void prefetch(std::span<const CommandView> commands) const;
+
+  // From now on this state and its copies note there what is done to keys. nullptr: nowhere.
+  void report_to(Activity* activity);
+  // Likewise, which commands are executed (observer.h).
+  void observe_by(Observer* observer);
+  Observer* observer() const;
+  const ClusterSettings& settings() const;
+  const SubscriberCounts& subscriber_counts() const;
+
+  Index applied() const;
+  Term applied_term() const;
+  int64_t now_ms() const;          // log time: the stamp of the newest applied entry
+  Revision revision() const;       // counts changing commands
+  uint16_t feature_level() const;  // the highest of any entry applied; 1 at least
+  int64_t next_deadline_ms()
+      const;  // when something falls due: a key, a waiter, a session; INT64_MAX: nothing
+  uint64_t keys() const;  // of all databases, the expired not yet removed excluded where known
+  uint64_t keys_in(uint8_t db) const;
+  uint64_t expiring_in(uint8_t db) const;  // of keys_in() those that have a time to live
+  uint64_t memory_bytes() const;           // estimate of what keys and values take
+
+  // With the expired that are not removed yet. The views hold until the state changes.
+  struct SlotKeys {
+    uint64_t count = 0;
+    std::vector<std::string_view> first;  // `most` of them at most
+  };
+  SlotKeys keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const;
+
+  std::optional<SessionView> session(SessionId id) const;
+  std::vector<SessionId> sessions_of(NodeId node) const;
+  // None: not applied, dropped, or waiting
+  std::optional<Reply> kept_reply(SessionId id, uint64_t number) const;
+  // For session_silence_ms_max or more: to be closed
+  std::vector<SessionId> silent_sessions(int64_t now_ms) const;
+  // Applied, and its reply is still to come (BLPOP in its line). The reply of a request that has
+  // waited is kept until a cancel_request names it, or a number is acknowledged that was applied
+  // after the reply was given: acknowledgements that passed its number while it waited do not drop
+  // it.
+  bool waiting(SessionId id, uint64_t number) const;
+
+  uint64_t digest()
+      const;  // equal states, equal digests; costs what has changed since it was last asked
+  uint64_t slot_digest(uint16_t slot) const;
+
+  const StateData& data() const;  // for the functions of data/
+
+ private:
+  std::unique_ptr<StateData> impl_;
+};
+
+}  // namespace coterie::state

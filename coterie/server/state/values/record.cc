@@ -1,0 +1,121 @@
+// See record.h.
+#include "coterie/server/state/values/record.h"
+
+#include <cstdlib>
+#include <new>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
+#include "coterie/base/out_of_memory.h"
+#include "coterie/server/state/containers/size_class.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr size_t header_bytes = sizeof(Record) - Value::own_room_bytes;
+static_assert(header_bytes == 24);
+
+size_t bytes_besides_room(std::string_view key, int64_t deadline_ms) {
+  return header_bytes + key.size() + (deadline_ms == no_deadline ? 0 : sizeof deadline_ms);
+}
+
+// What is needed, and the rest of the size class.
+size_t room_for(size_t needed, size_t others) {
+  const size_t whole = size_class(std::max(others + needed, sizeof(Record)));
+  return std::min(whole - others, Record::embedded_bytes_max);
+}
+
+size_t room_for(std::string_view string, size_t others) {
+  const size_t embedded = string.size() <= Record::embedded_bytes_max ? string.size() : 0;
+  return room_for(std::max(embedded, sizeof(StringValue)), others);
+}
+
+size_t room_for(const Value& value, size_t others) {
+  return value.is(ValueType::string) ? room_for(value.string(), others)
+                                     : room_for(Value::class_bytes(value.type()), others);
+}
+
+bool is_shared(uint32_t references) {
+  return references > 1 && !COTERIE_MUTANT("shared-record-overwritten");
+}
+
+}  // namespace
+
+Record::Record(std::string_view key, size_t room_bytes, int64_t deadline_ms) {
+  static_assert(embedded_bytes_max < 1u << Value::size_bits);
+  COTERIE_ASSERT(key.size() <= UINT32_MAX);
+  value.room_bytes_ = static_cast<uint32_t>(room_bytes);
+  value.has_deadline_ = deadline_ms != no_deadline;
+  value.key_bytes_ = static_cast<uint32_t>(key.size());
+  std::ranges::copy(key, value.room() + room_bytes);
+  write_deadline(deadline_ms);
+}
+
+void Record::write_deadline(int64_t ms) {
+  if (value.has_deadline_) std::memcpy(value.room() + room_bytes() + key().size(), &ms, sizeof ms);
+}
+
+bool Record::fits_value() const {
+  return room_bytes() == room_for(value, bytes_besides_room(key(), deadline_ms()));
+}
+
+Record* SharedRecord::allocate(std::string_view key, size_t room_bytes, int64_t deadline_ms,
+                               const Record* old) {
+  void* memory = allocate_or_stop(bytes_besides_room(key, deadline_ms) + room_bytes);
+  auto* record = new (memory) Record(key, room_bytes, deadline_ms);
+  if (old != nullptr) {
+    record->revision = old->revision;
+    record->usage = old->usage;
+  }
+  return record;
+}
+
+Record* SharedRecord::copy_of(const Record& record, int64_t deadline_ms) {
+  const size_t room_bytes = room_for(record.value, bytes_besides_room(record.key(), deadline_ms));
+  Record* copy = allocate(record.key(), room_bytes, deadline_ms, &record);
+  copy->value = record.value;
+  return copy;
+}
+
+void SharedRecord::destroy(Record* record) {
+  record->~Record();
+  std::free(record);
+}
+
+Record& SharedRecord::reallocate() {
+  release(std::exchange(record_, copy_of(*record_, record_->deadline_ms())));
+  return *record_;
+}
+
+Record& SharedRecord::set_deadline(int64_t deadline_ms) {
+  if (record_->references_ == 1 && record_->has_place_for(deadline_ms)) {
+    record_->write_deadline(deadline_ms);
+  } else {
+    release(std::exchange(record_, copy_of(*record_, deadline_ms)));
+  }
+  return *record_;
+}
+
+template <class Content>
+Record& SharedRecord::assign_content(std::string_view key, Content&& content, int64_t deadline_ms) {
+  const size_t room_bytes = room_for(content, bytes_besides_room(key, deadline_ms));
+  Record* old = nullptr;  // released last: the content may lie in it
+  if (record_ == nullptr || is_shared(record_->references_) ||
+      record_->room_bytes() != room_bytes || !record_->has_place_for(deadline_ms))
+    old = std::exchange(record_, allocate(key, room_bytes, deadline_ms, record_));
+  record_->value = std::forward<Content>(content);
+  record_->write_deadline(deadline_ms);
+  release(old);
+  return *record_;
+}
+
+Record& SharedRecord::assign(std::string_view key, std::string_view string, int64_t deadline_ms) {
+  return assign_content(key, string, deadline_ms);
+}
+
+Record& SharedRecord::assign(std::string_view key, Value&& value, int64_t deadline_ms) {
+  return assign_content(key, std::move(value), deadline_ms);
+}
+
+}  // namespace coterie::state

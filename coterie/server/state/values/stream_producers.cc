@@ -1,0 +1,120 @@
+// See stream_producers.h.
+#include "coterie/server/state/values/stream_producers.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace coterie::state {
+
+uint64_t StreamProducers::MessageTraits::digest(const Message& message) {
+  Digest digest;
+  digest.add(static_cast<uint64_t>(message.arrival.ms));
+  digest.add(message.arrival.order);
+  digest.add(message.producer.view());
+  digest.add(message.name.view());
+  message.entry.add_to(digest);
+  return digest.value();
+}
+
+void StreamProducers::set_retention(const Retention& retention) {
+  if (std::exchange(retention_, retention) == retention) return;
+  messages_.clear();
+  producers_.clear();
+  names_bytes_ = 0;
+}
+
+int64_t StreamProducers::kept_from_ms(int64_t now_ms) const {
+  return std::max<int64_t>(now_ms - int64_t{retention_.duration_s} * 1000, 0);
+}
+
+std::optional<StreamId> StreamProducers::find(std::string_view producer, std::string_view name,
+                                              int64_t now_ms) const {
+  const Producer* of = producers_.find(producer);
+  const Sent* sent = of == nullptr ? nullptr : of->sent.find(name);
+  if (sent == nullptr || sent->arrival.ms < kept_from_ms(now_ms)) return std::nullopt;
+  return messages_.find(sent->arrival)->entry;
+}
+
+bool StreamProducers::has_room(std::string_view producer, std::string_view name) const {
+  const Producer* of = producers_.find(producer);
+  return of == nullptr || (of->sent.size() < retention_.messages && of->sent.find(name) == nullptr);
+}
+
+void StreamProducers::remember(std::string_view producer, std::string_view name, StreamId entry,
+                               int64_t now_ms) {
+  // If the name is still there it has expired, and so have all before it.
+  while (!has_room(producer, name)) forget_oldest_of(producer);
+  Arrival arrival{now_ms, 0};
+  if (!messages_.empty()) {
+    const Arrival newest = messages_.at(messages_.size() - 1)->arrival;
+    arrival = std::max(arrival, {newest.ms, newest.order + 1});
+  }
+  insert({arrival, Bytes(producer), Bytes(name), entry});
+  ++added;
+}
+
+bool StreamProducers::restore(Message message) {
+  if (!in_use() || message.arrival.ms < 0 || message.arrival.order > INT64_MAX ||
+      messages_.rank_of(message.arrival) < messages_.size() ||
+      !has_room(message.producer.view(), message.name.view())) {
+    return false;
+  }
+  insert(std::move(message));
+  return true;
+}
+
+void StreamProducers::insert(Message message) {
+  const auto [producer, is_new] = producers_.insert({message.producer, {}, {}});
+  producer->sent.insert({message.name, message.arrival});
+  producer->arrivals.push_back(message.arrival);
+  message.producer = producer->name;  // one copy for all of its messages
+  names_bytes_ += message.name.size() + (is_new ? producer->name.size() : 0);
+  messages_.insert(std::move(message));
+}
+
+void StreamProducers::forget_oldest_of(std::string_view producer) {
+  Producer& of = *producers_.find_for_write(producer);
+  const Message gone = messages_.erase_at(messages_.rank_of(of.arrivals.erase_at(0)));
+  of.sent.erase(gone.name.view());
+  names_bytes_ -= gone.name.size();
+  if (!of.arrivals.empty()) return;
+  names_bytes_ -= gone.producer.size();
+  producers_.erase(gone.producer.view());
+}
+
+void StreamProducers::forget_expired(int64_t now_ms) {
+  constexpr int at_once_max = 16;
+  for (int i = 0; i < at_once_max && !messages_.empty(); ++i) {
+    const Message& oldest = *messages_.at(0);
+    if (oldest.arrival.ms >= kept_from_ms(now_ms)) return;
+    forget_oldest_of(oldest.producer.view());
+  }
+}
+
+uint64_t StreamProducers::count_messages(int64_t now_ms) const {
+  return messages_.size() - messages_.rank_of(Arrival{kept_from_ms(now_ms), 0});
+}
+
+uint64_t StreamProducers::count_producers(int64_t now_ms) const {
+  uint64_t count = 0;
+  producers_.visit(0, [&](const Producer& producer) {
+    if (producer.arrivals.at(producer.arrivals.size() - 1)->ms >= kept_from_ms(now_ms)) ++count;
+    return true;
+  });
+  return count;
+}
+
+uint64_t StreamProducers::content_bytes() const {
+  constexpr uint64_t producer_allowance = 40, message_allowance = 128;
+  return names_bytes_ + producers_.size() * producer_allowance +
+         messages_.size() * message_allowance;
+}
+
+void StreamProducers::add_to(Digest& digest) const {
+  digest.add(uint64_t{retention_.duration_s} << 32 | retention_.messages);
+  digest.add(added);
+  digest.add(duplicates);
+  digest.add(messages_.digest());
+}
+
+}  // namespace coterie::state

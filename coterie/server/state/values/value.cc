@@ -1,0 +1,150 @@
+// See value.h. Lists and sets are carried out with their commands (commands_*.cc).
+#include "coterie/server/state/values/value.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <memory>
+
+#include "coterie/base/assert.h"
+
+namespace coterie::state {
+
+namespace {
+
+template <size_t... index>
+constexpr std::array<std::string_view, sizeof...(index)> names_of(std::index_sequence<index...>) {
+  return {std::variant_alternative_t<index, ValueContent>::type_name...};
+}
+
+// Calls call(std::type_identity<Content>) with the class of a type.
+template <size_t index = 0, class Call>
+auto with_class_of(ValueType type, const Call& call) {
+  if constexpr (index + 1 < value_classes) {
+    if (static_cast<size_t>(type) != index + 1) return with_class_of<index + 1>(type, call);
+  }
+  return call(std::type_identity<std::variant_alternative_t<index, ValueContent>>());
+}
+
+// Calls call(content). REQUIRES: the value is no embedded string
+template <class MaybeConstValue, class Call>
+auto with_content(MaybeConstValue& value, const Call& call) {
+  return with_class_of(value.type(), [&](auto named) {
+    return call(value.template as<typename decltype(named)::type>());
+  });
+}
+
+constexpr std::make_index_sequence<value_classes> every_type;
+
+}  // namespace
+
+std::string_view type_name(ValueType type) {
+  static constexpr auto names = names_of(every_type);
+  return names.at(static_cast<size_t>(type) - 1);
+}
+
+Value::Value(ValueType type) {
+  if (type == ValueType::string) return;
+  with_class_of(type, [this](auto named) { this->emplace(typename decltype(named)::type()); });
+}
+
+size_t Value::class_bytes(ValueType type) {
+  return with_class_of(type, [](auto named) { return sizeof(typename decltype(named)::type); });
+}
+
+void Value::clear() {
+  if (!embedded_) with_content(*this, [](auto& content) { std::destroy_at(&content); });
+  type_ = number_of<StringValue>();
+  embedded_ = true;
+  embedded_bytes_ = 0;
+}
+
+bool Value::copies_bytes_of(const Value& other) const {
+  return other.embedded_ || (other.is(ValueType::string) && other.string().size() <= room_bytes_);
+}
+
+Value& Value::operator=(const Value& other) {
+  if (this == &other) return *this;
+  if (copies_bytes_of(other)) return *this = other.string();
+  clear();
+  with_content(other, [this](const auto& content) { this->emplace(content); });
+  return *this;
+}
+
+Value& Value::operator=(Value&& other) noexcept {
+  if (this == &other) return *this;
+  if (copies_bytes_of(other)) return *this = other.string();
+  clear();
+  with_content(other, [this](auto& content) { this->emplace(std::move(content)); });
+  return *this;
+}
+
+// REQUIRES: embedded_, and there is room
+void Value::embed(std::string_view string) {
+  if (!string.empty()) std::memmove(room(), string.data(), string.size());
+  embedded_bytes_ = static_cast<uint32_t>(string.size());
+}
+
+Value& Value::operator=(std::string_view string) {
+  const bool has_room = string.size() <= room_bytes_;
+  if (embedded_ && has_room) {
+    embed(string);
+  } else if (!embedded_ && !has_room && is(ValueType::string)) {
+    as<StringValue>().assign(string);
+  } else {
+    StringValue copy(string);  // it may lie in what is cleared
+    clear();
+    has_room ? embed(copy.view()) : emplace(std::move(copy));
+  }
+  return *this;
+}
+
+void Value::append_to_string(std::string_view more) {
+  if (!embedded_) return as<StringValue>().append(more);
+  if (embedded_bytes_ + more.size() <= room_bytes_) {
+    std::ranges::copy(more, room() + embedded_bytes_);
+    embedded_bytes_ += static_cast<uint32_t>(more.size());
+    return;
+  }
+  StringValue longer(string());
+  longer.append(more);
+  emplace(std::move(longer));
+}
+
+void Value::wrong_type() {
+  COTERIE_ASSERT(!"a value used as one of another type");
+  __builtin_unreachable();
+}
+
+uint64_t Value::elements() const {
+  if (embedded_) return 1;
+  return with_content(*this, [](const auto& content) { return content.elements(); });
+}
+
+uint64_t Value::content_bytes() const {
+  if (embedded_) return StringValue::content_bytes_of(string());
+  return with_content(*this, [](const auto& content) { return content.content_bytes(); });
+}
+
+uint64_t Value::digest() const {
+  if (embedded_) return StringValue::digest_of(string());
+  return with_content(*this, [](const auto& content) { return content.digest(); }) + type_ - 1;
+}
+
+uint64_t Value::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
+  if (!embedded_)
+    return with_content(*this,
+                        [&](const auto& content) { return content.write_elements(first, out); });
+  if (!out.has_room()) return 0;
+  out.put(string());
+  return 1;
+}
+
+bool Value::read_element(snapshot::FrameReader& in) {
+  if (!embedded_)
+    return with_content(*this, [&](auto& content) { return content.read_element(in); });
+  *this = in.get_bytes();
+  return true;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,139 @@
+// A Value is what a key holds: a string, a list, a hash, a set, a sorted set or a stream. Copies share their content,
+// except for a string that is embedded: it lies in the room of the Value. That is 16 bytes, except at
+// the end of a record (record.h).
+//
+// A type of value is a class in a header of its own, and a row below. The class takes 16 bytes at most, and has
+//   type_name                        as TYPE answers it
+//   elements()                       0: the key that holds it does not exist; 1 for a string
+//   content_bytes()                  with an allowance for each element, for the estimate of memory
+//   digest()                         of the content, the same on every replica
+//   write_elements(first, writer)    into a snapshot, while there is room; returns how many
+//   read_element(reader)             out of one; false: it contradicts those before
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <new>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "coterie/base/assert.h"
+#include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/values/hash.h"
+#include "coterie/server/state/values/list.h"
+#include "coterie/server/state/values/paged_string.h"
+#include "coterie/server/state/values/set.h"
+#include "coterie/server/state/values/sorted_set.h"
+#include "coterie/server/state/values/stream_value.h"
+#include "coterie/server/state/values/string.h"
+
+namespace coterie::state {
+
+// The types in the order of their numbers. Format: snapshots hold the numbers.
+enum class ValueType : uint8_t { string = 1, list, hash, set, sorted_set, stream, paged_string };
+using ValueContent = std::variant<StringValue, ListValue, HashValue, SetValue, SortedSetValue,
+                                  StreamValue, PagedString>;
+
+inline constexpr uint8_t value_classes = std::variant_size_v<ValueContent>;  // the highest number
+inline constexpr uint8_t value_types = 6;    // the first so many are those that clients tell apart
+std::string_view type_name(ValueType type);  // as TYPE answers
+
+class Value {
+ public:
+  static constexpr size_t own_room_bytes = 16;  // outside a record
+
+  Value() = default;  // an empty string
+  explicit Value(std::string_view string) { *this = string; }
+  explicit Value(Bytes string) { emplace(StringValue(std::move(string))); }
+  explicit Value(ValueType type);  // empty. REQUIRES: one of the list
+  Value(const Value& other) { *this = other; }
+  Value(Value&& other) noexcept { *this = std::move(other); }
+  Value& operator=(const Value& other);
+  Value& operator=(Value&& other) noexcept;
+  Value& operator=(std::string_view string);  // in place if it can; may be a part of string()
+  ~Value() {
+    if (!embedded_) clear();
+  }
+
+  ValueType type() const { return static_cast<ValueType>(type_); }
+  bool is(ValueType type) const { return this->type() == type; }
+  // REQUIRES: type() is that type (asserted).
+  std::string_view string() const {  // valid until this object is changed or moved
+    return embedded_ ? std::string_view(room(), embedded_bytes_) : as<StringValue>().view();
+  }
+  void write_string(ReplyBuilder& reply) const {  // as a bulk string; a very long one is shared
+    embedded_ ? reply.bulk(string()) : as<StringValue>().write_bulk(reply);
+  }
+  const ListValue& list() const { return as<ListValue>(); }
+  const HashValue& hash() const { return as<HashValue>(); }
+  const SetValue& set() const { return as<SetValue>(); }
+  const SortedSetValue& sorted_set() const { return as<SortedSetValue>(); }
+  const StreamValue& stream() const { return as<StreamValue>(); }
+  char* string_for_write() { return embedded_ ? room() : as<StringValue>().mutable_data(); }
+  void append_to_string(std::string_view more);
+  ListValue& list() { return as<ListValue>(); }
+  HashValue& hash() { return as<HashValue>(); }
+  SetValue& set() { return as<SetValue>(); }
+  SortedSetValue& sorted_set() { return as<SortedSetValue>(); }
+  StreamValue& stream() { return as<StreamValue>(); }
+  template <class Content>
+  const Content& as() const {
+    if (embedded_ || type_ != number_of<Content>()) wrong_type();
+    return *std::launder(reinterpret_cast<const Content*>(room_));
+  }
+  template <class Content>
+  Content& as() {
+    return const_cast<Content&>(std::as_const(*this).template as<Content>());
+  }
+
+  // What the types have in common, above.
+  uint64_t elements() const;
+  uint64_t content_bytes() const;
+  uint64_t digest() const;  // of type and content
+  uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
+  bool read_element(snapshot::FrameReader& in);
+
+  static size_t class_bytes(ValueType type);  // the room that a value of the type needs at least
+
+ private:
+  friend class Record;
+  static constexpr unsigned size_bits = 12;
+
+  template <class Content, uint8_t index = 0>
+  static constexpr uint8_t number_of() {
+    if constexpr (std::is_same_v<Content, std::variant_alternative_t<index, ValueContent>>) {
+      return index + 1;
+    } else {
+      return number_of<Content, index + 1>();
+    }
+  }
+  // REQUIRES: embedded_, so that there is nothing to destroy
+  template <class Content>
+  void emplace(Content content) {
+    static_assert(sizeof(Content) <= own_room_bytes && alignof(Content) <= alignof(Value));
+    COTERIE_ASSERT(sizeof(Content) <= room_bytes_);
+    new (room_) Content(std::move(content));
+    type_ = number_of<Content>();
+    embedded_ = false;
+  }
+  void clear();  // to an empty string
+  void embed(std::string_view string);
+  bool copies_bytes_of(const Value& other) const;
+  // Not by way of room_, whose bounds it may exceed.
+  char* room() { return reinterpret_cast<char*>(this) + offsetof(Value, room_); }
+  const char* room() const { return const_cast<Value*>(this)->room(); }
+  [[noreturn]] static void wrong_type();
+
+  uint32_t type_ : 6 = number_of<StringValue>();
+  uint32_t embedded_ : 1 = true;  // the room holds the bytes of a string, else one of ValueContent
+  uint32_t embedded_bytes_ : size_bits = 0;
+  // These three describe the memory that the Value lies in. A Record sets them; no assignment does.
+  uint32_t room_bytes_ : size_bits = own_room_bytes;
+  uint32_t has_deadline_ : 1 = false;
+  uint32_t key_bytes_ = 0;
+  alignas(8) char room_[own_room_bytes] = {};
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,43 @@
+// A socket that does not block, and its codec. The poller is told of it once, and again only when
+// output does not fit: a request costs one send and one recv.
+#pragma once
+
+#include <memory>
+#include <span>
+
+#include <netdb.h>
+
+#include "coterie/tools/load/codec.h"
+#include "coterie/tools/load/poller.h"
+
+namespace coterie::load {
+
+// Every failure is Fault::io, and after one the connection is to be destroyed.
+class Connection {
+ public:
+  // `poller` outlives it, and reports it by `token`.
+  Connection(Poller& poller, uint64_t token, std::unique_ptr<Codec> codec)
+      : poller_(poller), token_(token), codec_(std::move(codec)) {}
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+  ~Connection();
+
+  // Begins to connect and to greet. Once, before all else.
+  Result<void> open(const addrinfo& address);
+  // Reads once, into `buffer`. Empty: nothing was there.
+  Result<std::string_view> read(std::span<char> buffer);
+  // Sends the codec's output, if there is any. Call it again when the poller reports the connection.
+  Result<void> flush();
+
+  Codec& codec() const { return *codec_; }
+
+ private:
+  Poller& poller_;
+  uint64_t token_;
+  std::unique_ptr<Codec> codec_;
+  int socket_ = -1;
+  size_t bytes_sent_ = 0;  // of the codec's output
+  bool waits_for_room_ = false;
+};
+
+}  // namespace coterie::load

@@ -1,0 +1,80 @@
+// See run.h.
+#include "coterie/tools/load/run.h"
+
+#include <chrono>
+#include <future>
+#include <list>
+#include <mutex>
+#include <utility>
+
+#include "coterie/tools/load/worker.h"
+
+namespace coterie::load {
+
+namespace {
+
+class SharedTally {
+ public:
+  void add(const Tally& more) {
+    const std::scoped_lock lock(mutex_);
+    tally_.merge(more);
+  }
+
+  Tally take() {
+    const std::scoped_lock lock(mutex_);
+    return std::exchange(tally_, {});
+  }
+
+ private:
+  std::mutex mutex_;
+  Tally tally_;
+};
+
+Result<Tally> run_at(const addrinfo& address, const Plan& plan, const std::atomic<bool>& stop,
+                     const OnProgress& on_progress) {
+  std::list<Worker> workers;
+  for (uint64_t i = 0; i < plan.threads; ++i) {
+    COTERIE_CHECK(workers.emplace_back(plan, Share{i, plan.threads}, address).connect());
+  }
+  SharedTally shared;
+  const auto publish = [&](const Tally& more) { shared.add(more); };
+  const Instant start = monotonic_now();
+  std::list<std::future<void>> threads;
+  for (Worker& worker : workers)
+    threads.push_back(std::async(std::launch::async, [&] { worker.run(start, stop, publish); }));
+
+  Tally total;
+  Instant reported = start;
+  for (std::future<void>& thread : threads) {
+    while (thread.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
+      Tally recent = shared.take();
+      total.merge(recent);
+      const Instant now = monotonic_now();
+      recent.elapsed = now - std::exchange(reported, now);
+      on_progress(now - start, recent);
+    }
+    thread.get();
+  }
+  total.merge(shared.take());
+  total.latency_by_template.resize(plan.mixture.templates.size());
+  return total;
+}
+
+}  // namespace
+
+Result<Tally> run(const Plan& plan, const std::atomic<bool>& stop, const OnProgress& on_progress) {
+  const client::RedisUrl& url = plan.target.url;
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const int code =
+      ::getaddrinfo(url.host.c_str(), std::to_string(url.port).c_str(), &hints, &found);
+  if (code != 0) return fail(Fault::io, ::gai_strerror(code));
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
+  for (const addrinfo* address = found;; address = address->ai_next) {
+    Result<Tally> tally = run_at(*address, plan, stop, on_progress);
+    if (tally || tally.error().fault == Fault::refused || address->ai_next == nullptr) return tally;
+  }
+}
+
+}  // namespace coterie::load

@@ -1,0 +1,24 @@
+// See run.h.
+#include "coterie/tools/picture/run.h"
+
+#include <algorithm>
+
+namespace coterie::picture {
+
+Run run_of(const checker::History& history) {
+  Run run;
+  run.time = "time";
+  run.simulated = false;
+  if (history.empty()) return run;
+  run.span = {history[0].called_ns, history[0].called_ns};
+  for (const checker::Operation& operation : history) {
+    run.span.start_ns = std::min(run.span.start_ns, operation.called_ns);
+    run.span.end_ns = std::max(run.span.end_ns, operation.called_ns);
+    if (operation.outcome != checker::Outcome::unknown)
+      run.span.end_ns = std::max(run.span.end_ns, operation.returned_ns);
+    run.operations.push_back({operation, 0});
+  }
+  return run;
+}
+
+}  // namespace coterie::picture

@@ -1,0 +1,469 @@
+// Commands that need several nodes for their reply, on three whole nodes in a simulated world:
+// PUBLISH, PUBSUB, CLIENT LIST, REDIRECT, WAIT, CLUSTER, SENTINEL and FAILOVER.
+#include <deque>
+#include <list>
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/connection/test_client.h"
+#include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/subscribers.h"
+
+namespace coterie::trial {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+class ThreeNodes : public testing::Test {
+ protected:
+  struct Client {
+    NodeId node;
+    ServedNode::ConnectionNumber number = 0;
+    resp::ReplyParser parser;
+    std::deque<std::string> replies;
+    bool closed = false;
+  };
+
+  void add_nodes() {
+    options.log.segment_bytes = 64u << 10;
+    for (uint64_t id = 1; id <= 3; ++id) options.named[NodeId(id)] = fmt::format("n{}:7579", id);
+    for (uint64_t id = 1; id <= 3; ++id) {
+      simulation.add_node(NodeId(id), [this, id](world::World& world) {
+        node::NodeOptions own = options;
+        own.node = NodeId(id);
+        own.resp_address = fmt::format("n{}:7379", id);
+        if (id == 3) own.replica.feature_level = level_of_third;
+        return std::make_unique<ServedNode>(world, own);
+      });
+    }
+  }
+  // Node 1 leads afterwards.
+  void start() {
+    add_nodes();
+    simulation.run_for(seconds(3));
+    call(connect(1), "CLUSTER FAILOVER");
+    simulation.run_for(seconds(1));
+    ASSERT_EQ(leader_at(2), 1u);
+  }
+  ServedNode& at(NodeId id) { return *static_cast<ServedNode*>(simulation.process(id)); }
+  uint64_t leader_at(uint64_t id) { return at(NodeId(id)).node()->leader().value; }
+
+  Client& connect(uint64_t id) {
+    Client& client = clients.emplace_back();
+    client.node = NodeId(id);
+    const auto receive = [&client](const std::string& bytes, bool closed) {
+      client.closed = closed;
+      client.parser.feed(bytes);
+      while (const auto value = client.parser.next().value()) {
+        client.replies.push_back(resp::describe(*value));
+        std::erase(client.replies.back(), '"');
+      }
+    };
+    simulation.poke(client.node, [&] {
+      client.number = at(client.node).connect(fmt::format("127.0.0.1:{}", clients.size()), receive);
+    });
+    EXPECT_TRUE(simulation.run_until([&] { return client.number != 0; }, seconds(1)));
+    return client;
+  }
+  void send(Client& client, const std::string& lines) {
+    simulation.poke(client.node,
+                    [this, &client, lines] { at(client.node).bytes(client.number, lines + "\n"); });
+  }
+  std::string next(Client& client) {
+    const Instant before = simulation.now();
+    if (!simulation.run_until([&] { return !client.replies.empty(); }, seconds(5)))
+      return "nothing";
+    took = simulation.now() - before;
+    std::string reply = client.replies.front();
+    client.replies.pop_front();
+    return reply;
+  }
+  // The reply to the last of the lines.
+  std::string call(Client& client, const std::string& lines) {
+    send(client, lines);
+    for (auto more = std::count(lines.begin(), lines.end(), '\n'); more > 0; --more) next(client);
+    return next(client);
+  }
+
+  node::NodeOptions options;
+  uint16_t level_of_third = feature_level_known;
+  Duration took;  // the last reply
+  std::list<Client> clients;
+  sim::Simulation simulation;
+};
+
+TEST_F(ThreeNodes, EveryNodeCountsASubscriptionOnceItIsConfirmed) {
+  start();
+  for (uint64_t count = 1; count <= 6; ++count) {
+    Client& asker = connect(count / 2 % 3 + 1);
+    call(connect(count % 3 + 1), "SUBSCRIBE room");
+    EXPECT_EQ(call(asker, "PUBSUB NUMSUB none room"), fmt::format("[none, 0, room, {}]", count));
+    EXPECT_EQ(call(asker, "PUBLISH room hello"), std::to_string(count));
+  }
+}
+
+TEST_F(ThreeNodes, NamesOnSeveralNodesCountOnce) {
+  start();
+  for (uint64_t id = 1; id <= 3; ++id)
+    call(connect(id),
+         fmt::format("SUBSCRIBE c\nSUBSCRIBE c{0}\nPSUBSCRIBE p*\nPSUBSCRIBE p{0}", id));
+  EXPECT_EQ(call(connect(2), "PUBSUB CHANNELS"), "[c, c1, c2, c3]");
+  EXPECT_EQ(call(connect(2), "PUBSUB CHANNELS *3"), "[c3]");
+  EXPECT_EQ(call(connect(2), "PUBSUB NUMPAT"), "4");
+  EXPECT_THAT(call(connect(2), "PUBSUB CHANNELS a b"), HasSubstr("wrong number of arguments"));
+}
+
+TEST_F(ThreeNodes, ShardChannelsAreApartFromTheOthers) {
+  start();
+  Client &sharded = connect(2), &plain = connect(3), &asker = connect(1);
+  EXPECT_EQ(call(sharded, "SUBSCRIBE other\nSSUBSCRIBE c"), "[ssubscribe, c, 1]");
+  call(plain, "SUBSCRIBE c\nPSUBSCRIBE *");
+  EXPECT_EQ(call(asker, "SPUBLISH c one"), "1");
+  EXPECT_EQ(call(asker, "PUBLISH c two"), "2");
+  EXPECT_EQ(next(sharded), "[smessage, c, one]");
+  EXPECT_EQ(next(plain), "[message, c, two]");
+  EXPECT_EQ(call(asker, "PUBSUB SHARDCHANNELS"), "[c]");
+  EXPECT_EQ(call(asker, "PUBSUB SHARDNUMSUB c other"), "[c, 1, other, 0]");
+  EXPECT_EQ(call(sharded, "RESET"), "RESET");
+  EXPECT_EQ(call(asker, "PUBSUB SHARDCHANNELS"), "[]");
+}
+
+TEST_F(ThreeNodes, TransactionsCountAllNodesToo) {
+  start();
+  call(connect(3), "SUBSCRIBE c");
+  Client& client = connect(2);
+  EXPECT_EQ(call(client, "MULTI\nPING\nPUBSUB NUMSUB c\nEXEC"), "[PONG, [c, 1]]");
+  EXPECT_EQ(call(client, "MULTI\nPUBLISH c m\nGET k\nPUBSUB CHANNELS\nSPUBLISH c m\nINCR n\nEXEC"),
+            "[1, nil, [c], 0, 1]");
+  EXPECT_EQ(call(client, "WATCH n\nINCR n\nMULTI\nPUBLISH c m\nEXEC"), "nil");
+  std::string many = "MULTI\n";
+  for (size_t i = 1; i < server::questions_per_transaction_max; ++i)
+    many += fmt::format("PUBSUB NUMSUB {}\n", i);
+  EXPECT_THAT(call(client, many + "PUBSUB NUMSUB c\nPUBSUB CHANNELS\nEXEC"),
+              testing::ContainsRegex("c, 1], .error. ERR a transaction can ask"));
+}
+
+TEST_F(ThreeNodes, TheSubscribersOfABusyNodeAreCounted) {
+  start();
+  for (uint64_t id : {2, 3}) call(connect(id), fmt::format("SUBSCRIBE c\nPSUBSCRIBE p{}", id));
+  Client& client = connect(1);
+  simulation.pause(NodeId(3));
+  EXPECT_EQ(call(client, "PUBLISH c m"), "2");
+  EXPECT_LT(took, milliseconds(40));
+  for (const Duration bound : {milliseconds(1'100), milliseconds(20)}) {
+    EXPECT_EQ(call(client, "PUBSUB NUMSUB c"), "[c, 2]");
+    EXPECT_LT(took, bound);
+  }
+  simulation.pause(NodeId(2));
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(call(client, "PUBSUB NUMPAT"), "2");
+  EXPECT_EQ(call(client, "PUBSUB CHANNELS"), "[c]");
+  for (uint64_t id : {2, 3}) simulation.unpause(NodeId(id));
+  simulation.run_for(milliseconds(50));
+  EXPECT_EQ(call(client, "PUBSUB NUMSUB c"), "[c, 2]");
+  EXPECT_EQ(call(client, "PUBLISH c m"), "2");
+}
+
+constexpr const char* publishing_script = "EVAL \"return redis.call('publish', 'c', 'm')\" 0";
+
+TEST_F(ThreeNodes, AScriptIsToldTheReceiversOfAllNodes) {
+  start();
+  call(connect(2), "SUBSCRIBE c");
+  call(connect(3), "PSUBSCRIBE *");
+  EXPECT_EQ(call(connect(1), publishing_script), "2");
+  EXPECT_EQ(call(connect(2), "ONCE me 1 PUBLISH c m"), "2");
+}
+
+TEST_F(ThreeNodes, BelowLevel5PublishAsksTheNodesAndTheUpgradeCountsWhoIsThere) {
+  level_of_third = 4;
+  start();
+  call(connect(2), "SUBSCRIBE c");
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
+  EXPECT_EQ(call(connect(1), "MULTI\nPUBLISH c m\nEXEC"), "[1]");
+  EXPECT_EQ(call(connect(1), publishing_script), "0");
+  EXPECT_THAT(call(connect(1), "CLIENT TRACKING ON REDIRECT 2"), HasSubstr("to another node"));
+  simulation.crash(NodeId(3));
+  level_of_third = 5;
+  simulation.start(NodeId(3));
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(connect(1), publishing_script), "1");
+}
+
+TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
+  start();
+  call(connect(3), "SUBSCRIBE c\nPSUBSCRIBE *");
+  Client& publisher = connect(1);
+  simulation.crash(NodeId(3));
+  simulation.start(NodeId(3));
+  ASSERT_TRUE(simulation.run_until(
+      [&] { return simulation.process(NodeId(3)) && at(NodeId(3)).node()->replica(); },
+      seconds(1)));
+  call(connect(3), "SUBSCRIBE c");
+  EXPECT_EQ(call(publisher, "PUBLISH c m"), "1");
+}
+
+TEST_F(ThreeNodes, SubscribersOfANodeThatDiesOrStopsCountNoLonger) {
+  start();
+  for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
+  simulation.crash(NodeId(3), {.kind = sim::CrashKind::process});
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "1");
+  simulation.poke(NodeId(2), [&] { at(NodeId(2)).hub().subscription_reports().withdraw(); });
+  simulation.run_for(milliseconds(100));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "0");
+}
+
+TEST_F(ThreeNodes, ANodeThatIsCutOffTakesSubscriptionsAndReportsThemInItsNextSession) {
+  start();
+  Client& subscriber = connect(3);
+  call(subscriber, "SUBSCRIBE c");
+  simulation.partition({NodeId(3)});
+  EXPECT_EQ(call(subscriber, "PSUBSCRIBE *"), "[psubscribe, *, 2]");
+  simulation.run_for(seconds(35));
+  EXPECT_EQ(call(connect(3), "SUBSCRIBE c"), "[subscribe, c, 1]");
+  EXPECT_LT(took, milliseconds(20));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "0");
+  EXPECT_TRUE(miscounted_subscribers(simulation, {NodeId(3)}));
+  simulation.heal();
+  simulation.run_for(seconds(10));
+  EXPECT_EQ(call(connect(1), "PUBLISH c m"), "3");
+  EXPECT_EQ(miscounted_subscribers(simulation, {NodeId(3)}), std::nullopt);
+}
+
+TEST_F(ThreeNodes, InvalidationsReachATargetOnAnotherNode) {
+  start();
+  Client &target = connect(3), &reader = connect(2), &writer = connect(1);
+  const std::string id = call(target, "CLIENT ID");
+  call(target, "SUBSCRIBE __redis__:invalidate");
+  EXPECT_THAT(call(reader, "CLIENT TRACKING ON REDIRECT 3000"), HasSubstr("does not exist"));
+  EXPECT_EQ(call(reader, "HELLO 3\nCLIENT TRACKING ON REDIRECT " + id + "\nCLIENT GETREDIR"), id);
+  call(reader, "MGET a b c");
+  call(writer, "MSET a 1 b 1");
+  EXPECT_EQ(next(target), "[message, __redis__:invalidate, [a]]");
+  EXPECT_EQ(next(target), "[message, __redis__:invalidate, [b]]");
+  // A connection that has the same id after a restart is another one.
+  simulation.crash(NodeId(3));
+  simulation.start(NodeId(3));
+  simulation.run_for(seconds(2));
+  Client& stranger = connect(3);
+  ASSERT_EQ(call(stranger, "HELLO 3\nCLIENT ID"), id);
+  call(writer, "SET c 1");
+  EXPECT_EQ(next(reader), "push[tracking-redir-broken, " + id + "]");
+  EXPECT_TRUE(stranger.replies.empty());
+}
+
+TEST_F(ThreeNodes, AnInvalidationThatIsNotConfirmedEmptiesTheCacheOrClosesTheReader) {
+  start();
+  Client &target = connect(3), &reader = connect(2), &writer = connect(1);
+  const std::string redirect = "CLIENT TRACKING ON REDIRECT " + call(target, "HELLO 3\nCLIENT ID");
+  call(reader, redirect + "\nMGET a b");
+  simulation.partition({NodeId(3)});
+  call(writer, "SET a 1");
+  simulation.run_for(milliseconds(1'200));
+  simulation.heal();
+  simulation.run_for(seconds(4));
+  ASSERT_FALSE(target.replies.empty());
+  EXPECT_EQ(target.replies.back(), "push[invalidate, nil]");
+  EXPECT_FALSE(reader.closed);
+  simulation.partition({NodeId(3)});
+  call(writer, "SET b 1");
+  EXPECT_TRUE(simulation.run_until([&] { return reader.closed; }, seconds(15)));
+  EXPECT_THAT(call(connect(2), redirect), HasSubstr("another node, which does not answer"));
+}
+
+TEST_F(ThreeNodes, InfoCountsTheKeysThatThisNodesClientsWaitFor) {
+  start();
+  call(connect(2), "XGROUP CREATE s g $ MKSTREAM\nWATCH a b");
+  call(connect(2), "WATCH b c");
+  for (const char* waits :
+       {"BLPOP a b 0", "BLPOP b 100", "XREADGROUP GROUP g c BLOCK 0 STREAMS s >"})
+    send(connect(2), waits);
+  send(connect(3), "BLPOP elsewhere 100");
+  simulation.run_for(milliseconds(100));
+  EXPECT_THAT(
+      call(connect(2), "INFO clients"),
+      AllOf(HasSubstr("clients_in_timeout_table:1"), HasSubstr("total_watched_keys:3"),
+            HasSubstr("total_blocking_keys:3"), HasSubstr("total_blocking_keys_on_nokey:1")));
+}
+
+TEST_F(ThreeNodes, AClientMayLeaveWhileItsQuestionIsOpen) {
+  start();
+  Client &leaves = connect(1), &stays = connect(1);
+  const std::string id = call(leaves, "CLIENT ID");
+  simulation.pause(NodeId(3));
+  send(leaves, "PUBSUB CHANNELS\nCLIENT LIST");
+  simulation.run_for(milliseconds(20));
+  EXPECT_EQ(call(stays, "CLIENT KILL ID " + id), "1");
+  EXPECT_EQ(call(stays, "PUBSUB NUMPAT"), "0");
+  EXPECT_TRUE(leaves.replies.empty());
+}
+
+TEST_F(ThreeNodes, AQuestionOrAnswerThatIsTooLargeIsAnError) {
+  start();
+  const std::string name(node::question_bytes_max, 'c');
+  Client& client = connect(1);
+  send(client, server::request({"PUBSUB", "CHANNELS", name}));
+  EXPECT_THAT(next(client), HasSubstr("ask for less"));
+  simulation.poke(NodeId(2), [&] {
+    at(NodeId(2)).bytes(at(NodeId(2)).connect("127.0.0.1:99", [](const std::string&, bool) {}),
+                        server::request({"PSUBSCRIBE", name}));
+  });
+  simulation.run_for(milliseconds(50));
+  EXPECT_THAT(call(client, "PUBSUB NUMPAT"), HasSubstr("ask for less"));
+}
+
+TEST_F(ThreeNodes, AnOlderNodeIsNotAsked) {
+  level_of_third = 2;
+  start();
+  for (uint64_t id : {2, 3}) call(connect(id), "SUBSCRIBE c");
+  EXPECT_EQ(call(connect(1), "PUBSUB NUMSUB c"), "[c, 1]");
+  EXPECT_LT(took, milliseconds(20));
+  EXPECT_EQ(call(connect(1), "SET k v\nWAIT 2 300"), "1");
+}
+
+TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {
+  start();
+  Client &asker = connect(1), &second = connect(2), &third = connect(3);
+  EXPECT_EQ(call(second, "CLIENT ID"), "2");
+  EXPECT_EQ(call(third, "CLIENT ID"), "3");
+  EXPECT_THAT(call(asker, "CLIENT LIST"),
+              AllOf(HasSubstr("id=2 "), HasSubstr("id=3 "), HasSubstr("id=4 ")));
+  EXPECT_THAT(call(asker, "CLIENT LIST ID 3"), AllOf(StartsWith("id=3 "), Not(HasSubstr("id=2 "))));
+  EXPECT_EQ(call(second, "CLIENT KILL TYPE normal"), "0") << "of its own node";
+  EXPECT_EQ(call(asker, "CLIENT KILL ID 2"), "1");
+  EXPECT_TRUE(second.closed && !third.closed);
+  EXPECT_EQ(call(asker, "CLIENT KILL 127.0.0.1:4"), "OK");
+  EXPECT_TRUE(third.closed);
+  EXPECT_THAT(call(asker, "CLIENT KILL 127.0.0.1:4"), HasSubstr("No such client"));
+}
+
+TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
+  start();
+  Client& client = connect(2);
+  EXPECT_EQ(call(client, "SET k 1\nWAIT 2 0"), "2");
+  simulation.stall_disk(NodeId(3));
+  EXPECT_EQ(call(client, "SET k 2\nWAIT 2 250"), "1");
+  EXPECT_NEAR(took.seconds(), 0.25, 0.02);
+  EXPECT_EQ(call(client, "WAITAOF 1 2 250"), "[1, 1]");
+  EXPECT_EQ(call(client, "MULTI\nWAIT 2 0\nEXEC"), "[1]");
+  EXPECT_EQ(call(client, "WAIT 2 0"), "nothing");
+  simulation.crash(NodeId(3));
+  simulation.resume_disk(NodeId(3));
+  simulation.start(NodeId(3));
+  EXPECT_EQ(next(client), "2");
+}
+
+TEST_F(ThreeNodes, WaitCanBeEndedFromAnotherNode) {
+  start();
+  Client& client = connect(2);
+  for (const auto& [how, reply] : {std::pair("TIMEOUT", "2"), std::pair("ERROR", "UNBLOCKED")}) {
+    EXPECT_EQ(call(client, "WAIT 3 0"), "nothing");
+    EXPECT_THAT(call(connect(2), "INFO clients"), HasSubstr("blocked_clients:1"));
+    EXPECT_EQ(call(connect(3), fmt::format("CLIENT UNBLOCK 2 {}", how)), "1");
+    EXPECT_THAT(next(client), HasSubstr(reply));
+  }
+}
+
+class ThreeNodesThatSync : public ThreeNodes, public testing::WithParamInterface<store::FsyncMode> {
+ protected:
+  bool survives_loss_of_power(uint64_t id, std::string_view text) {
+    simulation.crash(NodeId(id), {.survival = sim::Survival::none});
+    sim::SimDisk& disk = simulation.disk(NodeId(id));
+    const auto files = disk.list().value();
+    return std::any_of(files.begin(), files.end(), [&](const world::FileInfo& file) {
+      return disk.load(file.name).value().view().find(text) != text.npos;
+    });
+  }
+};
+
+TEST_P(ThreeNodesThatSync, WhatWaitaofHasCountedSurvivesALossOfPower) {
+  options.log.fsync = GetParam();
+  start();
+  const std::string value(20'000, 'v');
+  EXPECT_EQ(call(connect(2), "SET k " + value + "\nWAITAOF 1 2 0"), "[1, 2]");
+  for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(survives_loss_of_power(id, value)) << id;
+}
+
+INSTANTIATE_TEST_SUITE_P(Modes, ThreeNodesThatSync,
+                         testing::Values(store::FsyncMode::always, store::FsyncMode::interval,
+                                         store::FsyncMode::never));
+
+TEST_F(ThreeNodes, WrittenIsNotSynced) {
+  options.log.fsync = store::FsyncMode::never;
+  start();
+  EXPECT_EQ(call(connect(2), "SET k v\nWAIT 2 0\nWAITAOF 0 0 0"), "[0, 0]");
+  EXPECT_EQ(call(connect(2), "WAITAOF 1 0 0"), "[1, 0]");
+}
+
+TEST_F(ThreeNodes, AFailoverIsAskedOfAnyNodeAndAnnounced) {
+  start();
+  Client &events = connect(2), &everything = connect(2), &notified = connect(1),
+         &client = connect(2);
+  call(events, "SUBSCRIBE +switch-master");
+  call(everything, "PSUBSCRIBE *");
+  EXPECT_THAT(call(notified, "CLIENT MAINT_NOTIFICATIONS ON"), HasSubstr("RESP3"));
+  EXPECT_EQ(call(notified, "HELLO 3\nCLIENT MAINT_NOTIFICATIONS ON"), "OK");
+  EXPECT_THAT(call(client, "FAILOVER TO n1 7379"), HasSubstr("not a replica"));
+  EXPECT_EQ(call(client, "FAILOVER TO n3 7379"), "OK");
+  EXPECT_EQ(next(events), "[message, +switch-master, mymaster n1 7379 n3 7379]");
+  EXPECT_THAT(next(notified), StartsWith("push[FAILING_OVER, "));
+  EXPECT_THAT(next(notified), StartsWith("push[FAILED_OVER, "));
+  EXPECT_THAT(call(client, "CLUSTER SLOTS"), StartsWith("[[0, 16383, [n3, 7379, "));
+  EXPECT_EQ(call(notified, "RESET"), "RESET");
+  EXPECT_EQ(call(client, "SENTINEL FAILOVER mymaster"), "OK");
+  EXPECT_THAT(next(events), HasSubstr("mymaster n3 7379 n"));
+  EXPECT_EQ(next(everything), "nothing");
+  EXPECT_TRUE(notified.replies.empty());
+}
+
+TEST_F(ThreeNodes, WhoAsksDuringAnElectionGetsItsResult) {
+  start();
+  Client& client = connect(2);
+  Client& earlier = connect(2);
+  call(earlier, "SUBSCRIBE +switch-master");
+  simulation.crash(NodeId(1));
+  ASSERT_TRUE(simulation.run_until([&] { return leader_at(2) == 0; }, seconds(5)));
+  const std::string address = call(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster");
+  EXPECT_EQ(address, fmt::format("[n{}, 7379]", leader_at(2)));
+  Client& later = connect(2);
+  call(later, "SUBSCRIBE +switch-master");
+  EXPECT_THAT(next(earlier), HasSubstr("mymaster n1"));
+  EXPECT_GT(took, milliseconds(400));
+  EXPECT_EQ(next(later), "nothing");
+  EXPECT_THAT(call(client, "CLUSTER NODES"), HasSubstr("n1:7379@7579 slave,fail "));
+  EXPECT_THAT(call(client, "CLUSTER SLOTS"), Not(HasSubstr("n1")));
+}
+
+TEST_F(ThreeNodes, ANodeThatIsCutOffNamesNoPrimary) {
+  start();
+  Client& client = connect(1);
+  simulation.partition({NodeId(1)});
+  simulation.run_for(seconds(2));
+  EXPECT_EQ(call(client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), "nil");
+  EXPECT_THAT(call(client, "SENTINEL MASTERS"), HasSubstr("s_down,master"));
+  EXPECT_THAT(call(client, "CLUSTER SLOTS"), HasSubstr("CLUSTERDOWN"));
+  EXPECT_THAT(call(client, "CLUSTER INFO"), HasSubstr("cluster_state:fail"));
+}
+
+TEST_F(ThreeNodes, ANewClusterHasAllCommandsThoughItsLeaderHasNotHeardAllNodes) {
+  add_nodes();
+  const auto founded = [&](uint64_t id) {
+    return simulation.process(NodeId(id)) != nullptr && at(NodeId(id)).node()->replica() != nullptr;
+  };
+  ASSERT_TRUE(simulation.run_until([&] { return founded(1) && founded(2); }, seconds(5)));
+  ASSERT_EQ(leader_at(1), 0u);
+  for (uint64_t id : {1, 2, 3}) simulation.crash(NodeId(id));
+  for (uint64_t id : {1, 2}) simulation.start(NodeId(id));
+  Client &writer = connect(1), &reader = connect(2);
+  send(reader, "ZCARD none");
+  EXPECT_EQ(call(writer, "SPUBLISH c m"), "0");
+  EXPECT_EQ(next(reader), "0");
+}
+
+}  // namespace
+}  // namespace coterie::trial

@@ -1,0 +1,228 @@
+// See connection_audit.h.
+#include "coterie/tools/trial/connection_audit.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/tools/trial/data_commands.h"
+#include "coterie/tools/workload/model_call.h"
+
+namespace coterie::trial {
+
+namespace {
+
+bool changes_subscriptions(const std::vector<std::string>& words) {
+  return words[0].ends_with("SUBSCRIBE");
+}
+
+// It depends on chance, on the time between two entries, or on what only one node knows.
+bool has_free_reply(const std::vector<std::string>& words) {
+  return std::ranges::any_of(words, [](const std::string& word) {
+    return word.starts_with("RANDOM") || word.find("RAND") == 1 || word == "IDLETIME" ||
+           word.ends_with("TTL") || word == "XPENDING" || word == "CONSUMERS" || word == "FREQ" ||
+           word == "STATS";
+  });
+}
+
+// An error that the connection or the node gives, without the command having been executed.
+bool may_come_from_node(std::string_view error) {
+  constexpr std::string_view starts[] = {"CLUSTERDOWN", "UNKNOWN",  "UNBLOCKED", "DISKFULL",
+                                         "LOADING",     "TRYAGAIN", "EXECABORT"};
+  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "cannot ",
+                                        "ONERROR"};
+  return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); }) ||
+         std::ranges::any_of(parts, [&](auto part) { return error.find(part) != error.npos; });
+}
+
+}  // namespace
+
+void ConnectionAudit::fail(const std::string& what) {
+  audit_.fail(fmt::format("client {} at node {}: {}", client_, node_, what));
+}
+
+void ConnectionAudit::sent(const Words& words) {
+  Request request{words, audit_.position()};
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  const state::CommandDefinition* command = state::command_table().find(views);
+  if (words[0] == "EXEC" && transaction_) {
+    request.name = transaction_->name;
+    request.any_reply = transaction_->any_reply;
+  } else if (command != nullptr && is_data_command(*command) &&
+             state::arity_fits(*command, words.size())) {
+    const auto args = std::span(views).subspan(command->name_words);
+    const std::string name = Audit::request_name(*command, db_, args);
+    const bool publishes = command->name.ends_with("publish");
+    if (transaction_) {
+      transaction_->name += name;
+      transaction_->any_reply |= publishes;
+    } else {
+      request.name = name;
+      request.command = model_command(*command, db_, args);
+      request.any_reply = publishes;
+      if (class_of_request(*command, args) == state::CommandClass::read) {
+        request.read = audit_.begin_read({db_, words, request.command});
+        request.any_reply = has_free_reply(words);
+        request.cached = tracking_ && (opted_ ? *tracking_ == "OPTIN" : *tracking_ != "OPTIN");
+      }
+    }
+  }
+  request.command.db = db_;
+  requests_.push_back(std::move(request));
+  follow_request(words);
+}
+
+void ConnectionAudit::follow_request(const Words& words) {
+  const std::string& name = words[0];
+  if (name == "SELECT") db_ = static_cast<uint8_t>(std::atoi(words[1].c_str()));
+  if (name == "MULTI") transaction_ = Request{.words = {}, .name = "exec "};
+  if (name == "EXEC" || name == "DISCARD") transaction_.reset();
+  if (changes_subscriptions(words)) {
+    ++subscriptions_changing_;
+    awaits_ = false;
+    awaited_.clear();
+  }
+  opted_ = name == "CLIENT" && words[1] == "CACHING";
+  if (name == "CLIENT" && words[1] == "TRACKING") {
+    tracking_ = words.size() > 3 ? words[3] : "";
+    prefix_ = words.size() > 5 ? words[5] : "";
+  }
+}
+
+void ConnectionAudit::arrived(Index applied) {
+  const Index before = std::exchange(applied_, applied);
+  settled_ = settling_;
+  if (subscriptions_changing_ > 0 || subscriptions_.empty()) return;
+  awaits_ = true;
+  for (const auto& [index, message] : audit_.published_after(before)) {
+    if (index > applied) break;
+    if (audit_.skipped(node_, index)) continue;
+    const std::string kind = message.sharded ? "smessage" : "message";
+    if (subscriptions_[kind].contains(message.channel))
+      awaited_.push_back({index, {kind, message.channel, message.text}});
+    for (const std::string& pattern : subscriptions_["pmessage"]) {
+      if (!message.sharded && workload::model::glob(pattern, message.channel))
+        awaited_.push_back({index, {"pmessage", pattern, message.channel, message.text}});
+    }
+  }
+}
+
+void ConnectionAudit::pushed(const resp::Value& value) {
+  if (value.elements[0].text == "invalidate") {
+    const resp::Value& keys = value.elements.at(1);
+    std::erase_if(cache_, [&](const auto& cached) {
+      return keys.is_null() ||
+             std::ranges::count(keys.elements, cached.first.second, &resp::Value::text) > 0;
+    });
+    return;
+  }
+  if (!awaits_) return;
+  Words message;
+  for (const resp::Value& element : value.elements) message.push_back(element.text);
+  // One message comes once for each subscription that it matches, in any order.
+  for (auto it = awaited_.begin(); it != awaited_.end(); ++it) {
+    const Words& first = awaited_.front().message;
+    if (!std::equal(first.end() - 2, first.end(), it->message.end() - 2)) break;
+    if (it->message != message) continue;
+    awaited_.erase(it);
+    return;
+  }
+  fail(fmt::format(
+      "receives \"{:.100}\", but the next message in the log is \"{:.100}\"",
+      fmt::format("{}", fmt::join(message, " ")),
+      awaited_.empty() ? "none" : fmt::format("{}", fmt::join(awaited_.front().message, " "))));
+}
+
+void ConnectionAudit::answered(const resp::Value& value) {
+  const Request request = std::move(requests_.front());
+  requests_.pop_front();
+  ++audit_.answers_checked;
+  look_at_backlog();
+  settling_ = applied_;
+  const bool from_state = !value.is_error() || !may_come_from_node(value.text);
+  if (!request.name.empty() && request.name != "exec " && from_state) {
+    const std::optional<Span> span = explain(request, value);
+    if (!span) {
+      return fail(fmt::format("{} is answered {:.200}, which the log does not explain",
+                              request.words[0] == "EXEC" ? "EXEC" : describe(request.command),
+                              resp::describe(value)));
+    }
+    last_ = span->earliest;
+    if (request.words[0] == "EXEC" && !value.is_null()) look_at_watched(request, span->earliest);
+    // A command need not look at its later keys.
+    const bool all_keys = request.words[0] == "MGET" || request.words[0] == "EXISTS";
+    for (const std::string& key : request.command.keys) {
+      if (request.cached && !value.is_error() && key.starts_with(prefix_))
+        cache_.try_emplace({request.command.db, key}, span->latest);
+      if (!all_keys) break;
+    }
+  }
+  follow_reply(request, value);
+}
+
+// Where in the committed order the request may have taken effect. Another client's equal request
+// with an equal reply explains it as well as its own.
+std::optional<ConnectionAudit::Span> ConnectionAudit::explain(const Request& request,
+                                                              const resp::Value& value) const {
+  const Position after = std::max(request.sent_at, last_), up_to = audit_.end_of(applied_);
+  std::optional<Span> span;
+  const auto consider = [&](std::span<const Audit::Outcome> outcomes, Position least) {
+    for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Audit::Outcome::to);
+         it != outcomes.end() && it->from <= up_to; ++it) {
+      if (!request.any_reply && as_received(it->reply, protocol_) != value) continue;
+      const Span own{std::max(it->from, after), std::min(it->to, up_to)};
+      if (own.earliest > own.latest) continue;
+      span = span ? Span{std::min(span->earliest, own.earliest), std::max(span->latest, own.latest)}
+                  : own;
+    }
+  };
+  consider(audit_.outcomes(request.name), after + 1);
+  if (request.read != nullptr) consider(request.read->outcomes, after);
+  return span;
+}
+
+void ConnectionAudit::follow_reply(const Request& request, const resp::Value& value) {
+  const Words& words = request.words;
+  if (words[0] == "HELLO" && !value.is_error())
+    protocol_ = words[1] == "3" ? resp::Protocol::resp3 : resp::Protocol::resp2;
+  if (words[0] == "EXEC" || words[0] == "DISCARD" || words[0] == "UNWATCH") watched_.clear();
+  for (size_t i = 1; words[0] == "WATCH" && !value.is_error() && i < words.size(); ++i)
+    watched_.try_emplace({request.command.db, words[i]}, audit_.end_of(applied_));
+  if (!changes_subscriptions(words)) return;
+  --subscriptions_changing_;
+  if (value.is_error()) return;
+  const bool plain = words[0] == "SUBSCRIBE" || words[0] == "UNSUBSCRIBE";
+  std::set<std::string>& names = subscriptions_[plain                ? "message"
+                                                : words[0][0] == 'P' ? "pmessage"
+                                                                     : "smessage"];
+  if (words[0].ends_with("UNSUBSCRIBE")) {
+    names.erase(words[1]);
+  } else {
+    names.insert(words[1]);
+  }
+}
+
+void ConnectionAudit::look_at_watched(const Request& request, Position executed) {
+  for (const auto& [key, since] : watched_) {
+    if (audit_.changed(key, since, executed - 1))
+      fail(fmt::format("{} is executed although {} changed after WATCH", request.words[0],
+                       key.second));
+  }
+}
+
+void ConnectionAudit::look_at_backlog() {
+  if (!awaited_.empty() && awaited_.front().index <= settled_) {
+    fail(fmt::format("has not received the message on {} that its node applied in entry {}",
+                     awaited_.front().message[1], awaited_.front().index));
+  }
+  for (const auto& [key, read_at] : cache_) {
+    if (audit_.changed(key, read_at, audit_.end_of(settled_)))
+      fail(fmt::format("still caches {}, which has changed by entry {}", key.second, settled_));
+  }
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,88 @@
+// Listens to one connection of a simulated client, and checks what it receives against the audit
+// (audit.h):
+//
+// - a reply is the one that the command got in the log, or that a read gets at some moment between
+//   request and reply; the commands of a pipeline take effect in their order;
+// - a transaction is not executed after a watched key has changed;
+// - a subscriber receives the messages that its node applies: all, once, and in the order of the log;
+// - a tracking client is told when a key that it has read changes.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/resp/reply_conversion.h"
+#include "coterie/tools/trial/audit.h"
+#include "coterie/tools/trial/sim_client.h"
+
+namespace coterie::trial {
+
+class ConnectionAudit final : public Wiretap {
+ public:
+  // `audit` outlives it.
+  ConnectionAudit(Audit& audit, uint32_t client, NodeId node)
+      : audit_(audit), client_(client), node_(node) {}
+
+  void sent(const std::vector<std::string>& words) override;
+  void arrived(Index applied) override;
+  void pushed(const resp::Value& value) override;
+  void answered(const resp::Value& value) override;
+
+ private:
+  using Position = Audit::Position;
+  using Words = std::vector<std::string>;
+  struct Request {
+    Words words;
+    Position sent_at = 0;
+    workload::model::Command command = {};
+    std::string name = {};  // in the log; empty: it does not reach the state
+    std::shared_ptr<const Audit::Read> read = {};
+    bool any_reply = false;  // the connection has a part in its reply, or chance has
+    bool cached = false;
+  };
+  struct Span {
+    Position earliest = 0, latest = 0;
+  };
+  struct Awaited {
+    Index index;
+    Words message;
+  };
+
+  void follow_request(const Words& words);
+  void follow_reply(const Request& request, const resp::Value& value);
+  std::optional<Span> explain(const Request& request, const resp::Value& value) const;
+  void look_at_watched(const Request& request, Position executed);
+  void look_at_backlog();
+  void fail(const std::string& what);
+
+  Audit& audit_;
+  const uint32_t client_;
+  const NodeId node_;
+  std::deque<Request> requests_;
+  // As of the last request that was sent.
+  uint8_t db_ = 0;
+  std::optional<Request> transaction_;
+  std::optional<std::string> tracking_;  // its mode
+  std::string prefix_;
+  bool opted_ = false;
+  size_t subscriptions_changing_ = 0;
+  // As of the last reply.
+  resp::Protocol protocol_ = resp::Protocol::resp2;
+  Position last_ = 0;  // where the last request took effect, at the earliest
+  Index applied_;      // at the node, when it sent the bytes that are being read
+  Index settled_;      // likewise when it sent an earlier reply: all that it had to tell has come
+  Index settling_;
+  std::map<workload::model::Key, Position> watched_, cache_;
+  std::map<std::string, std::set<std::string>> subscriptions_;  // by the kind of message
+  bool awaits_ = false;                                         // `awaited_` is complete
+  std::deque<Awaited> awaited_;
+};
+
+}  // namespace coterie::trial

@@ -1,0 +1,27 @@
+// The command table, in the terms of the workload and its reference model, which do not know it.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/resp/reply_conversion.h"
+#include "coterie/server/resp/value.h"
+#include "coterie/server/state/execution/command.h"
+#include "coterie/tools/workload/model.h"
+#include "coterie/tools/workload/script.h"
+
+namespace coterie::trial {
+
+// Whether a client may send it, and the state executes it.
+bool is_data_command(const state::CommandDefinition& command);
+// All of those; subcommands stand for the command that holds them.
+std::span<const workload::CommandSyntax> data_commands();
+
+// With the keys that the command's key specifications find.
+workload::model::Command model_command(const state::CommandDefinition& command, uint8_t db,
+                                       std::span<const std::string_view> args);
+// A reply of the state as a client receives it. REQUIRES: it is one whole reply
+resp::Value as_received(std::string_view reply, resp::Protocol protocol = resp::Protocol::resp2);
+
+}  // namespace coterie::trial

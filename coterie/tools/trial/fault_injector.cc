@@ -1,0 +1,180 @@
+// Starts and ends the faults of a plan. See fault_injector.h; what each kind does is in
+// fault_injector_kinds.cc.
+#include "coterie/tools/trial/fault_injector.h"
+
+#include <algorithm>
+
+#include "coterie/base/assert.h"
+#include "coterie/server/log/recovery.h"
+#include "coterie/server/log/state_format.h"
+#include "coterie/server/node/node.h"
+
+namespace coterie::trial {
+
+FaultInjector::FaultInjector(sim::Simulation& simulation, const Plan& plan,
+                             const sim::LinkOptions& links)
+    : simulation_(simulation), plan_(plan), links_(links), nodes_(simulation.nodes()) {}
+
+void FaultInjector::start() {
+  const uint64_t generation = generation_;
+  start_ = simulation_.now();
+  for (const PlannedFault& fault : plan_.faults) {
+    by_kind_[fault.kind].planned += 1;
+    simulation_.after(fault.at, [this, generation, &fault] {
+      if (generation == generation_) inject(fault);
+    });
+  }
+}
+
+void FaultInjector::inject(const PlannedFault& fault) {
+  const bool network = fault.kind >= FaultKind::partition && fault.kind <= FaultKind::fragile;
+  const bool single = fault.kind >= FaultKind::lose_frame;
+  const bool disk = fault.kind >= FaultKind::wipe && fault.kind <= FaultKind::stall;
+  const bool injected = network  ? inject_network(fault)
+                        : single ? inject_link(fault)
+                        : disk   ? inject_disk(fault)
+                                 : inject_node(fault);
+  if (!injected) return;
+  ++injected_;
+  by_kind_[fault.kind].injected += 1;
+  Instant& until = until_[fault.kind];
+  until = std::max(until, simulation_.now() + fault.length + milliseconds(100));
+}
+
+uint64_t FaultInjector::under_way() const {
+  uint64_t kinds = 0;
+  for (const auto& [kind, until] : until_) {
+    if (simulation_.now() < until) kinds |= uint64_t{1} << static_cast<unsigned>(kind);
+  }
+  return kinds;
+}
+
+void FaultInjector::undo_later(const PlannedFault& fault, std::function<void()> undo) {
+  simulation_.after(fault.length, [this, generation = generation_, undo = std::move(undo)] {
+    if (generation == generation_) undo();
+  });
+}
+
+void FaultInjector::start_later(NodeId node, Duration delay) {
+  simulation_.after(delay, [this, generation = generation_, node] {
+    if (generation == generation_ && !simulation_.running(node)) simulation_.start(node);
+  });
+}
+
+bool FaultInjector::in_side(NodeId node, uint32_t side) {
+  return (side >> (node.value - 1) & 1) != 0;
+}
+
+bool FaultInjector::whole(NodeId node) const {
+  if (!simulation_.running(node)) return false;
+  const auto* served = static_cast<const ServedNode*>(simulation_.process(node));
+  const node::Replica* replica = served->node() == nullptr ? nullptr : served->node()->replica();
+  if (replica == nullptr || !replica->raft().may_vote()) return false;
+  if (replica->raft().membership().voters() != nodes_.size()) return false;
+  const sim::SimDisk& disk = simulation_.disk(node);
+  if (!damaged_.contains(node) || !disk.exists(store::state_file)) return true;
+  // Until its disk knows that it is healed, a crash makes it damaged again.
+  const auto scan = store::scan_state(disk.content(store::state_file), replica->raft().replica());
+  return scan && scan->state && !scan->state->hard_state.damaged;
+}
+
+bool FaultInjector::all_are_whole() const {
+  return astray_.empty() &&
+         std::all_of(nodes_.begin(), nodes_.end(), [&](NodeId node) { return whole(node); });
+}
+
+void FaultInjector::look() {
+  look_in_storm();
+  look_at_lagging();
+  look_at_hanging_log();
+  if (been_whole_ && damaged_.empty()) return;
+  // One that was damaged is whole again when it is a member like the others and votes.
+  if (!all_are_whole()) return;
+  damaged_.clear();
+  been_whole_ = true;
+}
+
+bool FaultInjector::may_stop(NodeId node) const {
+  const auto faults = may_stop_.find(node);
+  return faults != may_stop_.end() && faults->second > 0;
+}
+
+std::optional<std::string> FaultInjector::unexplained_stop() const {
+  for (NodeId node : nodes_) {
+    const auto reason = simulation_.stop_reason(node);
+    // Who is joining cannot do so on a full disk, and says so.
+    const bool joining = !been_whole_ || damaged_.contains(node);
+    if (reason && !may_stop(node) && !(joining && full_.contains(node)))
+      return fmt::format("node {} stopped: {}", node, *reason);
+  }
+  return {};
+}
+
+std::set<NodeId> FaultInjector::heal_majority(bool bootstrapped) {
+  ++generation_;
+  storm_until_ = {};
+  std::set<NodeId> chosen(nodes_.begin(), nodes_.end());
+  const size_t majority = nodes_.size() / 2 + 1;
+  // Without one that is damaged: its data are being repaired from the others, who must be there.
+  std::vector<NodeId> order;
+  for (NodeId node : nodes_) {
+    if (!damaged_.contains(node) && !astray_.contains(node)) order.push_back(node);
+  }
+  if (plan_.freeze && bootstrapped && order.size() >= majority && majority < nodes_.size()) {
+    Random random(mix_seed(plan_.seed, 79));
+    for (size_t i = order.size() - 1; i > 0; --i) std::swap(order[i], order[random.below(i + 1)]);
+    chosen = std::set<NodeId>(order.begin(), order.begin() + static_cast<ptrdiff_t>(majority));
+  }
+  heal(chosen);
+  for (NodeId inside : chosen) {
+    for (NodeId outside : nodes_) {
+      if (chosen.contains(outside)) continue;
+      simulation_.block(inside, outside);
+      simulation_.block(outside, inside);
+    }
+  }
+  return chosen;
+}
+
+void FaultInjector::heal_all() {
+  ++generation_;
+  storm_until_ = {};
+  heal(std::set<NodeId>(nodes_.begin(), nodes_.end()));
+}
+
+void FaultInjector::heal(const std::set<NodeId>& nodes) {
+  lasting_faults_.clear();
+  blocked_.clear();
+  lagging_.reset();
+  hanging_log_.reset();
+  for (NodeId from : nodes) {
+    for (NodeId to : nodes) {
+      if (from == to) continue;
+      simulation_.link(from, to).set_options(links_);
+      simulation_.link(from, to).forget_fates();
+      simulation_.unblock(from, to);
+    }
+  }
+  for (NodeId node : nodes) {
+    // It would stop by itself, and nobody would be there to start it.
+    if (will_hear_of_failed_sync(node))
+      simulation_.crash(node, {.kind = sim::CrashKind::process, .seed = plan_.seed + node.value});
+    failing_sync_.erase(node);
+    simulation_.disk(node).set_capacity(sim::DiskOptions().capacity_bytes);
+    simulation_.disk(node).fail_next(sim::DiskOperation::read, Fault::io, 0);
+    simulation_.disk(node).fail_next(sim::DiskOperation::sync, Fault::io, 0);
+    simulation_.disk(node).fail_next(sim::DiskOperation::write, Fault::io, 0);
+    simulation_.resume_disk(node);
+    simulation_.set_slowness(node, 1);
+    simulation_.set_drift(node, 0);
+    if (simulation_.running(node)) {
+      simulation_.unpause(node);
+    } else {
+      simulation_.start(node);
+    }
+    may_stop_.erase(node);
+    full_.erase(node);
+  }
+}
+
+}  // namespace coterie::trial

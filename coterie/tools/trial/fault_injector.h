@@ -1,0 +1,182 @@
+// The FaultInjector carries out the faults of a plan on a simulated cluster, takes each back when
+// its time is over, and mends at the end: first a majority, if the plan says so, then everything.
+//
+// Faults that lose data strike only while every replica is a full member with all its data, and
+// only where a majority keeps its own: the cluster promises nothing beyond that, so what is lost
+// all the same is the protocol's fault.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/random.h"
+#include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/decisions.h"
+#include "coterie/tools/trial/plan.h"
+#include "coterie/tools/trial/served_node.h"
+
+namespace coterie::trial {
+
+class SimClient;
+
+// How each kind of fault fared: some find nothing to strike (a node that is down already).
+struct InjectionCount {
+  uint64_t planned = 0;
+  uint64_t injected = 0;
+  bool operator==(const InjectionCount&) const = default;
+};
+
+class FaultInjector {
+ public:
+  // `links` is how all links are without faults.
+  FaultInjector(sim::Simulation& simulation, const Plan& plan, const sim::LinkOptions& links);
+
+  // From now on what is decided is put down there. Before start(); `decisions` outlives this.
+  void record(Decisions& decisions);
+  // Times in the plan count from now.
+  void start();
+  // No further fault strikes. A majority is healed and will stay so; whoever is not of it stays as
+  // it is for good, cut off from it. Gives the majority: all nodes when the plan has no freeze, or
+  // when a majority alone cannot serve (the cluster has not been bootstrapped).
+  std::set<NodeId> heal_majority(bool bootstrapped);
+  void heal_all();
+
+  uint64_t injected() const { return injected_; }
+  const std::map<FaultKind, InjectionCount>& by_kind() const { return by_kind_; }
+  // Why the node stopped, if no fault of the plan explains that it did.
+  std::optional<std::string> unexplained_stop() const;
+  // Whether a fault has made it lose data that it may still miss.
+  bool has_damaged(NodeId node) const { return damaged_.contains(node); }
+  // The kinds of faults that hold now, or whose effects are fresh: a bit each.
+  uint64_t under_way() const;
+  // Called after every event; cheap.
+  void look();
+
+ private:
+  struct LastingFault {  // that holds now, on one link or on all
+    uint64_t number;
+    PlannedFault fault;
+  };
+
+  struct Promised {  // what a node must still know after a restart
+    uint64_t incarnation = 0;
+    ReplicaId vote;
+    bool stands = false;
+    uint64_t truncations = 0;
+  };
+
+  static constexpr std::string_view log_files = ".log";  // what their names end with
+
+  struct Lagging {  // a node that is kept away
+    const PlannedFault* fault = nullptr;
+    NodeId node;
+    Instant since;
+    bool led = false;
+  };
+
+  struct HangingLog {  // of a node that has led and was kept away
+    const PlannedFault* fault = nullptr;
+    NodeId node;
+    Instant since;
+    Index committed;  // as it knew then
+  };
+
+  struct Departed {       // on a link
+    int64_t ms = -1;      // in which the last frame has departed
+    uint64_t before = 0;  // frames before that millisecond
+  };
+
+  void inject(const PlannedFault& fault);
+  bool inject_node(const PlannedFault& fault);
+  bool inject_disk(const PlannedFault& fault);
+  bool inject_network(const PlannedFault& fault);
+  bool inject_link(const PlannedFault& fault);
+  bool crash(NodeId node, sim::CrashKind kind, uint64_t seed, Duration down,
+             sim::Survival survival = sim::Survival::drawn);
+  bool crash_all(const PlannedFault& fault, sim::CrashKind kind);
+  std::optional<std::pair<std::string, uint64_t>> damageable(const sim::SimDisk& disk) const;
+  bool damage_log(const PlannedFault& fault);
+  bool damage_state(const PlannedFault& fault);
+  bool damage_snapshot(const PlannedFault& fault);
+  bool stop(const PlannedFault& fault);
+  bool suspend(const PlannedFault& fault);
+  bool storm(const PlannedFault& fault);
+  void storm_on(const PlannedFault& fault, Random random, Instant end);
+  bool crash_in_storm(NodeId node, sim::CrashKind kind, uint64_t seed);
+  void stall_in_storm(NodeId node, Duration length);
+  void decided_in_storm(FaultKind kind, NodeId node, Duration length, int64_t amount,
+                        uint64_t seed);
+  void look_in_storm();
+  std::optional<NodeId> leader() const;
+  bool depose(const PlannedFault& fault);
+  bool lag(const PlannedFault& fault);
+  bool needs_snapshot(const raft::Raft& leader) const;
+  void look_at_lagging();
+  void end_lag();
+  void hang_log(const PlannedFault& fault, NodeId node);
+  void look_at_hanging_log();
+  void end_hanging_log();
+  void break_connections(const PlannedFault& fault, NodeId node);
+  void write_in_vain(const PlannedFault& fault, NodeId node);
+  void kill_damaged(const PlannedFault& fault);
+  bool misdirect(const PlannedFault& fault);
+  bool will_hear_of_failed_sync(NodeId node);
+  void let_sync(NodeId node);
+  void undo_later(const PlannedFault& fault, std::function<void()> undo);
+  void start_later(NodeId node, Duration delay);
+  void add_lasting_fault(const PlannedFault& fault);
+  void set_links();
+  sim::LinkOptions link_options(NodeId from, NodeId to) const;
+  void block_side(uint32_t side, bool block);
+  void block_link(NodeId from, NodeId to, bool block);
+  void flap(const PlannedFault& fault, bool block, Instant end);
+  void heal(const std::set<NodeId>& nodes);
+  bool whole(NodeId node) const;
+  bool all_are_whole() const;
+  bool may_crash(NodeId node);
+  bool may_stop(NodeId node) const;
+  static bool in_side(NodeId node, uint32_t side);
+  sim::FrameFault fate_of(const PlannedFault& fault) const;
+  const PlannedFault* lasting_fault_on(NodeId from, NodeId to, FaultKind kind, uint64_t seed) const;
+  void heard(const sim::LinkMoment& moment);
+  void decided(const PlannedFault& of, const PlannedFault& single, std::string about = {});
+  void decided_now(const PlannedFault& of, PlannedFault single);
+
+  sim::Simulation& simulation_;
+  const Plan& plan_;
+  sim::LinkOptions links_;
+  std::vector<NodeId> nodes_;
+  uint64_t injected_ = 0;
+  std::map<FaultKind, Instant> until_;  // of those that have struck
+  std::map<FaultKind, InjectionCount> by_kind_;
+  std::map<NodeId, uint64_t> failing_sync_;  // since this incarnation of the node
+  uint64_t generation_ = 0;                  // what was scheduled in an earlier one is void
+  uint64_t lasting_fault_count_ = 0;
+  std::vector<LastingFault> lasting_faults_;
+  std::map<std::pair<NodeId, NodeId>, int> blocked_;  // how many faults block a link
+  std::set<NodeId> damaged_;           // has lost data, and is not known to be whole again
+  std::map<NodeId, uint64_t> astray_;  // a write went astray; what the disk had written by then
+  bool been_whole_ = false;            // the cluster has been bootstrapped
+  std::set<NodeId> full_;              // disks
+  std::map<NodeId, int> may_stop_;     // how many faults make it stop by itself
+  Instant storm_until_;
+  Random storm_random_{0};
+  const PlannedFault* storm_ = nullptr;  // the last
+  std::map<NodeId, Promised> promised_;
+  std::optional<Lagging> lagging_;
+  std::optional<HangingLog> hanging_log_;
+  std::vector<std::shared_ptr<SimClient>>
+      writers_;  // kept: what they have scheduled may still come
+  Instant start_;
+  Decisions* decisions_ = nullptr;
+  std::map<std::pair<NodeId, NodeId>, Departed> departed_;
+};
+
+}  // namespace coterie::trial

@@ -1,0 +1,126 @@
+// A state that applies the committed entries once more, while the reference model
+// (tools/workload/model.h) judges every command that it executes, also within transactions and scripts.
+// Besides replies and data, it checks that
+//
+// - a transaction or script that is undone leaves nothing, and ONCE and FENCE hold;
+// - nobody waits while there are data for it, or beyond its timeout; the first in line is served
+//   first;
+// - a key is evicted only if the policy allows it;
+// - the messages of an entry are those that were published, and a change has its keyspace event.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/state.h"
+#include "coterie/tools/workload/model.h"
+
+namespace coterie::trial {
+
+struct CommandCount {
+  uint64_t executed = 0, succeeded = 0;
+  uint64_t judged = 0;  // of those that succeeded
+};
+using CommandCounts = std::map<std::string, CommandCount>;
+
+class JudgedState final : private state::Observer {
+ public:
+  using Command = workload::model::Command;
+  using Request = std::pair<SessionId, uint64_t>;
+  // Both are called in the order in which things happen; what a request changes comes after its
+  // reply.
+  struct Listener {
+    std::function<void(const Request&, std::string_view reply)> replied;
+    std::function<void(const workload::model::Change&)> changed;
+  };
+
+  explicit JudgedState(Listener listener);
+  JudgedState(const JudgedState&) = delete;
+  JudgedState& operator=(const JudgedState&) = delete;
+
+  // Gives the messages that the entry has published.
+  std::vector<workload::model::Message> apply(const Entry& entry);
+  // A command that was read from state(), between entries.
+  void judge_read(const Command& command, std::string_view reply);
+  // Compares every key with the model.
+  void compare_all();
+  // Goes on with this state, which is said to be equal.
+  void replace(state::State equal);
+
+  const state::State& state() const { return state_; }
+  const std::optional<std::string>& broken() const { return broken_; }
+  const CommandCounts& counts() const { return counts_; }
+
+ private:
+  struct Guards {
+    std::map<std::pair<std::string, std::string>, resp::Value> once;  // by client and number
+    std::map<std::string, uint64_t> fences;
+  };
+  // A command that is being executed.
+  struct Frame {
+    Command command;
+    std::optional<workload::model::Data> before = {};  // if it can be undone
+    std::vector<resp::Value> inner = {};               // the replies of the commands within it
+    size_t guard_changes = 0;
+  };
+  struct Waiter {
+    Request request;
+    Command command;
+    int64_t deadline_ms = 0;
+  };
+
+  void begin(state::ObservedCall& call) override;
+  void end(state::ObservedCall& call, std::string_view reply) override;
+  void suspend(state::ObservedCall&) override {}
+  void resume(state::ObservedCall&) override {}
+  void refused(const state::CommandDefinition&, std::string_view) override {}
+  void logged(std::string_view) override {}
+  void failed_late(const state::CommandDefinition&) override {}
+
+  void judge(const Command& command, const resp::Value& reply);
+  void judge_transaction(Frame& frame, const resp::Value& reply);
+  void judge_script(Frame& frame, const resp::Value& reply);
+  void judge_once(const Frame& frame, const resp::Value& reply);
+  void judge_fence(const Frame& frame, const resp::Value& reply);
+  void undo(Frame& frame);
+  void begin_waiting(Command command);
+  void catch_up();
+  void end_waiting(size_t place, const resp::Value& reply, bool& known);
+  void look_at_waiters();
+  void follow_eviction(const Entry& entry);
+  void report_changes();
+  void look_at_messages(const std::vector<workload::model::Message>& messages);
+  void count(const Command& command, const resp::Value& reply, bool judged);
+  void fail(const std::optional<std::string>& reason);
+
+  Listener listener_;
+  state::Activity activity_;  // names the request that is executed
+  state::State state_;
+  state::ApplyEffects effects_;
+  workload::model::Model model_;
+  Guards guards_;
+  std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
+  std::vector<Frame> frames_;
+  std::vector<Waiter> waiters_;                     // in the order in which they came
+  size_t replies_seen_ = 0, closed_seen_ = 0;       // of effects_
+  std::set<workload::model::Key> named_;            // by the writes of this entry
+  std::vector<workload::model::Change> announced_;  // changes of this entry that need an event
+  bool announces_ = false;                          // keyspace events of all classes are on
+  bool over_limit_ = false;                         // at some time since the last eviction
+  CommandCounts counts_;
+  std::optional<std::string> broken_;
+};
+
+// Asks a state a command that reads. REQUIRES: `words` name a command
+Reply read_from(const state::State& state, size_t db, const std::vector<std::string>& words);
+
+}  // namespace coterie::trial

@@ -1,0 +1,112 @@
+// See script_runner.h.
+#include "coterie/tools/trial/script_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace coterie::trial {
+
+ScriptRunner::ScriptRunner(sim::Simulation& simulation, Seen& seen,
+                           std::unique_ptr<workload::Script> script, uint32_t number,
+                           std::shared_ptr<SimClient> connection)
+    : simulation_(simulation),
+      seen_(seen),
+      script_(std::move(script)),
+      number_(number),
+      connection_(std::move(connection)) {}
+
+void ScriptRunner::start() {
+  started_ = simulation_.now();
+  go_on();
+}
+
+std::string ScriptRunner::describe() const {
+  return fmt::format("{} at node {}", script_->describe(), connection_->at());
+}
+
+void ScriptRunner::go_on() {
+  if (done_) return;
+  std::optional<workload::Step> step = script_->next();
+  if (!step) {
+    done_ = true;
+    return;
+  }
+  chosen_ = true;
+  Duration pause = step->pause;
+  if (step->start) pause = std::max(started_ + *step->start - simulation_.now(), Duration());
+  if (pause.ns == 0) return send(*step);
+  simulation_.after(pause, [this, step = *std::move(step), pause = ++pauses_] {
+    if (!done_ && pause == pauses_) send(step);
+  });
+}
+
+void ScriptRunner::finish() {
+  script_->finish();
+  if (done_ || !chosen_ || asked_at_) return;
+  // It pauses before a command: that is not sent any more.
+  ++pauses_;
+  take({{}, false, 0, {}}, simulation_.now());
+  go_on();
+}
+
+// The first command of a conversation is about to be sent.
+void ScriptRunner::begin(const workload::Step& first) {
+  conversation_ = script_->conversations();
+  const auto planned = planned_.find(conversation_);
+  connection_->begin(conversation_, planned == planned_.end() ? NodeId() : planned->second.node);
+  if (decisions_ == nullptr) return;
+  if (decisions_->conversations.size() >= Decisions::most) {
+    decisions_->complete = false;
+    return;
+  }
+  std::string words;
+  for (const std::string& word : first.words) words += (words.empty() ? "" : " ") + word;
+  constexpr size_t shown_bytes = 60;
+  if (words.size() > shown_bytes) words = words.substr(0, shown_bytes) + "...";
+  decisions_->conversations.push_back(
+      {number_, conversation_, simulation_.now() - started_, connection_->at(), std::move(words)});
+}
+
+void ScriptRunner::send(const workload::Step& step) {
+  if (script_->conversations() != conversation_) begin(step);
+  asked_at_ = simulation_.now();
+  for (const std::vector<std::string>& words : step.ahead) {
+    connection_->command({{}, {}, words, step.patience, step.same_connection},
+                         [](const workload::Answer&) {});
+  }
+  connection_->command(step, [this, called = *asked_at_](const workload::Answer& answer) {
+    if (done_) return;
+    take(answer, called);
+    go_on();
+  });
+}
+
+void ScriptRunner::take(const workload::Answer& answer, Instant called) {
+  chosen_ = false;
+  asked_at_.reset();
+  script_->answered(answer, called.ns, simulation_.now().ns);
+  collect();
+  if (seen_.surprise.empty()) seen_.surprise = script_->surprise().value_or("");
+}
+
+void ScriptRunner::collect() {
+  for (checker::Operation& operation : script_->take()) {
+    seen_.acknowledged += operation.outcome == checker::Outcome::ok ? 1 : 0;
+    seen_.unknown += operation.outcome == checker::Outcome::unknown ? 1 : 0;
+    seen_.refused += operation.outcome == checker::Outcome::failed ? 1 : 0;
+    seen_.history.push_back(std::move(operation));
+    seen_.nodes.push_back(connection_->asked());
+  }
+}
+
+void ScriptRunner::abandon() {
+  if (done_) return;
+  done_ = true;
+  if (chosen_) take({{}, asked_at_.has_value(), 0, {}}, asked_at_.value_or(simulation_.now()));
+  script_->abandon();
+  collect();
+}
+
+}  // namespace coterie::trial

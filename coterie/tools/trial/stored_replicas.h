@@ -1,0 +1,93 @@
+// What each replica has on its disk, durably, at this moment: term and vote, the entries of its
+// log, what its snapshots say of themselves. It is read from the bytes that have taken effect on
+// the simulated disks, synced and under the names that count, and from nothing that a node says of
+// itself. So a promise can be checked when it is given, and need not wait for the crash that breaks
+// it.
+//
+// What a disk loses by a fault that loses data (a flipped bit, a wipe) stays in here until the
+// replica has noticed and cut its log: before that it could not know.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/entry.h"
+#include "coterie/base/ids.h"
+#include "coterie/server/log/segment_format.h"
+#include "coterie/server/raft/message.h"
+#include "coterie/tools/sim/simulation.h"
+
+namespace coterie::trial {
+
+class StoredReplicas {
+ public:
+  // From now on it hears the disks of these nodes, which are new. It outlives the simulation's run.
+  void listen(sim::Simulation& simulation);
+
+  // The entry at this index, of this term, or a snapshot that has its effect, with all before it.
+  bool holds(const ReplicaId& replica, Index index, Term term) const;
+  // As either of the file's two copies alone would tell it; none: there is no such replica.
+  std::optional<HardState> hard_state(const ReplicaId& replica) const;
+
+  struct Snapshot {
+    NodeId node;
+    raft::SnapshotPoint point;
+  };
+  // Those that have got their names since the last call, as their headers have it.
+  std::vector<Snapshot> take_snapshots() { return std::exchange(new_snapshots_, {}); }
+  // A node whose next start would find no log, though it has had one; 0: none.
+  NodeId without_log() const { return without_log_; }
+
+ private:
+  struct Slot {
+    Term term;
+    store::LogEnd place;  // of its record
+  };
+  struct Stored {
+    HardState hard_state;
+    Index first{1};  // of the entries
+    std::deque<Slot> entries;
+    uint32_t newest_segment = 0;  // with a record
+    std::set<uint32_t> removed_segments;
+    std::set<Index> snapshots;
+
+    Index snapshot() const { return snapshots.empty() ? Index() : *snapshots.rbegin(); }
+  };
+  struct Written {
+    uint64_t offset = 0;
+    std::string bytes;
+  };
+  struct Directory {
+    NodeId node;
+    const sim::SimDisk* disk = nullptr;
+    ReplicaId replica;  // whose it is; zero: nobody's yet
+    // Batches written to a segment, by its name, since the disk's last crash: of what the process
+    // before had not synced nobody can say that a sync will help (server/log/log_make_durable.cc).
+    std::map<std::string, Written> unsynced;
+    uint64_t crashes = 0;
+  };
+
+  void took_effect(Directory& directory, const sim::DiskEffect& effect);
+  void wrote(Directory& directory, const sim::DiskEffect& effect);
+  void renamed(Directory& directory, std::string_view to);
+  void removed(Directory& directory, std::string_view name);
+  void read_identity(Directory& directory);
+  void read_state(Directory& directory);
+  void read_snapshot(const Directory& directory, std::string_view name);
+  static void put(Stored& stored, Index index, const Slot& entry);
+  static void read_records(Stored& stored, uint32_t segment, const Written& written);
+
+  std::map<NodeId, Directory> directories_;
+  std::map<ReplicaId, Stored> replicas_;
+  std::vector<Snapshot> new_snapshots_;
+  NodeId without_log_;
+};
+
+}  // namespace coterie::trial

@@ -1,0 +1,464 @@
+// See trial.h.
+#include "coterie/tools/trial/trial.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "coterie/server/raft/invariants.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/tools/checker/check_history.h"
+#include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/connection_audit.h"
+#include "coterie/tools/trial/data_commands.h"
+#include "coterie/tools/trial/long_work.h"
+#include "coterie/tools/trial/memory_rules.h"
+#include "coterie/tools/trial/plan_generated.h"
+#include "coterie/tools/trial/plan_settings.h"
+#include "coterie/tools/trial/promises.h"
+#include "coterie/tools/trial/script_runner.h"
+#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/slow_apply.h"
+#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/subscribers.h"
+
+namespace coterie::trial {
+
+namespace {
+
+constexpr Duration bootstrap_patience = seconds(20);
+constexpr uint32_t closing_client = 900;  // who reads at the end
+constexpr uint32_t probing_client = 901;  // who asks whether a healed majority serves
+
+class Trial {
+ public:
+  Trial(const Plan& plan, const TrialOptions& options)
+      : plan_(plan), options_(options), simulation_(simulation_options(plan)) {
+    for (uint64_t i = 1; i <= plan.nodes; ++i) {
+      nodes_.push_back(NodeId(i));
+      simulation_.add_node(NodeId(i), [this, i](world::World& world) {
+        return std::make_unique<ServedNode>(
+            world,
+            with_slow_apply(long_work_.prepare(node_options(plan_, NodeId(i))), plan_, simulation_),
+            connection_limits(plan_));
+      });
+    }
+    faults_.emplace(simulation_, plan_, simulation_.options().link);
+    if (options_.decisions) faults_->record(*options_.decisions);
+    for (const auto& [number, client] : plan.clients) add_runner(number, client);
+  }
+
+  TrialReport run() {
+    promises_.listen(simulation_);
+    if (options_.watch) options_.watch(simulation_);
+    const bool live = begin() && work() && majority_lives() && all_come_to_one_state();
+    if (live) read_all();
+    for (auto& runner : runners_) runner->abandon();
+    if (failure_ == Failure::none) audit_.finish();
+    if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
+    if (failure_ == Failure::none) check_long_work();
+    TrialReport result = report();
+    if (options_.ended) options_.ended(result);
+    return result;
+  }
+
+ private:
+  void add_runner(uint32_t number, const PlannedClient& client) {
+    workload::ScriptOptions script = script_options(number);
+    script.kind = client.kind;
+    script.hurry = static_cast<double>(client.hurry_permille) / 1'000;
+    script.conversations_max = client.conversations_max;
+    script.left_out = client.left_out;
+    for (const auto& [conversation, held] : client.held) script.starts[conversation] = held.at;
+    std::shared_ptr<SimClient>& connection = connections_[number];
+    if (client.shares && connections_.contains(*client.shares))
+      connection = connections_.at(*client.shares);
+    if (connection == nullptr) connection = connect(number, nodes_, mix_seed(script.seed, 1));
+    runners_.push_back(std::make_unique<ScriptRunner>(
+        simulation_, seen_, workload::make_script(script), number, connection));
+    runners_.back()->place(client.held);
+    if (options_.decisions) runners_.back()->record(*options_.decisions);
+  }
+
+  std::shared_ptr<SimClient> connect(uint32_t number, const std::vector<NodeId>& nodes,
+                                     uint64_t seed) {
+    // What locks promise does not hold for keys that anybody may overwrite.
+    auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed,
+                                              generated_ ? nullptr : &promises_);
+    client->tap([this, number](NodeId node) {
+      return std::make_unique<ConnectionAudit>(audit_, number, node);
+    });
+    return client;
+  }
+
+  // One that begins when the others have ended.
+  std::vector<std::unique_ptr<ScriptRunner>> late_runner(std::unique_ptr<workload::Script> script,
+                                                         uint32_t number,
+                                                         const std::vector<NodeId>& nodes,
+                                                         uint64_t seed) {
+    std::vector<std::unique_ptr<ScriptRunner>> runners;
+    runners.push_back(std::make_unique<ScriptRunner>(simulation_, seen_, std::move(script), number,
+                                                     connect(number, nodes, seed)));
+    runners[0]->start();
+    return runners;
+  }
+
+  workload::ScriptOptions script_options(uint32_t number) const {
+    workload::ScriptOptions script;
+    script.client = number;
+    script.seed = mix_seed(plan_.seed, 1'000 + number);
+    script.pause_mean = microseconds(static_cast<int64_t>(plan_.pause_us));
+    script.keys = plan_.keys;
+    script.value_bytes = plan_.value_bytes;
+    script.commands = data_commands();
+    script.run_seed = plan_.seed;
+    script.epoch_ms = simulation_.options().clock.start.ms;
+    return script;
+  }
+
+  // One event, and the invariants after it.
+  bool step() {
+    if (!simulation_.step()) return false;
+    if (!simulation_.touched().empty() && !look()) return false;
+    if (!seen_.surprise.empty()) return broken(Failure::surprise, seen_.surprise);
+    narrate();
+    return audit_holds();
+  }
+
+  bool audit_holds() {
+    const auto& found = audit_.broken();
+    return !found ||
+           broken(found->states_differ ? Failure::differ : Failure::judged, found->reason);
+  }
+
+  // At the machines that may have changed.
+  bool look() {
+    touched_.clear();
+    for (NodeId node : simulation_.touched()) {
+      const raft::Raft* raft = raft_of(simulation_, node);
+      if (raft == nullptr) continue;
+      touched_.push_back(raft);
+      if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
+        newest_led_ = raft->term();
+        ++leaders_;
+      }
+    }
+    faults_->look();
+    if (options_.situations) options_.situations->look(simulation_, touched_, faults_->under_way());
+    if (auto reason = faults_->unexplained_stop()) return broken(Failure::stopped, *reason);
+    for (const raft::Raft* raft : touched_) {
+      if (raft->hard_state().damaged && !faults_->has_damaged(raft->node()))
+        return promise_broken(fmt::format(
+            "node {} takes its log for damaged, and nothing has damaged it", raft->node()));
+    }
+    // What a node has said comes before what it leads to.
+    if (promises_.broken()) return promise_broken(*promises_.broken());
+    if (auto held = invariants_.observe(touched_); !held)
+      return broken(Failure::invariant, held.error().message);
+    promises_.observe(touched_);
+    for (const raft::Raft* raft : touched_) audit_.look(*raft, state_of(raft->node()));
+    return !promises_.broken() || promise_broken(*promises_.broken());
+  }
+
+  bool promise_broken(std::string reason) {
+    promise_ |= failure_ == Failure::none;
+    return broken(Failure::invariant, std::move(reason));
+  }
+
+  void narrate() {
+    if (!options_.narrate) return;
+    const auto& lines = simulation_.log_lines();
+    for (; narrated_ < lines.size(); ++narrated_) {
+      const sim::LogLine& line = lines[narrated_];
+      options_.narrate(fmt::format("{:10.6f} node {}: {}", (line.when - Instant{0}).seconds(),
+                                   line.node, line.text));
+    }
+  }
+
+  bool broken(Failure failure, std::string reason) {
+    if (failure_ == Failure::none) {
+      failure_ = failure;
+      reason_ = std::move(reason);
+    }
+    return false;
+  }
+
+  template <class Condition>
+  bool run_until(Condition condition, Duration at_most) {
+    const Instant end = simulation_.now() + at_most;
+    while (!condition()) {
+      if (simulation_.now() > end) return false;
+      if (!step()) return false;
+    }
+    return true;
+  }
+
+  bool somebody_leads() {
+    return std::any_of(nodes_.begin(), nodes_.end(), [&](NodeId node) {
+      const raft::Raft* raft = raft_of(simulation_, node);
+      return raft != nullptr && raft->committed_in_term();
+    });
+  }
+
+  // Until then WATCH does not notice what came and went.
+  bool all_features_are_there() {
+    return std::any_of(nodes_.begin(), nodes_.end(), [&](NodeId id) {
+      const node::Node* node = node_of(simulation_, id);
+      return node != nullptr && node->replica() != nullptr &&
+             node->replica()->state().feature_level() == feature_level_known;
+    });
+  }
+
+  bool begin() {
+    const auto ready = [&] { return somebody_leads() && all_features_are_there(); };
+    if (plan_.early || run_until(ready, bootstrap_patience)) return true;
+    return broken(
+        Failure::not_bootstrapped,
+        fmt::format("the cluster was not founded within {:.0f} s: {}", bootstrap_patience.seconds(),
+                    diagnose(simulation_, nodes_, nodes_.size())));
+  }
+
+  bool work() {
+    for (auto& runner : runners_) runner->start();
+    faults_->start();
+    long_work_.let_entries_be_slow(true);
+    const Instant end = simulation_.now() + plan_.duration;
+    run_until([&] { return simulation_.now() >= end; }, plan_.duration + seconds(1));
+    long_work_.let_entries_be_slow(false);
+    return failure_ == Failure::none;
+  }
+
+  // Everybody's data survive in a majority: with that alone every client must be served.
+  bool majority_lives() {
+    // Once something is committed, a majority has been bootstrapped.
+    const bool bootstrapped = invariants_.committed() > Index(0);
+    const std::set<NodeId> chosen = faults_->heal_majority(bootstrapped);
+    const std::vector<NodeId> healed(chosen.begin(), chosen.end());
+    for (auto& runner : runners_) {
+      runner->move_to(healed);
+      runner->finish();
+    }
+    if (!all_end(runners_, healed)) return false;
+    // They may all have been refused in time: one more must get what it asks for.
+    return ask_until_served(healed) && time_goes_on(healed) && go_on_without_the_rest(healed);
+  }
+
+  // Who waits for a moment is told when it is over, though nobody else writes anything.
+  bool time_goes_on(const std::vector<NodeId>& healed) {
+    constexpr Duration most = milliseconds(1'500);
+    workload::Step wait;
+    wait.words = {"BLPOP", "nobody-pushes", "0.05"};
+    wait.patience = most;
+    const auto client = connect(probing_client, healed, plan_.seed);
+    waiting_.push_back(client);
+    // An election may come between.
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      std::optional<workload::Answer> came;
+      client->command(wait, [&](workload::Answer answer) { came = std::move(answer); });
+      if (!run_until([&] { return came.has_value(); }, most + seconds(1))) break;
+      if (came->value && !came->value->is_error()) return true;
+    }
+    return broken(Failure::not_live,
+                  fmt::format("a BLPOP of 50 ms is not answered within {} ms in an idle cluster{}",
+                              most.ms(), standing(simulation_, nodes_)));
+  }
+
+  // Long enough for sessions to be closed, and for the log to leave behind who is frozen.
+  bool go_on_without_the_rest(const std::vector<NodeId>& healed) {
+    if (plan_.frozen_ms == 0) return true;
+    const Instant end = simulation_.now() + milliseconds(static_cast<int64_t>(plan_.frozen_ms));
+    workload::ScriptOptions script = script_options(probing_client);
+    script.seed += 1'000'000;
+    script.pause_mean = milliseconds(20);
+    auto working = late_runner(workload::make_script(script), probing_client, healed, script.seed);
+    run_until([&] { return simulation_.now() >= end; }, end - simulation_.now());
+    working[0]->finish();
+    const bool ended = failure_ == Failure::none && all_end(working, healed);
+    probers_.push_back(std::move(working[0]));
+    return ended;
+  }
+
+  bool all_end(const std::vector<std::unique_ptr<ScriptRunner>>& runners,
+               const std::vector<NodeId>& healed) {
+    const auto waiting = [&] {
+      return std::find_if(runners.begin(), runners.end(),
+                          [](const auto& runner) { return !runner->done(); });
+    };
+    if (run_until([&] { return waiting() == runners.end(); }, options_.patience)) return true;
+    if (failure_ != Failure::none) return false;
+    const auto who = waiting();
+    return broken(Failure::not_live,
+                  fmt::format("{}; {} waits{}", diagnose(simulation_, healed, nodes_.size()),
+                              who == runners.end() ? "nobody" : (*who)->describe(),
+                              standing(simulation_, nodes_)));
+  }
+
+  bool ask_until_served(const std::vector<NodeId>& healed) {
+    const Instant end = simulation_.now() + options_.patience;
+    for (uint64_t round = 0; simulation_.now() <= end; ++round) {
+      const uint64_t before = seen_.acknowledged;
+      workload::ScriptOptions script = script_options(probing_client);
+      script.seed += round;
+      script.conversations_max = 3;
+      script.pause_mean = milliseconds(5);
+      auto probe = late_runner(workload::make_script(script), probing_client, healed, script.seed);
+      const bool ended = all_end(probe, healed);
+      probers_.push_back(std::move(probe[0]));
+      if (!ended) return false;
+      if (seen_.acknowledged == before + script.conversations_max) return true;
+    }
+    return broken(Failure::not_live, fmt::format("{}; a new client is refused again and again{}",
+                                                 diagnose(simulation_, healed, nodes_.size()),
+                                                 standing(simulation_, nodes_)));
+  }
+
+  bool all_come_to_one_state() {
+    faults_->heal_all();
+    for (auto& runner : runners_) runner->move_to(nodes_);
+    // What nodes report of themselves must have reached the state too, and so must evictions.
+    const auto outdated = [&] {
+      auto reason = miscounted_subscribers(simulation_, nodes_);
+      if (!reason) reason = wrong_ceiling(plan_, state_of(nodes_[0]));
+      return reason ? reason : eviction_stands_still(state_of(nodes_[0]));
+    };
+    if (run_until([&] { return one_state() && !outdated(); }, options_.patience)) return true;
+    if (const auto reason = one_state() ? outdated() : std::nullopt)
+      return broken(Failure::not_live, *reason);
+    return broken(Failure::not_live, fmt::format("the replicas do not come to one state: {}{}",
+                                                 diagnose(simulation_, nodes_, nodes_.size()),
+                                                 standing(simulation_, nodes_)));
+  }
+
+  // Somebody leads and has committed in its term, all have applied what it has committed, and
+  // nobody has anything under way that would change it.
+  bool one_state() {
+    if (!somebody_leads()) return false;
+    std::optional<std::pair<Index, uint64_t>> first;
+    for (NodeId node : nodes_) {
+      const raft::Raft* raft = raft_of(simulation_, node);
+      if (raft == nullptr || !raft->may_vote() || raft->membership().voters() != nodes_.size())
+        return false;
+      if (!node_of(simulation_, node)->replica()->idle()) return false;
+      const Index applied = state_of(node).applied();
+      if (applied != raft->commit() || raft->commit() != raft->last_index()) return false;
+      if (first && first->first != applied) return false;
+      if (!first) first = {applied, 0};
+    }
+    // Digests cost a walk over the state: only now.
+    first->second = state_of(nodes_[0]).digest();
+    for (NodeId node : nodes_) {
+      if (state_of(node).digest() == first->second) continue;
+      broken(Failure::differ, fmt::format("nodes {} and {} hold different states at index {}",
+                                          nodes_[0], node, first->first));
+      return true;
+    }
+    return true;
+  }
+
+  const state::State& state_of(NodeId node) {
+    return node_of(simulation_, node)->replica()->state();
+  }
+
+  void read_all() {
+    if (failure_ != Failure::none) return;
+    const workload::ScriptOptions script = script_options(closing_client);
+    std::set<workload::Kind> present;
+    for (const auto& [number, client] : plan_.clients) present.insert(client.kind);
+    auto closing =
+        late_runner(workload::closing_reads(script, plan_.clients.rbegin()->first + 1, present),
+                    closing_client, nodes_, script.seed);
+    all_end(closing, nodes_);
+    probers_.push_back(std::move(closing[0]));
+  }
+
+  void check_history() {
+    if (auto known = checker::check_vocabulary(seen_.history, checker::Model::automatic); !known) {
+      broken(Failure::surprise, known.error().message);
+      return;
+    }
+    const checker::CheckResult checked =
+        checker::check_history(seen_.history, checker::Model::automatic, checker_bounds(plan_));
+    key_ = checked.key;
+    shown_by_ = checked.operations;
+    if (checked.verdict == checker::Verdict::violated) broken(Failure::judged, checked.why);
+    if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
+  }
+
+  void check_long_work() {
+    const auto reason = long_work_.check(
+        [this](const auto& condition, Duration at_most) { return run_until(condition, at_most); });
+    if (reason) broken(Failure::not_live, *reason);
+  }
+
+  TrialReport report() {
+    TrialReport report;
+    report.failure = failure_;
+    report.promise = promise_;
+    report.reason = reason_;
+    report.operations = shown_by_;
+    report.key = key_;
+    report.faults = fault_kinds_of(plan_);
+    report.injected = faults_->injected();
+    report.by_kind = faults_->by_kind();
+    report.events = simulation_.events();
+    report.digest = simulation_.digest();
+    report.acknowledged = generated_ ? audit_.answers_checked : seen_.acknowledged;
+    report.commands = audit_.counts();
+    report.unknown = seen_.unknown;
+    report.refused = seen_.refused;
+    report.leaders = leaders_;
+    report.virtual_time = simulation_.now() - Instant{0};
+    // What is in the history is little, or nothing of what was planned has struck.
+    report.vacuous = report.acknowledged < 5 * plan_.clients.size() ||
+                     (!plan_.faults.empty() && report.injected == 0);
+    report.history = std::move(seen_.history);
+    report.nodes = std::move(seen_.nodes);
+    return report;
+  }
+
+  const Plan& plan_;
+  const TrialOptions& options_;
+  sim::Simulation simulation_;
+  LongWorkChecks long_work_{simulation_, plan_};
+  std::optional<FaultInjector> faults_;
+  Seen seen_;
+  raft::Invariants invariants_;
+  Promises promises_{invariants_};
+  Audit audit_;
+  const bool generated_ = has_generated_clients(plan_);
+  std::vector<NodeId> nodes_;
+  std::map<uint32_t, std::shared_ptr<SimClient>> connections_;  // by client
+  std::vector<std::unique_ptr<ScriptRunner>> runners_;
+  // Kept: what they have scheduled may still come.
+  std::vector<std::unique_ptr<ScriptRunner>> probers_;
+  std::vector<std::shared_ptr<SimClient>> waiting_;
+  std::vector<const raft::Raft*> touched_;
+  Term newest_led_;
+  uint64_t leaders_ = 0;
+  size_t narrated_ = 0;
+  Failure failure_ = Failure::none;
+  bool promise_ = false;  // was broken
+  std::string reason_;
+  std::vector<size_t> shown_by_;
+  std::string key_;
+};
+
+}  // namespace
+
+std::string_view failure_word(Failure failure) {
+  constexpr std::array<std::string_view, failures> words = {
+      "none",   "not-founded", "stopped", "invariant", "not-live",
+      "differ", "surprise",    "judged",  "bound-met"};
+  return words[static_cast<size_t>(failure)];
+}
+
+TrialReport run_trial(const Plan& plan, const TrialOptions& options) {
+  // What an earlier trial of this thread has left to be freed would give this one's nodes turns.
+  state::reclaim_all();
+  return Trial(plan, options).run();
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,235 @@
+// The clients whose commands are drawn from the command table (command_generator.h), and those that
+// work beside them. They record no history: the simulator judges what they send and receive against
+// the committed log (tools/trial/audit.h).
+#include <fmt/format.h>
+
+#include "coterie/tools/workload/command_generator.h"
+#include "coterie/tools/workload/conversation.h"
+#include "coterie/tools/workload/scripts.h"
+
+namespace coterie::workload {
+
+namespace {
+
+using Use = CommandGenerator::Use;
+
+// A conversation is a pipeline, after a first command that is answered by itself if there is one.
+class Pipelines : public Conversation {
+ public:
+  explicit Pipelines(const ScriptOptions& options) : Conversation(options), generator_(options) {}
+
+ protected:
+  using Pipeline = std::vector<Words>;
+
+  virtual Pipeline draw() = 0;
+  // Sent first on every new connection.
+  virtual Pipeline greeting() { return {}; }
+
+  Words begin() final {
+    Pipeline pipeline = greeted_ == 0 ? greeting() : Pipeline();
+    greets_ = !pipeline.empty();
+    if (!greets_) pipeline = draw();
+    if (pipeline.size() == 1 || pipeline[0][0] != "WATCH") return send(std::move(pipeline));
+    rest_.assign(pipeline.begin() + 1, pipeline.end());
+    return last_ = pipeline[0];
+  }
+
+  Words heard(const Heard& heard) final {
+    const bool ok = heard.outcome == checker::Outcome::ok;
+    if (!ok || greets_ || heard.connection != greeted_)
+      greeted_ = ok && greets_ ? heard.connection : 0;
+    generator_.hear(last_, heard.value, options().epoch_ms + heard.returned_ns / 1'000'000);
+    Pipeline rest = std::exchange(rest_, {});
+    return ok && !rest.empty() ? send(std::move(rest)) : Words();
+  }
+
+  std::vector<Words> take_ahead() final { return std::exchange(ahead_, {}); }
+  bool expects_error(std::string_view) const final { return true; }
+  bool same_connection() const final { return true; }
+  Duration pause_within() final { return milliseconds(random().between(0, 30)); }
+
+  Words command(Use use) { return generator_.draw(random(), use); }
+  const CommandGenerator& generator() const { return generator_; }
+  std::string number(int64_t least, int64_t most) {
+    return std::to_string(random().between(least, most));
+  }
+  std::string one_of(std::initializer_list<const char*> all) {
+    return all.begin()[random().below(all.size())];
+  }
+
+ private:
+  Words send(Pipeline pipeline) {
+    last_ = std::move(pipeline.back());
+    pipeline.pop_back();
+    ahead_ = std::move(pipeline);
+    return last_;
+  }
+
+  CommandGenerator generator_;
+  Pipeline ahead_, rest_;
+  Words last_;
+  uint64_t greeted_ = 0;  // the connection; 0: none
+  bool greets_ = false;
+};
+
+class Commands final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline draw() override {
+    const uint64_t chosen = random().below(100);
+    if (chosen < 2) return {{"SELECT", random().chance(0.3) ? "1" : "0"}};
+    if (chosen < 3) return {{"HELLO", number(2, 3)}};
+    if (chosen < 4) return {setting()};
+    if (chosen < 20) return transaction();
+    Pipeline pipeline(chosen < 45 ? 2 + random().below(5) : 1);
+    for (Words& words : pipeline) words = command(Use::any);
+    return pipeline;
+  }
+
+ private:
+  Words setting() {
+    if (random().chance(0.5))
+      return {"CONFIG", "SET", "notify-keyspace-events", one_of({"KEA", "KA", "Eg$", ""})};
+    return {"CONFIG",       "SET", "stream-node-max-entries", number(2, 10), "hll-sparse-max-bytes",
+            number(30, 300)};
+  }
+
+  Pipeline transaction() {
+    Pipeline pipeline;
+    if (random().chance(0.4))
+      pipeline.push_back({"WATCH", generator().some_key(random()), generator().some_key(random())});
+    pipeline.push_back({"MULTI"});
+    if (random().chance(0.4)) pipeline.push_back({"ONERROR", "ROLLBACK"});
+    for (int64_t left = random().between(1, 5); left > 0; --left)
+      pipeline.push_back(command(Use::queued));
+    pipeline.push_back({random().chance(0.05) ? "DISCARD" : "EXEC"});
+    return pipeline;
+  }
+};
+
+class Cache final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline greeting() override {
+    mode_ = one_of({"", "", "BCAST", "OPTIN", "OPTOUT"});
+    Words track = {"CLIENT", "TRACKING", "ON"};
+    if (!mode_.empty()) track.push_back(mode_);
+    if (mode_ == "BCAST" && random().chance(0.5))
+      track.insert(track.end(), {"PREFIX", generator().some_key(random()).substr(0, 3)});
+    return {{"HELLO", "3"}, track};
+  }
+
+  // A client that has found its keys in its cache asks the node nothing about them for a while.
+  Pipeline draw() override {
+    if (random().chance(0.4)) return {{"PING"}};
+    Pipeline pipeline;
+    for (int64_t left = random().between(1, 3); left > 0; --left) {
+      if (mode_.starts_with("OPT") && random().chance(0.5))
+        pipeline.push_back({"CLIENT", "CACHING", mode_ == "OPTIN" ? "YES" : "NO"});
+      pipeline.push_back(command(random().chance(0.1) ? Use::nested : Use::reading));
+    }
+    return pipeline;
+  }
+
+ private:
+  std::string mode_;
+};
+
+class PipelinedPublisher final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline draw() override {
+    Pipeline pipeline(1 + random().below(5));
+    for (Words& words : pipeline)
+      words = {one_of({"PUBLISH", "PUBLISH", "SPUBLISH"}), "channel:" + number(0, 2), own_name()};
+    return pipeline;
+  }
+};
+
+class Listener final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline greeting() override {
+    return {{"HELLO", "3"}, change("SUBSCRIBE"), change("SUBSCRIBE")};
+  }
+
+  Pipeline draw() override {
+    if (random().chance(0.94)) return {{"PING"}};
+    return {change(random().chance(0.4) ? "SUBSCRIBE" : "UNSUBSCRIBE")};
+  }
+
+ private:
+  Words change(const std::string& verb) {
+    const std::string kind = one_of({"", "P", "S"});
+    if (kind == "P") return {kind + verb, one_of({"channel:*", "*:1", "__key*"})};
+    return {kind + verb, "channel:" + number(0, 2)};
+  }
+};
+
+// Moves the memory limit about, and gives keys deadlines and takes them away while they are evicted.
+class Memory final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline draw() override {
+    const std::string key = "volatile:" + number(0, 2);
+    const uint64_t chosen = random().below(100);
+    if (chosen < 1) return {{"CONFIG", "SET", "maxmemory", "0"}};
+    if (chosen < 4) return random().chance(0.15) ? outgrow_limit() : new_limit();
+    if (chosen < 35)
+      return {{"PERSIST", "volatile:0"}, {"PERSIST", "volatile:1"}, {"PERSIST", "volatile:2"}};
+    if (chosen < 65) return {{"PEXPIRE", key, number(100, 5'000)}};
+    if (chosen < 70) return {{"DEL", key}};
+    return {{"SET", key, std::string(random().below(8'000), 'v'), "PX", number(100, 5'000)}};
+  }
+
+ private:
+  // Far more than the limit in one transaction, which leaves nothing of it behind.
+  static Pipeline outgrow_limit() {
+    Pipeline pipeline = {{"CONFIG", "SET", "maxmemory", "200000", "maxmemory-policy", "noeviction"},
+                         {"MULTI"}};
+    Words remove = {"DEL"};
+    for (int i = 0; i < 6; ++i) {
+      remove.push_back(fmt::format("large{}", i));
+      pipeline.push_back({"SETRANGE", remove.back(), "400000", "x"});
+    }
+    pipeline.insert(pipeline.end(), {remove, {"EXEC"}});
+    return pipeline;
+  }
+
+  // Data without deadlines would soon leave a volatile policy nothing to do.
+  Pipeline new_limit() {
+    const std::string among = one_of({"volatile-", "volatile-", "allkeys-"});
+    std::string policy = among + one_of({"lru", "lfu", "random", "ttl"});
+    if (policy == "allkeys-ttl") policy = "noeviction";
+    const int64_t bytes = int64_t{2'000} << random().below(4);
+    Pipeline pipeline = {
+        {"CONFIG", "SET", "maxmemory", number(bytes, 2 * bytes), "maxmemory-policy", policy}};
+    if (random().chance(0.3)) pipeline.push_back({"FLUSHALL"});
+    return pipeline;
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Script> generated_script(const ScriptOptions& options) {
+  if (options.kind == Kind::cache) return std::make_unique<Cache>(options);
+  if (options.kind == Kind::publisher) return std::make_unique<PipelinedPublisher>(options);
+  if (options.kind == Kind::listener) return std::make_unique<Listener>(options);
+  if (options.kind == Kind::commands) return std::make_unique<Commands>(options);
+  // So fast that some of its writes come between the leader's choice and the eviction.
+  ScriptOptions hasty = options;
+  hasty.pause_mean.ns /= 4;
+  return std::make_unique<Memory>(hasty);
+}
+
+}  // namespace coterie::workload
