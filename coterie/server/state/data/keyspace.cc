@@ -58,13 +58,17 @@ uint64_t RecordTraits::digest(const SharedRecord& shared) {
 
 Keyspace::Keyspace() = default;
 Keyspace::Keyspace(const Keyspace& other)
-    : databases_(other.databases_), removed_streams_(other.removed_streams_) {
+    : databases_(other.databases_),
+      memory_bytes_(other.memory_bytes_),
+      removed_streams_(other.removed_streams_) {
   for (Database& database : databases_) {
     if (database.directory != nullptr) ++database.directory->references;
   }
 }
 Keyspace::Keyspace(Keyspace&& other) noexcept
-    : databases_(std::move(other.databases_)), removed_streams_(std::move(other.removed_streams_)) {
+    : databases_(std::move(other.databases_)),
+      memory_bytes_(std::exchange(other.memory_bytes_, 0)),
+      removed_streams_(std::move(other.removed_streams_)) {
   for (Database& database : other.databases_) database = Database{};
 }
 Keyspace& Keyspace::operator=(const Keyspace& other) {
@@ -73,6 +77,7 @@ Keyspace& Keyspace::operator=(const Keyspace& other) {
 }
 Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(databases_, other.databases_);
+  std::swap(memory_bytes_, other.memory_bytes_);
   std::swap(removed_streams_, other.removed_streams_);
   return *this;
 }
@@ -184,7 +189,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
     ++databases_[db].records;
   } else {
     const Record& old = **shared;
-    databases_[db].memory_bytes -= record_bytes(old);
+    remove_bytes(db, record_bytes(old));
     if (replaces_deadline(old, deadline_ms)) forget_deadline(db, old);
     forget_fields(db, old);
     end_before = old.end_ms();
@@ -194,7 +199,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   Record& record = shared->assign(place.key, std::forward<Content>(content), deadline_ms);
   record.revision = revision;
   if (deadline_before != deadline_ms) note_deadline(db, record);
-  databases_[db].memory_bytes += record_bytes(record);
+  add_bytes(db, record_bytes(record));
   note_fields(db, record);
   if (stored != nullptr) *stored = &record;
   return end_before;
@@ -220,7 +225,8 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
 }
 
 void Keyspace::update_size(uint8_t db, const Record& record, uint64_t content_bytes_before) {
-  databases_[db].memory_bytes += record.value.content_bytes() - content_bytes_before;
+  remove_bytes(db, content_bytes_before);
+  add_bytes(db, record.value.content_bytes());
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -228,7 +234,7 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   if (record == nullptr) return false;
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
-  databases_[db].memory_bytes -= record_bytes(*record);
+  remove_bytes(db, record_bytes(*record));
   if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
   forget_fields(db, *record);
   Page& page = page_for_write(db, place.slot);
@@ -242,14 +248,14 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
                             Revision revision, int64_t now_ms) {
   SharedRecord* shared = find_stored_for_write(db, place);
   if (shared == nullptr || (*shared)->expired(now_ms)) return false;
-  databases_[db].memory_bytes -= record_bytes(**shared);
+  remove_bytes(db, record_bytes(**shared));
   forget_deadline(db, **shared);
   forget_fields(db, **shared);
   Record& record = shared->set_deadline(deadline_ms);
   record.revision = revision;
   note_fields(db, record);
   note_deadline(db, record);
-  databases_[db].memory_bytes += record_bytes(record);
+  add_bytes(db, record_bytes(record));
   return true;
 }
 
@@ -263,13 +269,18 @@ void Keyspace::swap(uint8_t db, uint8_t other) {
 void Keyspace::flush(uint8_t db) {
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
   release(databases_[db].directory);
+  memory_bytes_ -= databases_[db].memory_bytes;
   databases_[db] = Database{};
 }
 
-uint64_t Keyspace::memory_bytes() const {
-  uint64_t sum = 0;
-  for (const Database& database : databases_) sum += database.memory_bytes;
-  return sum;
+void Keyspace::add_bytes(uint8_t db, uint64_t bytes) {
+  databases_[db].memory_bytes += bytes;
+  memory_bytes_ += bytes;
+}
+
+void Keyspace::remove_bytes(uint8_t db, uint64_t bytes) {
+  databases_[db].memory_bytes -= bytes;
+  memory_bytes_ -= bytes;
 }
 
 void Keyspace::forget_deadline(uint8_t db, const Record& record) {

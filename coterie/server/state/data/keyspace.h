@@ -133,7 +133,7 @@ class Keyspace {
   uint64_t expiring(uint8_t db, int64_t now_ms) const;  // of them those that have a deadline
   // An estimate that depends on keys and values alone. Eviction goes by it, so it is the same in
   // every version, however that lays out its memory.
-  uint64_t memory_bytes() const;
+  uint64_t memory_bytes() const { return memory_bytes_; }
   static uint64_t record_bytes(const Record& record);  // its share of that
   const CowTree<DeadlineTraits>& deadlines(uint8_t db) const { return databases_[db].deadlines; }
   uint64_t slot_size(uint8_t db, uint16_t slot) const;  // with the expired not yet removed
@@ -202,11 +202,14 @@ class Keyspace {
   int64_t put_content(uint8_t db, const KeyPlace& place, Content&& content, Revision revision,
                       int64_t deadline_ms, const Record** stored);
   static void release(Directory* directory);
+  void add_bytes(uint8_t db, uint64_t bytes);
+  void remove_bytes(uint8_t db, uint64_t bytes);
   void forget_deadline(uint8_t db, const Record& record);
   void note_deadline(uint8_t db, const Record& record);
   static uint64_t page_digest(const Page& page);
 
   std::array<Database, databases> databases_;
+  uint64_t memory_bytes_ = 0;  // of all databases
   std::vector<RemovedStream> removed_streams_;
 };
 
