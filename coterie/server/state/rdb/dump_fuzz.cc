@@ -32,7 +32,7 @@ void check_in_snapshot(const Value& stream) {
 void check(std::string_view body) {
   rdb::Writer payload;
   payload.raw(body);
-  const auto value = restore_value(payload.take_payload(rdb::version_max), now_ms);
+  const auto value = restore_value(payload.take_payload(rdb::version_of_redis_8_8), now_ms);
   if (!value || value->elements() == 0) return;
   if (value->is(ValueType::stream)) check_in_snapshot(*value);
   const std::string dumped = dump_of(*value);

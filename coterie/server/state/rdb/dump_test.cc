@@ -26,7 +26,7 @@ std::string from_hex(std::string digits) {
   return bytes;
 }
 
-std::string payload_of(std::string_view body, uint16_t version = rdb::version_max) {
+std::string payload_of(std::string_view body, uint16_t version = rdb::version_of_redis_8_8) {
   rdb::Writer out;
   out.raw(body);
   return out.take_payload(version);
