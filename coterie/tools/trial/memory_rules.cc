@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::trial {
 
@@ -70,7 +71,8 @@ std::optional<std::string> wrongly_refused(const state::State& state, std::strin
   // A script that was undone has given back what it took.
   if (!reply.starts_with("-OOM command not allowed") ||
       reply.find("undone") != std::string_view::npos ||
-      state.feature_level() < checked_from_level || used_bytes(state) > limit_bytes(state))
+      state.feature_level() < checked_from_level ||
+      used_bytes(state) + state::counted_table_bytes(state.data()) > limit_bytes(state))
     return {};
   return fmt::format("a command is answered {:.120} although {} bytes are used and the limit is {}",
                      reply.substr(0, reply.find('\r')), used_bytes(state), limit_bytes(state));

@@ -1,6 +1,9 @@
 // See commands/publish.h.
 #include "coterie/server/state/commands/publish.h"
 
+#include <algorithm>
+
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/text/numbers.h"
@@ -53,8 +56,12 @@ void count_subscribers(StateData& state, SessionId session, std::span<const std:
                        ReplyBuilder& reply) {
   SubscriberCounts& counts = state.subscribers;
   if (!args.empty() && args[0] == "begin") counts.begin(session);
+  // After the ceiling has fallen, a node can still report that its counts shrink.
+  const uint64_t bytes_max =
+      std::max(subscriber_bytes_max(state.settings.memory_ceiling), counts.memory_bytes());
   const bool counted = !args.empty() && counts.by_session().contains(session) &&
-                       set_counts(counts, session, args.subspan(1));
+                       set_counts(counts, session, args.subspan(1)) &&
+                       counts.memory_bytes() <= bytes_max;
   if (!counted) counts.drop(session);
   reply.integer(counted ? static_cast<int64_t>(session.value) : 0);
 }

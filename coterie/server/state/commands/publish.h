@@ -20,6 +20,7 @@ namespace number {
 // Args: `begin` or `change`, then three for each name: its kind (Subscription) and its number of
 // clients, both decimal, and the name. `begin` replaces the counts of the session that sends it.
 // The reply is that session, or 0 if it has no counts afterwards: its node has to begin again.
+// A report that lets all counts together grow beyond subscriber_bytes_max() leaves it none.
 inline constexpr uint16_t count_subscribers = 17;
 inline constexpr uint16_t drop_subscribers = 18;  // args: a session (decimal)
 }  // namespace number

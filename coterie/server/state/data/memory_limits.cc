@@ -49,7 +49,14 @@ uint64_t evictable_keys(const StateData& state) {
 }
 
 uint64_t counted_bytes(const StateData& state) {
-  return empty_state_bytes + state.keyspace.memory_bytes();
+  return empty_state_bytes + state.keyspace.memory_bytes() + counted_table_bytes(state);
+}
+
+uint64_t counted_table_bytes(const StateData& state) {
+  if (!checks_at_apply(state) || (state.once.clients() == 0 && state.fences.size() == 0)) return 0;
+  const uint64_t bytes = state.once.memory_bytes() + state.fences.memory_bytes();
+  const uint64_t limit = data_limit_bytes(state);
+  return limit == 0 ? bytes : std::min(bytes, limit / 4 * 3);
 }
 
 uint64_t data_limit_bytes(const StateData& state) {
@@ -92,6 +99,8 @@ bool has_room_for(const StateData& state, uint64_t bytes) {
   const uint64_t hard_limit = hard_limit_bytes(state);
   return bytes <= hard_limit - std::min(hard_limit, counted_bytes(state));
 }
+
+bool is_out_of_memory_for_names(const StateData& state) { return !has_room_for(state, 1); }
 
 std::string_view out_of_memory_error(const StateData& state) {
   const bool by_ceiling = state.settings.maxmemory == 0 && state.settings.memory_ceiling > 0;

@@ -14,8 +14,12 @@ struct StateData;
 
 inline constexpr uint16_t feature_level_of_memory_limits = 5;
 
-// What is compared with the limit: the estimate of keys and values, and what an empty state takes.
+// What is compared with the limit: the estimate of keys and values, what an empty state takes, and
+// counted_table_bytes().
 uint64_t counted_bytes(const StateData& state);
+// The tables of ONCE and FENCE, from level 5 on. No command empties them, so they count as three
+// quarters of the limit at most: under a very low limit, deleting keys must still make room.
+uint64_t counted_table_bytes(const StateData& state);
 // The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
 uint64_t data_limit_bytes(const StateData& state);
 
@@ -35,7 +39,9 @@ bool is_out_of_memory(const StateData& state);
 bool has_outgrown(const StateData& state, uint64_t counted_before);
 // Whether one command may add so much at once. It may cross the limit, by working_bytes() at most.
 bool has_room_for(const StateData& state, uint64_t bytes);
-// The error for all three, which names the limit that was reached.
+// Whether ONCE and FENCE are refused whatever command they hold, since their tables would grow.
+bool is_out_of_memory_for_names(const StateData& state);
+// The error for all of these, which names the limit that was reached.
 std::string_view out_of_memory_error(const StateData& state);
 
 // For operators. Nearly full: above four fifths of a limit that eviction does not keep.
@@ -44,6 +50,10 @@ MemoryLevel memory_level(const StateData& state);
 
 // For a command that has changed nothing because its reply would exceed `bytes_max`.
 std::string reply_refused_error(uint64_t bytes_max);
+
+// What the subscribed names of all nodes may take together, each counted as
+// SessionSubscribers::bytes_of() says. A node keeps its own within its part of this.
+inline uint64_t subscriber_bytes_max(uint64_t ceiling) { return working_bytes(ceiling); }
 
 // A session's further requests wait when more than this is kept of its replies.
 uint64_t session_window_bytes(const StateData& state);

@@ -1,6 +1,6 @@
-// How much memory the fingerprints of ONCE and FENCE may take. They count against the memory limit,
-// so under a low limit they get a share of it and leave the rest to the data. The formulas are
-// format: a change needs a new feature level.
+// How much memory the tables of ONCE and FENCE may take. They count against the memory limit
+// (counted_table_bytes() in memory_limits.h), so each part gets a share of it and leaves the rest to
+// the data. The formulas are format: a change needs a new feature level.
 #pragma once
 
 #include <algorithm>
@@ -20,8 +20,10 @@ inline uint64_t within_share(const StateData& state, int64_t setting_bytes, uint
 }
 
 inline OnceRetention once_retention(const StateData& state) {
-  return {within_share(state, state.settings.once_memory, 4),
-          state.settings.once_retention * 1'000};
+  constexpr uint64_t clients_bytes_least = 1u << 20;
+  return {.table_bytes = within_share(state, state.settings.once_memory, 4),
+          .least_ms = state.settings.once_retention * 1'000,
+          .clients_bytes = std::max(within_share(state, INT64_MAX, 16), clients_bytes_least)};
 }
 
 inline uint64_t fence_table_bytes(const StateData& state) {

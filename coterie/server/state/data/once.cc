@@ -65,7 +65,10 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
     OnceClient made;
     made.name = Bytes(name);
     made.expired_below = retired_below(name);
-    make_room(now_ms, retention);
+    if (clients_.size() >= Limits::once_clients_max) make_room(now_ms, retention);
+    // Two for one, so that the clients come down to a bound that was lowered.
+    for (int i = 0; i < 2 && retention && clients_bytes() > retention->clients_bytes; ++i)
+      make_room(now_ms, retention);
     name_bytes_ += name.size();
     client = clients_.insert(std::move(made)).first;
     client->use = ++uses_;
@@ -80,14 +83,22 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   bytes_ += reply.size();
   client->kept.insert({number, std::move(reply)});
   ++replies_;
-  trim(*client);
+  while (client->kept.size() > Limits::once_replies_max) drop_lowest_reply(*client);
+  bound_replies(*client, retention);
+}
+
+void OnceTable::bound_replies(OnceClient& newest, const std::optional<OnceRetention>& retention) {
   // From feature level 5 on, the replies may take as much as the names, and each counts with what
   // it costs to keep it. So they fit a small node, however many short ones there are.
-  constexpr uint64_t bytes_of_any_reply = 128;
-  const auto too_many = [&] {
-    return bytes_ > Limits::once_bytes_max ||
-           (retention && bytes_ + replies_ * bytes_of_any_reply > retention->table_bytes);
+  const uint64_t bytes_of_any_reply = retention ? 128 : 0;
+  const uint64_t room = retention ? retention->table_bytes : UINT64_MAX;
+  const auto exceed = [&](uint64_t bytes, uint64_t replies, uint64_t parts) {
+    return bytes > Limits::once_bytes_max / parts ||
+           bytes + replies * bytes_of_any_reply > room / parts;
   };
+  const auto too_many = [&] { return exceed(bytes_, replies_, 1); };
+  while (retention && too_many() && exceed(newest.bytes, newest.kept.size(), 2))
+    drop_lowest_reply(newest);
   while (too_many()) {
     COTERIE_COVERAGE_MARK("once: replies dropped for their bytes");
     const Bytes longest_silent = with_replies_.at(0)->client;
@@ -124,18 +135,16 @@ void OnceTable::forget_replies(OnceClient& client) {
   without_replies_.insert({client.use, client.name});
 }
 
-void OnceTable::trim(OnceClient& client) {
-  while (client.kept.size() > Limits::once_replies_max) {
-    const OnceReply lowest = client.kept.erase_at(0);
-    client.expired_below = std::max(client.expired_below, lowest.number + 1);
-    client.bytes -= lowest.reply.size();
-    bytes_ -= lowest.reply.size();
-    --replies_;
-  }
+void OnceTable::drop_lowest_reply(OnceClient& client) {
+  if (client.kept.size() == 1) return forget_replies(client);
+  const OnceReply lowest = client.kept.erase_at(0);
+  client.expired_below = std::max(client.expired_below, lowest.number + 1);
+  client.bytes -= lowest.reply.size();
+  bytes_ -= lowest.reply.size();
+  --replies_;
 }
 
 void OnceTable::make_room(int64_t now_ms, const std::optional<OnceRetention>& retention) {
-  if (clients_.size() < Limits::once_clients_max) return;
   COTERIE_COVERAGE_MARK("once: a client forgotten for a new one");
   const auto& line = without_replies_.empty() ? with_replies_ : without_replies_;
   const Bytes name = line.at(0)->client;
@@ -168,9 +177,12 @@ void OnceTable::shrink(uint64_t step, int64_t now_ms, const OnceRetention& reten
   });
 }
 
+uint64_t OnceTable::clients_bytes() const {
+  return clients_.size() * client_overhead_bytes + name_bytes_;
+}
+
 uint64_t OnceTable::memory_bytes() const {
-  return clients_.size() * client_overhead_bytes + name_bytes_ + replies_ * reply_overhead_bytes +
-         bytes_ + retired_.memory_bytes();
+  return clients_bytes() + replies_ * reply_overhead_bytes + bytes_ + retired_.memory_bytes();
 }
 
 void OnceTable::add_to(Digest& digest) const {

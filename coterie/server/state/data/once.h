@@ -12,7 +12,8 @@
 // its highest number, so its old numbers are still refused. A fingerprint is dropped only when its
 // room is needed and the retention time is over. If neither gives room, new names are refused
 // (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is
-// forgotten.
+// forgotten. Also from level 5 on, a client whose replies take more than half of their room loses
+// its own before any other client does.
 #pragma once
 
 #include <cstdint>
@@ -76,7 +77,8 @@ struct OnceUseTraits {
 // How retired clients are remembered.
 struct OnceRetention {
   uint64_t table_bytes = 0;
-  int64_t least_ms = 0;  // of log time
+  int64_t least_ms = 0;                 // of log time
+  uint64_t clients_bytes = UINT64_MAX;  // when the clients take more, one is retired for a new one
 };
 
 class OnceTable {
@@ -121,7 +123,9 @@ class OnceTable {
   void retire(const OnceClient& client, int64_t now_ms, const OnceRetention& retention);
   void use(OnceClient& client, int64_t now_ms);
   void forget_replies(OnceClient& client);
-  void trim(OnceClient& client);
+  void drop_lowest_reply(OnceClient& client);
+  void bound_replies(OnceClient& newest, const std::optional<OnceRetention>& retention);
+  uint64_t clients_bytes() const;
   void make_room(int64_t now_ms, const std::optional<OnceRetention>& retention);
 
   CowTree<OnceClientTraits> clients_;

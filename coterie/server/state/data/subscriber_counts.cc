@@ -18,7 +18,7 @@ bool SessionSubscribers::set(Subscription kind, std::string_view name, uint32_t 
     if (known) counts_.find_for_write(probe)->clients = clients;
     return true;
   }
-  const uint64_t bytes = name.size() + overhead_bytes;
+  const uint64_t bytes = bytes_of(name);
   if (known) {
     counts_.erase(probe);
     bytes_ -= bytes;

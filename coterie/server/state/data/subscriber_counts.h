@@ -35,6 +35,8 @@ class SessionSubscribers {
   static constexpr uint64_t bytes_max = 256u << 20;
   static constexpr size_t prefix_bytes_max = 32;
 
+  static constexpr uint64_t bytes_of(std::string_view name) { return name.size() + overhead_bytes; }
+
   struct Count {
     Bytes name;
     uint32_t clients = 0;
