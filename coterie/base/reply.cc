@@ -39,13 +39,18 @@ inline char* append_line(PayloadBuilder& out, std::string_view type, uint64_t nu
 bool ReplyBuilder::copy_or_drop(size_t bytes) {
   out_.append(std::exchange(shared_, {}).view());
   if (fits(bytes)) return true;
-  if (dropped_++ > 0) return false;
+  drop();
+  return false;
+}
+
+void ReplyBuilder::drop() {
+  if (dropped_++ > 0) return;
+  shared_ = {};
   deferred_.clear();
   out_.take();
   out_.append("-ERR the reply is too large: more than ");
   append_number(out_, bytes_max_);
   out_.append(" bytes. The command has been carried out: ask for less at a time\r\n");
-  return false;
 }
 
 void ReplyBuilder::header(char type, uint64_t count) {
@@ -116,6 +121,10 @@ void ReplyBuilder::raw(std::string_view canonical) {
 void ReplyBuilder::share(Reply canonical) {
   if (size() > 0 || !fits(canonical.size())) return raw(canonical.view());
   shared_ = std::move(canonical);
+}
+
+void ReplyBuilder::append(const ReplyBuilder& part) {
+  part.too_large() ? drop() : raw(part.view());
 }
 
 void ReplyBuilder::real(double value) {

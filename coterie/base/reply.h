@@ -50,6 +50,8 @@ class ReplyBuilder {
   void raw(std::string_view canonical);  // already canonical: a kept reply inside an array
   // As raw(). If nothing is added before or after, that is the reply, and is never copied.
   void share(Reply canonical);
+  // Appends what another builder has collected. If that is too large, so is this reply.
+  void append(const ReplyBuilder& part);
 
   // From now on bulk() only makes room for a longer string, which must stay valid until
   // copy_deferred() has copied it. The reply is complete only when !has_deferred().
@@ -83,6 +85,7 @@ class ReplyBuilder {
   bool fits(size_t bytes) const { return dropped_ == 0 && out_.size() + bytes + 32 <= bytes_max_; }
   bool has_room(size_t bytes) { return (shared_.empty() && fits(bytes)) || copy_or_drop(bytes); }
   bool copy_or_drop(size_t bytes);
+  void drop();
 
   PayloadBuilder out_;
   Reply shared_;  // empty unless out_ is

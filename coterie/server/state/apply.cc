@@ -46,8 +46,10 @@ class Application {
     remove_expired(Limits::expired_removed_per_entry_max,
                    Limits::expired_fields_removed_per_entry_max);
     state_.once.expire(state_.now_ms, once_expired_per_entry_max);
-    state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
-    state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
+    if (!state_.once.retired().empty())
+      state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
+    if (state_.fences.size() > 0)
+      state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     executor_.serve_waiters();
   }
 
@@ -126,7 +128,7 @@ class Application {
       stopped_ = !COTERIE_MUTANT("gap-applied");
       if (stopped_) return;
     }
-    if (session_->window_is_full(window_bytes_)) {
+    if (session_->window_is_full(window_bytes_, state_.feature_level)) {
       COTERIE_COVERAGE_MARK("apply: a session's window is full");
       stopped_ = true;
       return;

@@ -61,13 +61,8 @@ Payload with_args(const CommandView& command, const std::vector<std::string>& ar
   return out.take();
 }
 
-bool needs_streams(const Waiter& waiter) {
-  const uint16_t number = CommandView::check(waiter.command.view())->command();
-  return (command_by_number(number)->flags & flag_needs_streams) != 0;
-}
-
 bool waits_to_claim(const Waiter& waiter) {
-  if (!needs_streams(waiter)) return false;
+  if (!waiter.needs_streams) return false;
   std::vector<std::string_view> args;
   CommandView::check(waiter.command.view())->args(args);
   return streams::waits_to_claim(args);
@@ -75,15 +70,22 @@ bool waits_to_claim(const Waiter& waiter) {
 
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
-  const uint64_t safe_bytes = x.reply().room() / 4;  // a reply adds framing, and prints scores
-  if (x.command().keys.empty() || state.keyspace.memory_bytes() <= safe_bytes) return false;
-  std::vector<std::string_view> words(x.command().name_words);
-  words.insert(words.end(), x.args().begin(), x.args().end());
-  uint64_t bytes = 0;
-  for (const size_t place : find_keys(x.command().keys, words).value_or(std::vector<size_t>{})) {
-    if (const Record* record = state.keyspace.find(x.db(), KeyPlace(words[place]), state.now_ms))
-      bytes += record->value.content_bytes();
+  const CommandDefinition& command = x.command();
+  const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
+  uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
+  if (bytes + state.keyspace.memory_bytes() <= safe_bytes) return false;
+  const auto add = [&](std::string_view key) {
+    if (const Record* record = state.keyspace.find(x.db(), KeyPlace(key), state.now_ms))
+      bytes += Keyspace::record_bytes(*record);  // with its name, which BLPOP answers too
+  };
+  if (const KeyRange range = plain_key_range(command.keys); range.whole && range.last == 1) {
+    add(x.arg(0));
+    return bytes > safe_bytes;
   }
+  std::vector<std::string_view> words(command.name_words);
+  words.insert(words.end(), x.args().begin(), x.args().end());
+  for (const size_t place : find_keys(command.keys, words).value_or(std::vector<size_t>{}))
+    add(words[place]);
   return bytes > safe_bytes;
 }
 
@@ -290,16 +292,21 @@ void Executor::run_write(Execution& x) {
   run_function(x);
   x.context().undo = nullptr;
   if (!x.reply().too_large()) return;
-  undo.roll_back();
+  roll_back(undo);
   x.reply().take();
   x.reply().error(reply_refused_error(x.reply().bytes_max()));
+}
+
+void Executor::roll_back(Undo& undo) {
+  undo.roll_back();
+  const size_t messages = effects_.published.size() - published_before_;
+  published_sums_.resize(std::min(published_sums_.size(), messages));
 }
 
 bool Executor::has_published_too_much() {
   constexpr uint64_t bytes_of_any_message = 128;
   if (state_.feature_level < feature_level_of_memory_limits) return false;
   const auto messages = std::span(effects_.published).subspan(published_before_);
-  if (published_sums_.size() > messages.size()) published_sums_.resize(messages.size());  // undone
   uint64_t bytes = published_sums_.empty() ? 0 : published_sums_.back();
   for (const Published& one : messages.subspan(published_sums_.size())) {
     bytes += bytes_of_any_message + one.channel.size() + one.message.size();
@@ -318,6 +325,7 @@ void Executor::wait(SessionId session, uint64_t number, const CommandView& comma
       request.args.empty() ? Payload::copy_of(command.bytes()) : with_args(command, request.args);
   waiter.keys = distinct_keys(request.keys);
   waiter.db = command.db();
+  waiter.needs_streams = (known(command.command())->flags & flag_needs_streams) != 0;
   state_.waiters.add(std::move(waiter));
 }
 
@@ -372,7 +380,7 @@ void Executor::serve_concerned_waiters() {
 void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
   std::vector<Waiter> concerned;
   const auto consider = [&](const Waiter& waiter) {
-    if (waiter.db == removed.db && needs_streams(waiter)) concerned.push_back(waiter);
+    if (waiter.db == removed.db && waiter.needs_streams) concerned.push_back(waiter);
     return true;
   };
   const std::string_view key = removed.key ? removed.key->view() : "";

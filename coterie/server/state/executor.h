@@ -44,6 +44,7 @@ class Executor {
   // For scripts, which execute commands in turn.
   Execution::Context context(const CommandDefinition& command);
   void begin_undo(std::optional<Undo>& undo) { undo.emplace(state_, effects_, pushed_); }
+  void roll_back(Undo& undo);  // instead of Undo::roll_back()
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
   ScriptBudget& script_budget() { return script_budget_; }

@@ -43,12 +43,19 @@ bool begins_with_rollback(std::string_view commands) {
          same_word(first->arg(0), "rollback");
 }
 
-// What one command of a transaction may answer, so that the `others` behind it can still answer
-// with an error.
-size_t share_of(const ReplyBuilder& whole, size_t others) {
-  constexpr size_t error_bytes = 256;
-  const size_t reserved = std::min(whole.room(), (others + 1) * error_bytes);
-  return std::max(whole.room() - reserved, error_bytes);
+constexpr size_t error_bytes = 256;
+constexpr size_t refusal_bytes = 144;  // enough to say that a reply is too large
+
+// What is kept free for each of `count` commands, so that it can still answer with an error. In a
+// long transaction that is less, so that half of the room is left for large replies.
+size_t reserve_of_each(const ReplyBuilder& whole, size_t count) {
+  return std::min(error_bytes, whole.room() / 2 / std::max<size_t>(count, 1));
+}
+
+// What one command of a transaction may answer if `others` come behind it.
+size_t share_of(const ReplyBuilder& whole, size_t others, size_t reserve) {
+  const size_t reserved = std::min(whole.room(), (others + 1) * reserve);
+  return std::max({whole.room() - reserved, reserve, refusal_bytes});
 }
 
 }  // namespace
@@ -107,6 +114,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   if (known(number::onerror) != nullptr && begins_with_rollback(args[1]))
     return run_all_or_nothing(transaction, args[1], count, reply);
   reply.array(count);
+  const size_t reserve = reserve_of_each(reply, count);
   const uint64_t counted_before = counted_bytes(state_);
   std::vector<std::string_view> queued_args;
   for (std::string_view rest = args[1]; !rest.empty();) {
@@ -118,7 +126,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
       continue;
     }
     // A reply that is too large costs only its own place in the array.
-    ReplyBuilder own(64, share_of(reply, --count));
+    ReplyBuilder own(64, share_of(reply, --count, reserve));
     run_queued(transaction, *queued, queued_args, counted_before, own);
     reply.raw(own.view());
   }
@@ -143,20 +151,20 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
     const auto queued = CommandView::check(commands);
     commands.remove_prefix(queued->size_bytes());
     queued->args(args);
-    ReplyBuilder own(64, bounded ? share_of(replies, 0) : reply_bytes_max);
+    ReplyBuilder own(64, bounded ? share_of(replies, 0, error_bytes) : reply_bytes_max);
     run_queued(transaction, *queued, args, counted_before, own);
-    if (bounded && (own.too_large() || own.size() > replies.room())) {
+    replies.raw(own.view());
+    if (bounded && (own.too_large() || replies.too_large())) {
       own.take();
       own.error(reply_refused_error(replies.bytes_max()));
     }
     if (own.view().starts_with('-') && !own.too_large()) {
-      undo.roll_back();
+      roll_back(undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables = std::move(tables_before);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
                       own.view().substr(1, own.size() - 3)));
     }
-    replies.raw(own.view());
   }
   reply.raw(replies.view());
 }
@@ -202,7 +210,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
       break;
   }
   // Not kept as the reply of this number: it can be sent again when there is room.
-  if (is_out_of_memory(state_) && needs_memory(once, args))
+  if (is_out_of_memory(state_) && (needs_memory(once, args) || is_out_of_memory_for_names(state_)))
     return reply.error(out_of_memory_error(state_));
   std::optional<OnceRetention> retention;
   if (state_.feature_level >= feature_level_of_fingerprints) retention = once_retention(state_);
@@ -211,10 +219,11 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
         "ONCEFULL not executed: the table of client names is full, and none of them may be "
         "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention");
   }
-  ReplyBuilder own(64, reply.bytes_max());
-  run(*command, db, words.subspan(command->name_words), own);
-  Reply kept = own.take();
-  reply.raw(kept.view());
+  // From feature level 5 on `reply` is this command's alone, and whatever fits there is answered.
+  ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
+  run(*command, db, words.subspan(command->name_words), retention ? reply : own);
+  Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
+  if (!retention) reply.raw(kept.view());
   state_.once.keep(client, *number, std::move(kept), state_.now_ms, retention);
 }
 
@@ -238,6 +247,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                : "of similar resources that are no longer kept one by one (see "
                                  "fence-memory): take the lock again"));
   }
+  if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
   if (state_.feature_level >= feature_level_of_fingerprints) {
     state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
   } else if (least.seen || !state_.fences.full()) {

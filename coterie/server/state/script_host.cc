@@ -104,7 +104,7 @@ class StateHost final : public script::Host {
   const std::string& memory_error() const { return memory_error_; }
 
   void roll_back() {
-    if (undo_) undo_->roll_back();
+    if (undo_) executor_->roll_back(*undo_);
   }
   void finish_accesses(Words keys) { accesses_.finish(keys); }
 
@@ -275,9 +275,16 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   const script::Outcome outcome = script::run(invocation, host);
   const bool exceeded = outcome.ending != script::Ending::answered;
   budget.note(outcome.steps, exceeded);
-  if (exceeded && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  if (!exceeded) x.reply().share(outcome.reply);
+  // In a transaction the reply may have less room than the script had for it.
+  const bool refused = x.feature_level() >= feature_level_of_memory_limits && x.reply().too_large();
+  if ((exceeded || refused) && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
   host.finish_accesses(invocation.keys);
-  if (!exceeded) return x.reply().share(outcome.reply);
+  if (refused) {
+    x.reply().take();
+    return x.reply().error(reply_refused_error(x.reply().bytes_max()));
+  }
+  if (!exceeded) return;
   if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
   x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }

@@ -103,7 +103,7 @@ std::optional<SessionView> State::session(SessionId id) const {
                      session->acknowledged,
                      session->heard_ms,
                      session->kept_bytes,
-                     session->kept_bytes > session_window_bytes(*impl_)};
+                     session->replies_full(session_window_bytes(*impl_), impl_->feature_level)};
 }
 
 std::vector<SessionId> State::sessions_of(NodeId node) const {

@@ -20,6 +20,10 @@ bool waits_to_claim(std::span<const std::string_view> args);
 // REQUIRES: the execution has asked such a waiter again, and would_block()
 int64_t next_claim_ms(const Execution& execution);
 
+// By how much the reply of an XREADGROUP can exceed the size of its keys. A block stores its field
+// names once, and the reply repeats them for each entry; and a key can be named twice.
+uint64_t repeated_bytes_max(const Execution& x);
+
 }  // namespace streams
 
 }  // namespace coterie::state

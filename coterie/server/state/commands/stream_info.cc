@@ -60,7 +60,7 @@ class PendingEntriesReply final : public LargeReply {
       add(at(rank_));
     }
     if (!rows_.too_large()) reply.array(static_cast<size_t>(found_));
-    reply.raw(rows_.view());
+    shares_limit_ ? reply.append(rows_) : reply.raw(rows_.view());
     return true;
   }
 
@@ -134,8 +134,8 @@ Result<void> xpending(Execution& x) {
   COTERIE_TRY(group, require_group(x));
   if (query) {
     if (query->idle_ms_least > 0) {
-      // Outside the log the reply is made in slices, and nothing may walk over all entries at once.
-      const bool exact = x.feature_level() >= 5 && x.executor() != nullptr;
+      // Where the reply is made in slices, nothing may walk over all entries at once.
+      const bool exact = x.feature_level() >= 5 && x.context().large == nullptr;
       x.note_work(4 * (exact ? PendingEntriesReply(*group, *query, current_ms(x)).entries_to_visit()
                              : group->pending().size()));
     }

@@ -372,7 +372,7 @@ Result<void> xreadgroup(Execution& x) {
   }
   if (served > 0) {
     if (!parts.too_large()) x.reply().nested_map(served);
-    x.reply().raw(parts.view());
+    x.feature_level() >= 5 ? x.reply().append(parts) : x.reply().raw(parts.view());
   } else if (!wait_for_entries(x, request)) {
     x.reply().null_array();
   }
@@ -416,6 +416,21 @@ constexpr CommandDefinition definitions[] = {
 }  // namespace
 
 bool waits_to_claim(std::span<const std::string_view> args) { return has_option(args, "CLAIM"); }
+
+uint64_t repeated_bytes_max(const Execution& x) {
+  const auto request = parse_read(x, true);
+  if (!request) return 0;
+  uint64_t bytes = 0;
+  for (const std::string_view key : request->keys) {
+    const Record* record = x.keyspace().find(x.db(), KeyPlace(key), x.now_ms());
+    if (record == nullptr || !record->value.is(ValueType::stream)) continue;
+    const uint64_t all = record->value.content_bytes();
+    const uint64_t entries = std::min(record->value.stream().get().entries.size(), request->count);
+    bytes = std::min<uint64_t>(bytes + all + entries * std::min(all, StreamBlockSize::bytes_max),
+                               reply_bytes_max);
+  }
+  return bytes;
+}
 
 int64_t next_claim_ms(const Execution& x) { return next_attempt_ms(x, *parse_read(x, true)); }
 

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
@@ -170,6 +170,82 @@ TEST_F(MemoryLimits, OneWriteThatWakesManyReadersKeepsABoundedSumOfReplies) {
   EXPECT_LT(log.state.session(session)->kept_bytes, 6 * mib);
 }
 
+TEST_F(MemoryLimits, LateRepliesDoNotHoldUpTheirSession) {
+  set_ceiling(16 * mib);
+  const SessionId other = log.open(2);
+  for (int round = 0; round < 4; ++round) {
+    run({"BLPOP", "q", "0"});
+    log.run(other, {"RPUSH", "q", std::string(3 * mib, 'e')});
+    Random random(1);
+    if (round == 1) log.state = *load(snapshot_of(log.state, random), random);
+    EXPECT_FALSE(log.state.session(session)->replies_full);
+    ASSERT_EQ(run({"SET", "a", "1"}), "+OK\r\n");
+    EXPECT_LT(log.state.session(session)->kept_bytes, 4 * mib);
+  }
+  run({"SET", "a", std::string(2 * mib, 'v')});
+  run({"GET", "a"});
+  EXPECT_TRUE(log.state.session(session)->replies_full) << "other replies still count";
+}
+
+TEST_F(MemoryLimits, AGroupWhoseReplyIsTooLargeIsDeliveredNothing) {
+  set_ceiling(16 * mib);
+  for (int i = 0; i < 5; ++i) run({"XADD", "s", "*", "f", std::string(mib, 'v')});
+  run({"XGROUP", "CREATE", "s", "g", "0"});
+  const uint64_t keys_before = log.state.data().keyspace.digest();
+  const Words read{"XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "s", ">"};
+  EXPECT_THAT(run(read), HasSubstr("Nothing was changed"));
+  EXPECT_THAT(transaction({read}), HasSubstr("Nothing was changed"));
+  EXPECT_THAT(run({"EVAL", "redis.pcall('xreadgroup','group','g','c','streams','s','>')", "0"}),
+              HasSubstr("undone"));
+  EXPECT_EQ(log.state.data().keyspace.digest(), keys_before);
+}
+
+TEST_F(MemoryLimits, FieldNamesCountForEachEntryThatAGroupIsDelivered) {
+  set_ceiling(mib);
+  for (int i = 0; i < 300; ++i) run({"XADD", "s", "*", std::string(1'000, 'f'), "v"});
+  ASSERT_LT(log.state.memory_bytes(), 20'000u);
+  run({"XGROUP", "CREATE", "s", "g", "0"});
+  EXPECT_THAT(run({"XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "s", ">"}),
+              HasSubstr("Nothing was changed"));
+}
+
+TEST_F(MemoryLimits, AWokenConsumerWhoseReplyIsTooLargeCanAskAgain) {
+  set_ceiling(16 * mib);
+  const auto read = [](const std::string& group) {
+    return Words{"XREADGROUP", "GROUP", group, "c", "BLOCK", "0", "NOACK", "STREAMS", "s", ">"};
+  };
+  for (int i = 0; i < 8; ++i) {
+    run({"XGROUP", "CREATE", "s", std::to_string(i), "$", "MKSTREAM"});
+    run(read(std::to_string(i)));
+  }
+  const uint64_t last_reader = log.last(session);
+  run({"XADD", "s", "*", "f", std::string(mib, 'v')});
+  EXPECT_THAT(log.reply_of(session, last_reader), HasSubstr("Nothing was changed"));
+  EXPECT_GT(run(read("7")).size(), mib);
+}
+
+TEST_F(MemoryLimits, AScriptWhoseReplyDoesNotFitItsTransactionIsUndone) {
+  set_ceiling(16 * mib);
+  run({"SET", "big", std::string(3 * mib, 'v')});
+  const std::string reply =
+      transaction({{"GET", "big"}, {"EVAL", "return redis.call('getdel','big')", "0"}});
+  EXPECT_THAT(reply.substr(3 * mib), HasSubstr("Nothing was changed"));
+  EXPECT_EQ(run({"EXISTS", "big"}), ":1\r\n");
+}
+
+TEST_F(MemoryLimits, ALongTransactionHasRoomForLargeReplies) {
+  set_ceiling(mib);
+  const std::string value(20'000, 'v');
+  run({"SET", "k", value});
+  std::vector<Words> commands(1'100, {"SET", "a", "1"});
+  commands.front() = {"GET", "k"};
+  EXPECT_TRUE(transaction(commands).starts_with("*1100\r\n" + bulk(value)));
+
+  const std::string reply = transaction(std::vector<Words>(1'100, {"GET", "k"}));
+  EXPECT_TRUE(reply.starts_with("*1100\r\n" + bulk(value)));
+  EXPECT_TRUE(reply.ends_with("ask for less at a time\r\n"));
+}
+
 TEST_F(MemoryLimits, WhatOneEntryMakesAndDropsDoesNotPileUp) {
   set_ceiling(8 * mib);
   Words members{"SADD", "s"};
@@ -213,6 +289,83 @@ TEST_F(MemoryLimits, AScriptMayNotPublishWithoutBound) {
   EXPECT_TRUE(log.effects.published.empty());
   EXPECT_THAT(run({"EVAL", script, "0", "10", std::string(100'000, 'm')}), Not(StartsWith("-")));
   EXPECT_EQ(log.effects.published.size(), 10u);
+}
+
+TEST_F(MemoryLimits, TheMessagesOfAnUndoneScriptDoNotCountAgainstTheNextOne) {
+  set_ceiling(16 * mib);
+  std::vector<Words> commands(8, {"PUBLISH", "c", "m"});
+  commands.front() = {"EVAL", "for i=1,9 do redis.call('publish','c',ARGV[1]) end", "0",
+                      std::string(mib, 'm')};
+  commands.back() = {"EVAL", "redis.call('publish','c','m') return 77", "0"};
+  const std::string reply = transaction(commands);
+  EXPECT_THAT(reply, StartsWith("*8\r\n-OOM too many messages"));
+  EXPECT_TRUE(reply.ends_with(":77\r\n")) << reply;
+}
+
+TEST_F(MemoryLimits, OneClientsLargeReplyLeavesThoseThatOnceKeepsForOthers) {
+  set_maxmemory(8 * mib);
+  run({"SET", "big", std::string(3 * mib, 'v')});
+  run({"ONCE", "a", "1", "INCR", "n"});
+  EXPECT_GT(run({"ONCE", "b", "1", "GETDEL", "big"}).size(), 3 * mib);
+  EXPECT_EQ(run({"ONCE", "a", "1", "INCR", "n"}), ":1\r\n");
+  EXPECT_THAT(run({"ONCE", "b", "1", "GETDEL", "big"}), StartsWith("-ONCEEXPIRED"));
+
+  run({"SET", "k", std::string(100'000, 'v')});
+  for (int i = 0; i < 30; ++i) run({"ONCE", "c", std::to_string(i), "GET", "k"});
+  run({"DEL", "k"});
+  EXPECT_EQ(run({"ONCE", "a", "1", "INCR", "n"}), ":1\r\n");
+  EXPECT_GT(run({"ONCE", "c", "29", "GET", "k"}).size(), 100'000u);
+}
+
+TEST_F(MemoryLimits, TheTablesOfOnceAndFenceCountAndCannotGrowBeyondTheWorkingMemory) {
+  set_ceiling(2 * mib);
+  const StateData& data = log.state.data();
+  const auto all_bytes = [&] {
+    return data.keyspace.memory_bytes() + data.once.memory_bytes() + data.fences.memory_bytes();
+  };
+  run({"SET", "data", std::string(2 * mib - 10'000, 'v')});
+  std::vector<Words> commands;
+  commands.reserve(3'000);
+  for (int i = 0; i < 3'000; ++i) {
+    const std::string name = std::to_string(i) + std::string(240, 'n');
+    commands.push_back({"ONCE", name, "1", "FENCE", name, "1", "DEL", "k"});
+  }
+  EXPECT_GT(refused_of_pipeline(commands), 0u);
+  EXPECT_LT(all_bytes(), 2 * mib + working_bytes(data) + 1'000);
+  EXPECT_THAT(run({"SET", "a", "1"}), StartsWith("-OOM "));
+  EXPECT_THAT(run({"FENCE", "new", "1", "DEL", "k"}), StartsWith("-OOM "));
+
+  run({"DEL", "data"});
+  EXPECT_EQ(refused_of_pipeline(commands), 0u);
+  EXPECT_LT(data.once.clients(), 2'200u) << "those that were silent longest are retired";
+  EXPECT_THAT(run(commands.front()), StartsWith("-ONCEEXPIRED"));
+  set_maxmemory(100'000);
+  EXPECT_EQ(run({"SET", "a", "1"}), "+OK\r\n") << "the tables leave room under any limit";
+}
+
+TEST_F(MemoryLimits, TheSubscribedNamesOfAllNodesFitTheWorkingMemory) {
+  set_ceiling(16 * mib);
+  const SessionId other = log.open(2);
+  const std::string a(3 * mib, 'a'), b(mib / 2, 'b');
+  EXPECT_NE(run({"#17", "begin", "0", "1", a, "0", "1", "c"}), ":0\r\n");
+  EXPECT_NE(log.run(other, {"#17", "begin", "0", "1", b}), ":0\r\n");
+  EXPECT_EQ(log.run(other, {"#17", "change", "1", "1", b}), ":0\r\n");
+  EXPECT_LT(log.state.subscriber_counts().memory_bytes(), 3 * mib + 1'000);
+  set_ceiling(8 * mib);
+  EXPECT_NE(run({"#17", "change", "0", "0", "c"}), ":0\r\n") << "they may always shrink";
+}
+
+TEST_F(MemoryLimits, AScriptPaysOnlyForThePendingEntriesThatItLooksAt) {
+  std::vector<Words> additions(2'000, {"XADD", "s", "*", "f", "v"});
+  refused_of_pipeline(additions);
+  run({"XGROUP", "CREATE", "s", "g", "0"});
+  run({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"});
+  ASSERT_EQ(run({"#8", "script-steps-max", "1000000"}), "+OK\r\n");
+  log.now_ms += 10;
+  const std::string script =
+      "for i=1,200 do redis.call('xpending','s','g','idle',ARGV[1],'-','+',1) end return 1";
+  EXPECT_EQ(run({"EVAL", script, "0", "1"}), ":1\r\n");
+  EXPECT_THAT(run({"EVAL", script, "0", "1000"}), HasSubstr("exceeded its budget"));
 }
 
 // Entries are refused by these numbers, and scripts pay by them and can store them.

@@ -37,6 +37,7 @@ void Session::acknowledge(uint64_t number) {
 
 void Session::answered(uint64_t number, Reply reply) {
   kept_bytes += reply.size();
+  late_bytes += reply.size();
   late.insert({number, last_applied, std::move(reply)});
 }
 
@@ -44,6 +45,7 @@ void Session::drop_late(uint64_t number) {
   const LateReply* reply = late.find(number);
   if (reply == nullptr) return;
   kept_bytes -= reply->reply.size();
+  late_bytes -= reply->reply.size();
   late.erase(number);
 }
 

@@ -48,14 +48,20 @@ struct Session {
   uint64_t last_applied = 0;
   uint64_t acknowledged = 0;
   int64_t heard_ms = 0;
-  uint64_t kept_bytes = 0;
-  KeptReplies kept;  // of acknowledged + 1 ... last_applied; an empty one: the request waits
+  uint64_t kept_bytes = 0;  // of `kept` and `late`
+  uint64_t late_bytes = 0;  // of `late` alone
+  KeptReplies kept;         // of acknowledged + 1 ... last_applied; an empty one: the request waits
   CowTree<LateReplyTraits> late;
 
   // More must be acknowledged before more is applied. The node keeps the window by what it has sent
   // and received; what it has told of that may lag behind by as much again.
-  bool window_is_full(uint64_t bytes_max) const {
-    return kept.size() >= 2 * Limits::session_window || kept_bytes > bytes_max;
+  bool window_is_full(uint64_t bytes_max, uint16_t feature_level) const {
+    return kept.size() >= 2 * Limits::session_window || replies_full(bytes_max, feature_level);
+  }
+  // From feature level 5 on late replies do not count: they are dropped only after a further request
+  // is applied, so they must not hold that up. The executor bounds them when it makes them.
+  bool replies_full(uint64_t bytes_max, uint16_t feature_level) const {
+    return kept_bytes - (feature_level >= 5 ? late_bytes : 0) > bytes_max;
   }
   void acknowledge(uint64_t number);
   // The request last_applied + 1 was applied. An empty reply: it waits. Returns the kept one.

@@ -36,7 +36,39 @@ void Waiters::insert(Waiter waiter) {
   for (const Bytes& key : waiter.keys) by_key_.insert({key, waiter.id, waiter.db});
   by_deadline_.insert({deadline_place(waiter.deadline_ms), waiter.id, waiter.id});
   by_request_.insert({waiter.session.value, waiter.number, waiter.id});
+  count(waiter);
   waiters_.insert(std::move(waiter));
+}
+
+void Waiters::count(const Waiter& waiter) {
+  BlockingCounts& sums = counts_[waiter.session];
+  if (waiter.deadline_ms != INT64_MAX) ++sums.with_timeout;
+  for (const Bytes& key : waiter.keys) {
+    const AwaitedKeyTraits::Probe probe{waiter.session.value, waiter.db, key.view()};
+    AwaitedKey* awaited = awaited_keys_.find_for_write(probe);
+    if (awaited == nullptr) awaited = awaited_keys_.insert({waiter.session, key, waiter.db}).first;
+    if (awaited->waiters++ == 0) ++sums.keys;
+    if (waiter.needs_streams && awaited->needing_streams++ == 0) ++sums.keys_of_groups;
+  }
+}
+
+void Waiters::discount(const Waiter& waiter) {
+  BlockingCounts& sums = counts_[waiter.session];
+  if (waiter.deadline_ms != INT64_MAX) --sums.with_timeout;
+  for (const Bytes& key : waiter.keys) {
+    const AwaitedKeyTraits::Probe probe{waiter.session.value, waiter.db, key.view()};
+    AwaitedKey& awaited = *awaited_keys_.find_for_write(probe);
+    if (waiter.needs_streams && --awaited.needing_streams == 0) --sums.keys_of_groups;
+    if (--awaited.waiters > 0) continue;
+    --sums.keys;
+    awaited_keys_.erase(probe);
+  }
+  if (sums.keys == 0 && sums.with_timeout == 0) counts_.erase(waiter.session);
+}
+
+BlockingCounts Waiters::counts(SessionId session) const {
+  const auto found = counts_.find(session);
+  return found == counts_.end() ? BlockingCounts{} : found->second;
 }
 
 void Waiters::remove(uint64_t id) {
@@ -47,6 +79,7 @@ void Waiters::remove(uint64_t id) {
     by_key_.erase(WaiterOfKeyTraits::Probe{waiter.db, key.view(), id});
   by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter.deadline_ms), id});
   by_request_.erase(WaiterPairTraits::Probe{waiter.session.value, waiter.number});
+  discount(waiter);
   waiters_.erase(id);
 }
 
@@ -54,6 +87,9 @@ void Waiters::set_deadline(uint64_t id, int64_t deadline_ms) {
   Waiter& waiter = *waiters_.find_for_write(id);
   by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter.deadline_ms), id});
   by_deadline_.insert({deadline_place(deadline_ms), id, id});
+  uint64_t& with_timeout = counts_[waiter.session].with_timeout;
+  if (waiter.deadline_ms != INT64_MAX) --with_timeout;
+  if (deadline_ms != INT64_MAX) ++with_timeout;
   waiter.deadline_ms = deadline_ms;
 }
 

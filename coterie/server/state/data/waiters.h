@@ -7,6 +7,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,7 @@ struct Waiter {
   Payload command;          // its encoding (batch.h)
   std::vector<Bytes> keys;  // without repetitions, in the command's database
   uint8_t db = 0;
+  bool needs_streams = false;  // follows from the command: it has flag_needs_streams
 };
 
 struct WaiterTraits {
@@ -77,6 +79,36 @@ struct WaiterPairTraits {
   static uint64_t digest(const WaiterPair&) { return 0; }
 };
 
+// Of the waiters of one session.
+struct BlockingCounts {
+  uint64_t keys = 0;            // that are waited for, each once
+  uint64_t keys_of_groups = 0;  // of them those whose removal ends a wait (XREADGROUP)
+  uint64_t with_timeout = 0;    // requests
+};
+
+// How many waiters of one session wait for a key.
+struct AwaitedKey {
+  SessionId session;
+  Bytes key;
+  uint8_t db = 0;
+  uint64_t waiters = 0;
+  uint64_t needing_streams = 0;  // of them
+};
+struct AwaitedKeyTraits {
+  using Element = AwaitedKey;
+  static constexpr bool ordered = true;
+  static constexpr unsigned leaf_max = 32;
+  struct Probe {
+    uint64_t session;
+    uint8_t db;
+    std::string_view key;
+    auto operator<=>(const Probe&) const = default;
+  };
+  static Probe probe(const AwaitedKey& of) { return {of.session.value, of.db, of.key.view()}; }
+  static uint64_t place(const Probe& probe) { return hash_of(probe.key, probe.db); }
+  static uint64_t digest(const AwaitedKey&) { return 0; }
+};
+
 class Waiters {
  public:
   bool empty() const { return waiters_.empty(); }
@@ -94,6 +126,7 @@ class Waiters {
   const Waiter* find(uint64_t id) const { return waiters_.find(id); }
   std::optional<uint64_t> due(int64_t now_ms) const;  // the first whose deadline has passed
   int64_t next_deadline_ms() const;
+  BlockingCounts counts(SessionId session) const;
   void add_to(Digest& digest) const;
 
   // For a snapshot.
@@ -108,11 +141,15 @@ class Waiters {
 
  private:
   void insert(Waiter waiter);
+  void count(const Waiter& waiter);
+  void discount(const Waiter& waiter);
 
   CowTree<WaiterTraits> waiters_;
   CowTree<WaiterOfKeyTraits> by_key_;
   CowTree<WaiterPairTraits> by_deadline_;
   CowTree<WaiterPairTraits> by_request_;
+  CowTree<AwaitedKeyTraits> awaited_keys_;
+  std::map<SessionId, BlockingCounts> counts_;
   uint64_t last_id_ = 0;
 };
 

@@ -312,6 +312,7 @@ Result<void> SnapshotLoader::Impl::take_late_reply(FrameReader& in) {
   late.given_after = in.get<uint64_t>();
   late.reply = Payload::copy_of(in.get_bytes());
   session.kept_bytes += late.reply.size();
+  session.late_bytes += late.reply.size();
   const bool fits = session_id && late.number <= session.last_applied &&
                     late.given_after <= session.last_applied && !late.reply.empty();
   if (!fits || !session.late.insert(std::move(late)).second)
@@ -354,6 +355,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
       !std::is_sorted(waiter.keys.begin(), waiter.keys.end(),
                       [](const Bytes& a, const Bytes& b) { return a.view() <= b.view(); });
   waiter.db = command->db();
+  waiter.needs_streams = (definition->flags & flag_needs_streams) != 0;
   if (answered || repeated || !state.waiters.restore(std::move(waiter))) {
     return tl::unexpected(malformed("a waiting request out of order"));
   }
