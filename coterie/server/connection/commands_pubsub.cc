@@ -1,5 +1,7 @@
 // SUBSCRIBE and its kin, and this node's part of PUBSUB (other_nodes.h). PUBLISH goes through the
 // log (execute.cc), and messages come from it (Hub::on_published).
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
@@ -8,6 +10,7 @@
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/connection/local_command.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
 
 namespace coterie::server {
 
@@ -43,6 +46,26 @@ void confirm(Connection& connection, const Kind& kind, std::string_view what,
   connection.push(out.take());
 }
 
+// Every replica holds the names of all nodes, so a node may use only its share of the working
+// memory. Empty: there is room for `name`.
+std::string no_room_error(const Hub& hub, const Kind& kind, std::string_view name) {
+  if (hub.subscriptions().subscribers(name, kind.table) != nullptr) return {};
+  const uint64_t ceiling = hub.cluster_settings().memory_ceiling;
+  const uint64_t limit = hub.limits().subscribed_names_bytes_max;
+  const uint64_t share = ceiling == 0 ? limit : state::working_bytes(ceiling) / hub.nodes();
+  const uint64_t bound = std::min(limit, share);
+  if (hub.subscriptions().bytes() + Subscriptions::bytes_of(name) <= bound) return {};
+  return fmt::format(
+      "ERR too many subscriptions on this node: the different names, and {} bytes for each, take "
+      "at "
+      "most {} bytes{}",
+      Subscriptions::bytes_of({}), bound,
+      share < limit
+          ? ", this node's share under the cluster's memory ceiling. Use fewer or shorter "
+            "names, or give the smallest node more memory"
+          : "");
+}
+
 Outcome subscribe(LocalCall& call, const Kind& kind) {
   Connection& connection = call.connection;
   if (connection.waiting()) return Outcome::held;
@@ -58,13 +81,8 @@ Outcome subscribe(LocalCall& call, const Kind& kind) {
             subscription_overhead, limits.subscription_bytes_max)));
         return Outcome::done;
       }
-      if (call.hub.subscriptions().subscribers(name, kind.table) == nullptr &&
-          call.hub.subscriptions().bytes() + Subscriptions::bytes_of(name) >
-              limits.subscribed_names_bytes_max) {
-        connection.answer(reply_error(fmt::format(
-            "ERR too many subscriptions on this node: the different names, and {} bytes for each, "
-            "take at most {} bytes",
-            Subscriptions::bytes_of({}), limits.subscribed_names_bytes_max)));
+      if (const std::string error = no_room_error(call.hub, kind, name); !error.empty()) {
+        connection.answer(reply_error(error));
         return Outcome::done;
       }
       names.emplace(name);

@@ -49,7 +49,7 @@ struct ConnectionLimits {
   // Beyond these a command is refused with an error that names the limit.
   size_t subscription_bytes_max = 256u << 20;  // of one connection, subscription_overhead for each
   // Of the different channels and patterns of all connections (Subscriptions::bytes). Not more than
-  // the state keeps for a node.
+  // the state keeps for a node. A memory ceiling lowers it to the node's share of the working memory.
   size_t subscribed_names_bytes_max = 256u << 20;
   size_t watched_max = 131'072;         // keys of one connection
   size_t watched_bytes_max = 8u << 20;  // their names

@@ -18,6 +18,7 @@ constexpr uint64_t report_bytes = 2u << 20;  // a report ends with the name that
 // send those that have some.
 constexpr uint64_t vanished_bytes_max = 32u << 20;
 constexpr Duration retry_interval = milliseconds(250);
+constexpr Duration refused_retry_interval = seconds(1);  // all names are sent each time
 constexpr Duration link_check_interval = milliseconds(250);
 
 node::Ticket write(Hub& hub, uint16_t command, Words args) {
@@ -68,6 +69,7 @@ void SubscriptionReports::turn() {
   if (state == nullptr || hub_.failovers().majority_lost()) return confirm_up_to(changes_);
   if (!in_use()) return catch_up();
   drop_unreachable(*state);
+  if (counts_ == Counts::refused) confirm_up_to(changes_);
   if (under_way_.ticket == 0 && hub_.now().monotonic >= retry_at_) report(*state);
 }
 
@@ -132,8 +134,23 @@ void SubscriptionReports::on_reply(node::Ticket ticket, const Reply& reply) {
   } else {
     const std::string_view digits = reply.view().substr(1, reply.size() - 3);
     session_ = SessionId(static_cast<uint64_t>(state::parse_integer(digits).value_or(0)));
-    session_ ? confirm_up_to(done.changes) : start_over();
+    if (!session_) return on_counts_dropped(done.kind);
+    if (done.changes != 0) counts_ = Counts::kept;
+    confirm_up_to(done.changes);
   }
+}
+
+// The state drops the counts of a session that it does not know, and counts that it has no room for.
+// Beginning again cures the first; if that fails as well, the cause is the second.
+void SubscriptionReports::on_counts_dropped(UnderWay::Kind report) {
+  start_over();
+  if (counts_ == Counts::kept && report == UnderWay::Kind::change) {
+    counts_ = Counts::dropped;
+    return;
+  }
+  counts_ = Counts::refused;
+  retry_at_ = hub_.now().monotonic + refused_retry_interval;
+  confirm_up_to(changes_);
 }
 
 void SubscriptionReports::confirm_up_to(uint64_t change) {

@@ -7,7 +7,8 @@
 //
 // A client sees the confirmation of SUBSCRIBE or UNSUBSCRIBE only when the change is counted, so
 // every PUBLISH that begins after the confirmation takes it into account. If the cluster takes no
-// writes, the confirmation is sent anyway, and the change is counted as soon as it does again.
+// writes, or has no room for the names, the confirmation is sent anyway, and the change is counted
+// as soon as that is possible.
 // See docs/decisions/0039-replicated-subscriber-counts.md.
 #pragma once
 
@@ -57,6 +58,7 @@ class SubscriptionReports {
   void report(const state::State& state);
   void send(UnderWay::Kind kind);
   void catch_up();
+  void on_counts_dropped(UnderWay::Kind report);
   void confirm_up_to(uint64_t change);
   void drop_unreachable(const state::State& state);
   void want_turn();
@@ -71,6 +73,8 @@ class SubscriptionReports {
   bool begun_ = false;      // false: the next report replaces all counts
   bool reported_ = false;   // ever
   bool caught_up_ = false;  // the local state has been current once, so its feature level is right
+  // What the state has done with the counts since it last held them all.
+  enum class Counts : uint8_t { kept, dropped, refused } counts_ = Counts::kept;
   bool withdrawn_ = false;
   bool wants_turn_ = false;
   Instant retry_at_{0};

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/test_client.h"
+#include "coterie/server/node/memory_ceiling.h"
 
 namespace coterie::server {
 namespace {
@@ -88,6 +89,36 @@ TEST_F(SubscriptionReporting, AWriteThatFailsHoldsUpNobodyAndIsRepeated) {
   EXPECT_EQ(node.gateway.log_waiting(), 2u);
 }
 
+TEST_F(SubscriptionReporting, CountsThatTheStateRefusesHoldUpNobodyAndAreSentAgainLater) {
+  subscriber.ask({"SUBSCRIBE", "a"});
+  node.turn();
+  node.hub.on_reply(node.gateway.ticket_of(1), reply_integer(0));
+  EXPECT_THAT(subscriber.take(), HasSubstr("subscribe"));
+  subscriber.ask({"SUBSCRIBE", "b"});
+  node.turn();
+  EXPECT_THAT(subscriber.take(), HasSubstr("subscribe"));
+  EXPECT_EQ(node.gateway.log_waiting(), 1u) << "not at once";
+  node.hub.turn({.monotonic = Instant{0} + seconds(1), .wall = {}});
+  EXPECT_EQ(node.gateway.log_waiting(), 2u);
+}
+
+TEST_F(SubscriptionReporting, RefusalOfALaterPartOfTheCountsIsRetriedAtOnceOnlyOnce) {
+  std::vector<std::string> words{"SUBSCRIBE"};
+  for (char letter = 'a'; letter < 'd'; ++letter) words.emplace_back(1u << 20, letter);
+  subscriber.ask(words);
+  for (uint64_t second_part : {2, 4}) {
+    EXPECT_EQ(subscriber.take(), "");
+    node.turn();
+    count();
+    node.turn();
+    node.hub.on_reply(node.gateway.ticket_of(second_part), reply_integer(0));
+    count();  // nobody waits for this reply any more
+  }
+  EXPECT_TRUE(subscriber.take().ends_with(":3\r\n"));
+  node.turn();
+  EXPECT_EQ(node.gateway.log_waiting(), 0u);
+}
+
 TEST_F(SubscriptionReporting, AClientThatHasEndedItsInputStillGetsItsConfirmation) {
   subscriber.ask({"SUBSCRIBE", "a"});
   subscriber.connection().on_end_of_input();
@@ -105,6 +136,41 @@ TEST(SubscribeLimits, RefusesANewNameThatTheNodeHasNoRoomFor) {
   first.call({"SUBSCRIBE", "a"});
   EXPECT_THAT(second.call({"SUBSCRIBE", "b"}), StartsWith("-ERR too many subscriptions on this"));
   EXPECT_THAT(second.call({"SUBSCRIBE", "a"}), StartsWith("*3"));
+}
+
+// A member of three, whose cluster has agreed on a memory ceiling.
+struct GatewayWithCeiling : StateGateway {
+  void set_ceiling(uint64_t bytes) {
+    const std::string text = std::to_string(bytes);
+    const std::string_view args[] = {text};
+    apply_as_leader(state::number::memory_ceiling, args);
+  }
+  node::NodeStatus status() const override {
+    node::NodeStatus status = StateGateway::status();
+    status.members.resize(3);
+    return status;
+  }
+};
+
+TEST(SubscribeLimits, TheNamesOfANodeTakeAtMostItsShareOfTheWorkingMemory) {
+  TestNode<GatewayWithCeiling> node;
+  node.gateway.set_ceiling(12u << 20);
+  TestClient client(node.hub);
+  client.ask({"SUBSCRIBE", std::string((1u << 20) - Subscriptions::bytes_of({}), 'a')});
+  node.gateway.run_until_idle(node.hub);
+  EXPECT_TRUE(client.take().ends_with(":1\r\n"));
+  client.ask({"PSUBSCRIBE", "b"});
+  node.gateway.run_until_idle(node.hub);
+  EXPECT_THAT(client.take(), ContainsRegex("^-ERR too many subscr.*1048576 bytes.*memory ceiling"));
+}
+
+TEST(SubscribeLimits, ANodeOfOneGibibyteHasRoomForManyShortNames) {
+  TestNode<GatewayWithCeiling> node;
+  node.gateway.set_ceiling(node::plan_memory(1u << 30).ceiling);
+  TestClient client(node.hub);
+  const uint64_t bytes = 100'000 * Subscriptions::bytes_of("notifications:user:1234567");
+  client.ask({"SUBSCRIBE", std::string(bytes, 'a')});
+  EXPECT_GT(node.hub.subscriptions().bytes(), bytes);
 }
 
 }  // namespace

@@ -235,6 +235,12 @@ class StateGateway : public node::Gateway {
     answers_.erase(answers_.begin() + static_cast<std::ptrdiff_t>(i));
     sink->on_reply(ticket, reply);
   }
+  // Applies a command that the leader proposes outside of any session.
+  void apply_as_leader(uint16_t number, std::span<const std::string_view> args) {
+    PayloadBuilder command;
+    state::encode_command(command, number, 0, args);
+    apply_block({}, command.view());
+  }
   // Log time goes on, and an entry says so.
   void pass(int64_t ms) {
     now_ms_ += ms;
