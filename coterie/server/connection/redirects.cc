@@ -80,7 +80,7 @@ void Redirects::send(RedirectTarget target, const Reply& keys) {
   if (hub_.settings().want_turn) hub_.settings().want_turn();
 }
 
-void Redirects::turn() {
+void Redirects::start_deliveries() {
   std::vector<RedirectTarget> unreachable;
   for (auto& [target, delivery] : deliveries_) {
     if (delivery.ticket != 0 || hub_.now().monotonic < delivery.retry_at) continue;

@@ -33,7 +33,9 @@ class Redirects {
   // `keys`: an array, or null for all keys.
   void send(RedirectTarget target, const Reply& keys);
 
-  void turn();
+  void turn() {
+    if (!deliveries_.empty()) start_deliveries();
+  }
   // See node::ClientSink. None, false: the question is not one of this class.
   std::optional<Payload> on_question(const std::vector<std::string>& words);
   bool on_answers(node::Ticket ticket, const std::vector<Payload>& answers);
@@ -53,6 +55,7 @@ class Redirects {
   };
 
   void end_look_up(const LookUp& look_up, std::optional<int64_t> token);
+  void start_deliveries();
   void end_delivery(RedirectTarget target, std::optional<int64_t> delivered);
 
   Hub& hub_;

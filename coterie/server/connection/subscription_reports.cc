@@ -62,10 +62,18 @@ void SubscriptionReports::withdraw() {
   if (reported_ && hub_.gateway().leader()) send(UnderWay::Kind::begin);
 }
 
+bool SubscriptionReports::idle() const {
+  if (!waiting_.empty() || !unreported_.empty() || hub_.now().monotonic >= check_links_at_)
+    return false;
+  if (!begun_) return !reported_ && hub_.subscriptions().bytes() == 0;
+  const state::State* state = hub_.gateway().local_state();
+  return state != nullptr && state->subscriber_counts().by_session().contains(session_);
+}
+
 void SubscriptionReports::turn() {
   wants_turn_ = false;
+  if (withdrawn_ || idle()) return;
   const state::State* state = hub_.gateway().local_state();
-  if (withdrawn_) return;
   if (state == nullptr || hub_.failovers().majority_lost()) return confirm_up_to(changes_);
   if (!in_use()) return catch_up();
   drop_unreachable(*state);

@@ -53,6 +53,7 @@ class SubscriptionReports {
     uint64_t changes = 0;  // all up to this one are counted when it has been applied
   };
 
+  bool idle() const;
   void mark(Name name);
   void start_over();
   void report(const state::State& state);

@@ -173,5 +173,19 @@ TEST(SubscribeLimits, ANodeOfOneGibibyteHasRoomForManyShortNames) {
   EXPECT_GT(node.hub.subscriptions().bytes(), bytes);
 }
 
+TEST(IdleSubscriptionReports, DoNotLookAtTheState) {
+  struct CountingGateway : StateGateway {
+    const state::State* local_state() const override {
+      ++looks;
+      return &state;
+    }
+    mutable int looks = 0;
+  };
+  TestNode<CountingGateway> node;
+  node.gateway.looks = 0;
+  node.hub.subscription_reports().turn();
+  EXPECT_EQ(node.gateway.looks, 0);
+}
+
 }  // namespace
 }  // namespace coterie::server
