@@ -145,6 +145,20 @@ TEST_F(FlowControlLimits, OfAllClientsTheOneWithTheMostIsClosed) {
                               HasSubstr("for all clients together; the limit is 10000 bytes")));
 }
 
+TEST_F(FlowControlLimits, AnExplicitLimitForAllClientsHoldsEvenIfItEqualsTheDefault) {
+  settings.memory_limit_bytes = 900'000;  // leaves 100,000 bytes for the clients
+  FakeNode node(settings);
+  TestClient admin(node.hub), slow(node.hub);
+  EXPECT_EQ(admin.call({"CONFIG", "SET", "maxmemory-clients", "2gb"}), "+OK\r\n");
+  slow.ask({"ECHO", std::string(200'000, 'x')});
+  node.turn();
+  EXPECT_FALSE(slow.closed());
+  EXPECT_EQ(admin.call({"CONFIG", "SET", "maxmemory-clients", "0"}), "+OK\r\n");
+  EXPECT_THAT(admin.call({"CONFIG", "GET", "maxmemory-clients"}), HasSubstr("$1\r\n0\r\n"));
+  node.turn();
+  EXPECT_TRUE(slow.closed());
+}
+
 // The same program may hold the other connection, and write there once all is written here.
 TEST_F(FlowControlLimits, WhatFollowsACommandThatWaitsIsReadToo) {
   settings.limits.held_input_bytes_max = 1'000;

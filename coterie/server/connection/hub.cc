@@ -206,7 +206,7 @@ void Hub::keep_memory_limit() {
   const uint64_t share =
       static_cast<uint64_t>(cluster_settings().maxmemory) / 100 * limits().clients_percent_max;
   uint64_t bound = share > 0 ? share : limits().clients_bytes_max;
-  if (bound == ConnectionLimits{}.clients_bytes_max && settings_.memory_limit_bytes > 0)
+  if (share == 0 && !limits().clients_bytes_given && settings_.memory_limit_bytes > 0)
     bound = std::min(bound, node::plan_memory(settings_.memory_limit_bytes).clients);
   while (memory_bytes_ > bound) {
     Connection* most = nullptr;

@@ -111,8 +111,8 @@ Result<void> set_output_limits(Settings& settings, std::string_view text) {
 
 std::string clients_memory(const Settings& settings) {
   const ConnectionLimits& limits = settings.limits;
-  return limits.clients_percent_max > 0 ? fmt::format("{}%", limits.clients_percent_max)
-                                        : std::to_string(limits.clients_bytes_max);
+  if (limits.clients_percent_max > 0) return fmt::format("{}%", limits.clients_percent_max);
+  return std::to_string(limits.clients_bytes_given ? limits.clients_bytes_max : 0);
 }
 
 Result<void> set_clients_memory(Settings& settings, std::string_view text) {
@@ -123,6 +123,7 @@ Result<void> set_clients_memory(Settings& settings, std::string_view text) {
   if (percent && *value > 100)
     return fail(Fault::invalid, "percentage argument must be less or equal to 100");
   settings.limits.clients_percent_max = percent ? static_cast<size_t>(*value) : 0;
+  settings.limits.clients_bytes_given = !percent && *value != 0;
   settings.limits.clients_bytes_max =
       limit_or(percent ? 0 : *value, ConnectionLimits{}.clients_bytes_max);
   return {};

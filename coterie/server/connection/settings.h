@@ -44,7 +44,8 @@ struct ConnectionLimits {
   // All of that, with what is queued after MULTI, watched and subscribed to, of all connections
   // together; beyond: the one with the most is closed.
   size_t clients_bytes_max = size_t{2} << 30;
-  size_t clients_percent_max = 0;  // of maxmemory: holds instead, if both are set
+  bool clients_bytes_given = false;  // if not, a small memory limit lowers clients_bytes_max
+  size_t clients_percent_max = 0;    // of maxmemory: holds instead, if both are set
 
   // Beyond these a command is refused with an error that names the limit.
   size_t subscription_bytes_max = 256u << 20;  // of one connection, subscription_overhead for each
