@@ -108,6 +108,27 @@ TEST_F(Allocations, ALargeValueIsCopiedOnceOnItsWayOut) {
   EXPECT_LT(of_pipeline(1, {"GET", "key"}, "$500000\r\n" + value + "\r\n").bytes, 600'000u);
 }
 
+TEST(AllocationsOfInfo, DoNotGrowWithTheWatchedKeys) {
+  StateNode node;
+  TestClient first(node.hub), second(node.hub), asking(node.hub);
+  std::vector<std::string> words{"WATCH"};
+  for (int i = 0; i < 2'000; ++i) words.push_back(std::to_string(i));
+  first.ask(words);
+  second.ask({"WATCH", "0", "other"});
+  node.gateway.run_until_idle(node.hub);
+  const auto reports = [&](const std::string& keys) {
+    const std::string info = asking.call({"INFO", "clients"});
+    return info.find("total_watched_keys:" + keys + "\r\n") != info.npos;
+  };
+  allocated = {};
+  EXPECT_TRUE(reports("2001"));
+  EXPECT_LT(allocated.calls, 500u);
+  first.leave();
+  EXPECT_TRUE(reports("2"));
+  second.ask({"UNWATCH"});
+  EXPECT_TRUE(reports("0"));
+}
+
 TEST_F(Allocations, AnIdleConnectionIsSmall) {
   allocated = {};
   const TestClient client(first()->hub);

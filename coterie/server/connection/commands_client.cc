@@ -69,7 +69,7 @@ std::string describe(const Hub& hub, const Connection& connection) {
       flags_of(hub, connection), info.db, connection.channels().size(),
       connection.patterns().size(), connection.shard_channels().size(),
       transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
-      connection.watched().size(), buffers_of(connection), connection.wants_input() ? "r" : "",
+      connection.watches().size(), buffers_of(connection), connection.wants_input() ? "r" : "",
       connection.output_bytes() > connection.gathered_output_bytes() ? "w" : "", info.last_command,
       redirection(hub.tracking().find(info.id)), static_cast<int>(info.protocol),
       info.client_library, info.client_library_version);

@@ -87,7 +87,7 @@ Outcome run_reset(LocalCall& call) {
   Connection& connection = call.connection;
   if (connection.subscriptions() > 0 && connection.waiting()) return Outcome::held;
   connection.transaction().end();
-  connection.unwatch();
+  connection.watches().clear();
   connection.unsubscribe_all();
   call.hub.tracking().stop(connection);
   call.hub.failovers().stop_notifying(connection);

@@ -85,14 +85,6 @@ std::string server_section(const Facts& facts) {
   return out.text;
 }
 
-size_t watched_keys(const Hub& hub) {
-  std::set<std::pair<uint8_t, std::string_view>> keys;
-  for (const auto& [id, client] : hub.connections()) {
-    for (const auto& [key, seen] : client->watched()) keys.emplace(key.first, key.second);
-  }
-  return keys.size();
-}
-
 // A client is blocked from when its command has its place in the line, not from when it was sent.
 std::string clients_section(const Facts& facts) {
   Fields out("Clients");
@@ -109,7 +101,7 @@ std::string clients_section(const Facts& facts) {
   const auto blocking =
       state == nullptr ? state::BlockingCounts{} : state::blocking_counts(*state, facts.hub.node());
   out.add("clients_in_timeout_table", blocking.with_timeout);
-  out.add("total_watched_keys", watched_keys(facts.hub));
+  out.add("total_watched_keys", facts.hub.watched_keys().size());
   out.add("total_blocking_keys", blocking.keys);
   out.add("total_blocking_keys_on_nokey", blocking.keys_of_groups);
   static constexpr std::string_view paused[] = {"none", "write", "all"};
@@ -420,7 +412,7 @@ NodeFacts::NodeFacts(Hub& of)
     largest_input_bytes = std::max<uint64_t>(largest_input_bytes, client->input_bytes());
     largest_output_bytes = std::max<uint64_t>(largest_output_bytes, client->output_bytes());
     if (client->subscriptions() > 0) ++subscribers;
-    if (!client->watched().empty()) ++watching_clients;
+    if (!client->watches().empty()) ++watching_clients;
     if (client->paused()) ++paused_clients;
   }
 }

@@ -6,7 +6,6 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/base/mutant.h"
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/connection/local_command.h"
 #include "coterie/server/state/all_commands.h"
@@ -19,15 +18,6 @@ namespace {
 using enum state::CommandFlag;
 using enum state::KeyFlag;
 using state::CommandDefinition;
-
-std::string guards_of(const Connection& connection) {
-  std::vector<state::Guard> guards;
-  guards.reserve(connection.watched().size());
-  for (const auto& [key, seen] : connection.watched())
-    guards.push_back({key.first, key.second, seen});
-  if (COTERIE_MUTANT("watch-of-first-key-only") && guards.size() > 1) guards.resize(1);
-  return state::encode_guards(guards);
-}
 
 bool has_local_items(const std::vector<TransactionItem>& items) {
   return std::any_of(items.begin(), items.end(), [](const TransactionItem& item) {
@@ -47,7 +37,7 @@ void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
   Connection& connection = call.connection;
   const state::CommandDefinition* exec = state::command_by_number(state::number::exec);
   COTERIE_ASSERT(exec != nullptr);
-  const std::string guards = guards_of(connection);
+  const std::string guards = connection.watches().encoded_guards();
   const std::string_view args[] = {guards, connection.transaction().encoded()};
   const bool holds = has_local_items(plan.items);
   std::unique_ptr<ReplyPlan> reply_plan;
@@ -73,11 +63,11 @@ Outcome run_exec(LocalCall& call) {
     call.reply.error("ERR EXEC without MULTI");
     return Outcome::done;
   }
-  if (!transaction.broken() && !connection.watch_failed()) {
+  if (!transaction.broken() && !connection.watches().failed()) {
     if (connection.reads_under_way()) return Outcome::held;
     const bool only_state = transaction.only_state();
     ExecPlan plan{transaction.take_items()};
-    if (!transaction.has_state_commands() && connection.watched().empty()) {
+    if (!transaction.has_state_commands() && connection.watches().empty()) {
       exec_here(call, std::move(plan));
     } else {
       exec_in_log(call, std::move(plan), only_state);
@@ -89,7 +79,7 @@ Outcome run_exec(LocalCall& call) {
     call.reply.error("EXECABORT Transaction discarded because WATCH could not be answered.");
   }
   transaction.end();
-  connection.unwatch();
+  connection.watches().clear();
   return Outcome::done;
 }
 
@@ -99,7 +89,7 @@ Outcome run_discard(LocalCall& call) {
     return Outcome::done;
   }
   call.connection.transaction().end();
-  call.connection.unwatch();
+  call.connection.watches().clear();
   call.reply.simple("OK");
   return Outcome::done;
 }
@@ -114,17 +104,17 @@ Outcome run_watch(LocalCall& call) {
   const uint8_t db = connection.info().db;
   WatchPlan plan;
   std::set<std::string_view> seen;
-  size_t bytes = connection.watched_bytes();
+  size_t bytes = connection.watches().bytes();
   for (std::string_view key : call.words.subspan(1)) {
-    if (!seen.insert(key).second || connection.watched().contains({db, std::string(key)})) continue;
-    plan.keys.push_back({db, std::string(key)});
+    if (!seen.insert(key).second || connection.watches().contains(db, key)) continue;
+    plan.keys.emplace_back(db, key);
     bytes += key.size();
   }
   const ConnectionLimits& limits = call.hub.limits();
-  if (connection.watched().size() + plan.keys.size() > limits.watched_max ||
+  if (connection.watches().size() + plan.keys.size() > limits.watched_max ||
       bytes > limits.watched_bytes_max) {
     COTERIE_COVERAGE_MARK("a client watches too many keys");
-    connection.fail_watch();  // a pipelined EXEC must not run without its guards
+    connection.watches().fail();  // a pipelined EXEC must not run without its guards
     call.reply.error(fmt::format("ERR too many watched keys: at most {} of {} bytes together",
                                  limits.watched_max, limits.watched_bytes_max));
     return Outcome::done;
@@ -138,7 +128,7 @@ Outcome run_watch(LocalCall& call) {
   const std::vector<std::string> keys = [&] {
     std::vector<std::string> names;
     names.reserve(plan.keys.size());
-    for (const WatchedKey& key : plan.keys) names.push_back(key.key);
+    for (const WatchedKey& key : plan.keys) names.push_back(key.second);
     return names;
   }();
   const std::vector<std::string_view> args(keys.begin(), keys.end());
@@ -148,7 +138,7 @@ Outcome run_watch(LocalCall& call) {
 }
 
 Outcome run_unwatch(LocalCall& call) {
-  call.connection.unwatch();
+  call.connection.watches().clear();
   call.reply.simple("OK");
   return Outcome::done;
 }

@@ -14,7 +14,11 @@
 namespace coterie::server {
 
 Connection::Connection(Hub& hub, ClientInfo info, ConnectionHost& host)
-    : hub_(hub), host_(host), info_(std::move(info)), parser_(hub.limits().request) {
+    : hub_(hub),
+      host_(host),
+      info_(std::move(info)),
+      parser_(hub.limits().request),
+      watches_(hub.watched_keys()) {
   parser_.set_authenticated(info_.authenticated);
 }
 
@@ -78,7 +82,7 @@ void Connection::on_disconnect() {
   replies_.clear();
   hub_.tracking().stop(*this);
   unsubscribe_all();
-  unwatch();
+  watches_.clear();
   hub_.recorder().set_monitor(info_, false);
   transaction_.end();
   hub_.input().update(info_.id, std::exchange(accounted_bytes_, 0), 0, false);
@@ -252,13 +256,13 @@ void Connection::finish() {
 }
 
 size_t Connection::memory_bytes() const {
-  return output_bytes() + transaction_.bytes() + watched_bytes_ + subscription_bytes +
+  return output_bytes() + transaction_.bytes() + watches_.bytes() + subscription_bytes +
          (blocking_ ? parser_.waiting_bytes() : 0);
 }
 
 size_t Connection::total_bytes() const {
   return sizeof(Connection) + parser_.buffer_bytes() + output_bytes() + transaction_.bytes() +
-         watched_bytes_ + subscription_bytes;
+         watches_.bytes() + subscription_bytes;
 }
 
 void Connection::account_memory() {
@@ -361,12 +365,6 @@ void Connection::command_done() {
 void Connection::set_authenticated(bool authenticated) {
   info_.authenticated = authenticated;
   parser_.set_authenticated(authenticated);
-}
-
-void Connection::unwatch() {
-  watched_.clear();
-  watched_bytes_ = 0;
-  watch_failed_ = false;
 }
 
 void Connection::unsubscribe_all() {

@@ -193,13 +193,8 @@ class Connection {
   // The same as close_after_replies(), for another connection than the one whose command runs.
   void close_when_sent();
 
-  // Watched keys with what was seen of them (server/state/data/transaction.h).
-  using Watched = std::map<std::pair<uint8_t, std::string>, uint64_t>;
-  const Watched& watched() const { return watched_; }
-  size_t watched_bytes() const { return watched_bytes_; }
-  bool watch_failed() const { return watch_failed_; }
-  void fail_watch() { watch_failed_ = true; }
-  void unwatch();
+  Watches& watches() { return watches_; }
+  const Watches& watches() const { return watches_; }
 
   using Names = std::set<std::string, std::less<>>;
   Names& channels() { return channels_; }
@@ -271,10 +266,7 @@ class Connection {
   size_t withheld_bytes_ = 0;
   uint64_t withheld_until_ = 0;  // 0: nothing is withheld
   Transaction transaction_;
-  Watched watched_;
-  size_t watched_bytes_ = 0;
-  // A WATCH was answered with an error: EXEC must not succeed unguarded.
-  bool watch_failed_ = false;
+  Watches watches_;
   Names channels_, patterns_, shard_channels_;
 
   bool barrier_ = false;      // rule 4: nothing is started until replies_ is empty

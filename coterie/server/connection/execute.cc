@@ -35,7 +35,7 @@ std::string refusal(Connection& connection, const CommandDefinition& command,
                     std::string_view error) {
   if (command.name != "exec") return std::string(error);
   connection.transaction().end();
-  connection.unwatch();
+  connection.watches().clear();
   if (error.starts_with("ERR ")) error.remove_prefix(4);
   return "EXECABORT Transaction discarded because of: " + std::string(error);
 }
@@ -354,7 +354,7 @@ Reply Connection::resolve(PublishPlan& plan, Reply answer) {
 Reply Connection::resolve(WatchPlan& plan, Reply answer) {
   std::string_view rest = answer.view();
   if (!rest.starts_with('*') || rest.starts_with("*-1")) {
-    watch_failed_ = true;
+    watches_.fail();
     return is_error(answer) ? answer : reply_error("ERR WATCH could not be answered");
   }
   rest.remove_prefix(rest.find('\n') + 1);
@@ -363,8 +363,7 @@ Reply Connection::resolve(WatchPlan& plan, Reply answer) {
     const char* const digits = rest.data() + 1;
     std::from_chars(digits, rest.data() + rest.size(), seen);
     rest.remove_prefix(resp::first_reply_bytes(rest));
-    watched_bytes_ += key.key.size();
-    watched_.emplace(std::pair(key.db, std::move(key.key)), static_cast<uint64_t>(seen));
+    watches_.add(std::move(key), static_cast<uint64_t>(seen));
   }
   return hub_.reply_ok();
 }

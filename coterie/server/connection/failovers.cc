@@ -31,7 +31,7 @@ bool keeps_a_cache_valid(const ClientInfo& client) {
 bool can_move(const Connection& connection) {
   const ClientInfo& client = connection.info();
   return takes_pushes(connection) && connection.subscriptions() == 0 && !connection.blocked() &&
-         !connection.transaction().active() && connection.watched().empty() &&
+         !connection.transaction().active() && connection.watches().empty() &&
          !keeps_a_cache_valid(client) && !client.monitor &&
          client.replies == ClientInfo::Replies::on;
 }

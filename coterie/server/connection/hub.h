@@ -104,6 +104,7 @@ class Hub final : public node::ClientSink {
   void reset_counters();
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
+  WatchedKeys& watched_keys() { return watched_keys_; }
   SubscriptionReports& subscription_reports() { return subscription_reports_; }
   // Sends a message to subscribers on this node, but not to those younger than `youngest`.
   enum class Audience {
@@ -170,6 +171,7 @@ class Hub final : public node::ClientSink {
   std::vector<ClientId> runnable_;
   TicketTable<Expected> expected_;
   UndecidedReads undecided_reads_;
+  WatchedKeys watched_keys_;
   Subscriptions subscriptions_;
   SubscriptionReports subscription_reports_{*this};
   OtherNodes other_nodes_{*this};

@@ -13,6 +13,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/reply.h"
 #include "coterie/server/connection/transaction.h"
+#include "coterie/server/connection/watches.h"
 #include "coterie/server/node/gateway.h"
 #include "coterie/server/resp/reply_conversion.h"
 

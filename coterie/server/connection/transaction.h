@@ -40,12 +40,6 @@ inline Subscription published_to(const state::CommandDefinition& command) {
                                                   : Subscription::shard_channel;
 }
 
-struct WatchedKey {
-  uint8_t db = 0;
-  std::string key;
-  bool operator==(const WatchedKey&) const = default;
-};
-
 class Transaction {
  public:
   bool active() const { return active_; }
