@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/connection/test_client.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/served_node.h"
 #include "coterie/tools/trial/subscribers.h"
@@ -29,6 +30,9 @@ class ThreeNodes : public testing::Test {
     std::deque<std::string> replies;
     bool closed = false;
   };
+
+  // What earlier tests have left to be freed would shift the schedule.
+  ThreeNodes() { state::reclaim_all(); }
 
   void add_nodes() {
     options.log.segment_bytes = 64u << 10;
