@@ -164,8 +164,11 @@ std::string memory_section(const Facts& facts) {
     compare("rss_overhead", memory.resident_bytes, process.allocator_resident_bytes);
   }
   if (memory.resident_bytes > 0) compare("mem_fragmentation", memory.resident_bytes, used);
-  out.add("mem_counted_for_evict", facts.status.data_bytes);
-  out.add("mem_not_counted_for_evict", excess(used, facts.status.data_bytes));
+  const state::State* local = facts.hub.gateway().local_state();
+  const uint64_t counted =
+      facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
+  out.add("mem_counted_for_evict", counted);
+  out.add("mem_not_counted_for_evict", excess(used, counted));
   out.add("mem_replication_backlog", facts.status.log_bytes);
   out.add("mem_clients_normal", facts.clients_bytes);
   if (!memory.allocator.empty()) out.add("mem_allocator", memory.allocator);
