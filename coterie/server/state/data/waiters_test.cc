@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/state/blocking_counts.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
@@ -36,6 +37,29 @@ class WaitersTest : public testing::Test {
   SessionId b = log.open(2);
   SessionId c = log.open(3);
 };
+
+TEST_F(WaitersTest, AreCountedForEachNodeAsTheyComeAndGo) {
+  using Counts = std::vector<uint64_t>;
+  const auto counts = [&](uint64_t node) {
+    const BlockingCounts of = blocking_counts(log.state, NodeId(node));
+    return Counts{of.keys, of.keys_of_groups, of.with_timeout};
+  };
+  log.run(c, {"XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"});
+  log.run(a, {"BLPOP", "k", "l", "0"});
+  log.run(a, {"BLPOP", "k", "5"});
+  log.run(a, {"XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">"});
+  log.run(b, {"BLPOP", "k", "0"});
+  EXPECT_EQ(counts(1), (Counts{3, 1, 1}));
+  Random random(1);
+  log.state = *load(snapshot_of(log.state, random), random);
+  EXPECT_EQ(counts(1), (Counts{3, 1, 1}));
+  log.run(c, {"RPUSH", "l", "e"});
+  log.run(c, {"XADD", "s", "*", "f", "v"});
+  EXPECT_EQ(counts(1), (Counts{1, 0, 1}));
+  log.close(a);
+  EXPECT_EQ(counts(1), (Counts{0, 0, 0}));
+  EXPECT_EQ(counts(2), (Counts{1, 0, 0}));
+}
 
 TEST_F(WaitersTest, WhoCameFirstIsServedFirst) {
   EXPECT_EQ(log.run(a, {"blpop", "q", "0"}), "");
