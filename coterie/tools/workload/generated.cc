@@ -82,6 +82,7 @@ class Commands final : public Pipelines {
     if (chosen < 2) return {{"SELECT", random().chance(0.3) ? "1" : "0"}};
     if (chosen < 3) return {{"HELLO", number(2, 3)}};
     if (chosen < 4) return {setting()};
+    if (chosen < 5 && writes_long_strings()) return long_string();
     if (chosen < 20) return transaction();
     Pipeline pipeline(chosen < 45 ? 2 + random().below(5) : 1);
     for (Words& words : pipeline) words = command(Use::any);
@@ -94,6 +95,24 @@ class Commands final : public Pipelines {
       return {"CONFIG", "SET", "notify-keyspace-events", one_of({"KEA", "KA", "Eg$", ""})};
     return {"CONFIG",       "SET", "stream-node-max-entries", number(2, 10), "hll-sparse-max-bytes",
             number(30, 300)};
+  }
+
+  // Only few clients do, since the model holds all the bytes of such a string.
+  bool writes_long_strings() const {
+    return mix_seed(options().run_seed, options().client) % 16 == 0;
+  }
+
+  // The store keeps a string above 32 MiB in pages of about 32 KiB. This one is written across the
+  // end of a page and read, and is gone before a snapshot or the audit would have to copy it.
+  Pipeline long_string() {
+    const int64_t offset = (int64_t{32} << 20) + random().between(0, 40'000);
+    std::string bytes;
+    while (bytes.size() < 33'000) bytes += number(0, 999'999);
+    return {{"MULTI"},
+            {"SETRANGE", "long", std::to_string(offset), bytes},
+            {"GETRANGE", "long", std::to_string(offset - 8), "-1"},
+            {"DEL", "long"},
+            {"EXEC"}};
   }
 
   Pipeline transaction() {

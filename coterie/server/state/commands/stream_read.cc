@@ -247,7 +247,9 @@ void deliver_idle(Execution& x, const GroupEdit& edit, StreamConsumer& consumer,
     const PendingEntry& pending = *edit.group().pending().find(entry.id);
     write_claimed(reply, entry, ms_since(std::max<int64_t>(pending.delivered_ms, 0), x.now_ms()),
                   pending.deliveries);
-    edit.group().assign(entry.id, consumer, x.now_ms(), one_more_delivery(x, pending.deliveries));
+    const bool stays_idle = COTERIE_MUTANT("claimed-entry-stays-idle");
+    edit.group().assign(entry.id, consumer, stays_idle ? pending.delivered_ms : x.now_ms(),
+                        one_more_delivery(x, pending.deliveries));
     consumer.active_ms = x.now_ms();
   }
 }
