@@ -35,31 +35,34 @@ void declare(Flags& flags, Options& options, load::Plan& plan) {
   load::Mixture& mixture = plan.mixture;
   flags.text("--url", "URL", options.url, "redis://[:PASSWORD@]HOST:PORT, or etcd://HOST:PORT");
   flags.texts("--command", "TEMPLATE", options.commands,
-              "what to send, see below; several make a mixture. Without it: 'SET {key} {value}'");
+              "templates of the commands to send (see below); several form a mix. Default: 'SET "
+              "{key} {value}'");
   flags.number("--clients", "N", plan.clients, "connections");
-  flags.number("--pipeline", "N", plan.pipeline, "requests that a client has under way");
-  flags.number("--threads", "N", plan.threads, "they share the clients and the requests");
+  flags.number("--pipeline", "N", plan.pipeline, "requests that each client keeps in flight");
+  flags.number("--threads", "N", plan.threads,
+               "generator threads, which share the clients and the requests");
   flags.number("--rate", "N", plan.rate,
-               "open loop: requests a second, whatever the server does; 0: each client sends when "
-               "it has its answers");
+               "open loop: requests per second, however fast the server answers; 0: each client "
+               "waits for its replies before it sends again");
   flags.text("--duration", "TIME", options.duration, "how long to measure");
-  flags.number("--requests", "N", plan.requests, "how many to measure, instead of --duration");
-  flags.text("--warm-up", "TIME", options.warm_up, "the same load before that, not counted");
+  flags.number("--requests", "N", plan.requests,
+               "how many requests to measure, instead of --duration");
+  flags.text("--warm-up", "TIME", options.warm_up, "how long to apply the load before measuring");
   flags.text("--timeout", "TIME", options.timeout,
              "how long to wait for connections at the start, and for answers at the end");
-  flags.number("--keys", "N", mixture.keys.count, "different keys");
+  flags.number("--keys", "N", mixture.keys.count, "the number of distinct keys");
   flags.choice("--distribution", {"uniform", "zipf", "sequential"}, options.distribution,
                "how keys are chosen");
   flags.text("--skew", "NUMBER", options.skew, "the exponent of zipf");
   flags.number("--key-bytes", "N", mixture.key_bytes, "the length of {key}");
   flags.number("--value-bytes", "N", mixture.value_bytes, "the length of {value}");
-  flags.number("--seed", "N", mixture.seed, "for the choice of commands, keys and values");
-  flags.on("--json", options.as_json, "for programs");
+  flags.number("--seed", "N", mixture.seed, "seed for the choice of commands, keys and values");
+  flags.on("--json", options.as_json, "print the report as JSON");
   flags.epilogue(
       "A template may hold {key}, {same-key}, {value} and {number:N}; {{ is a brace.\n"
       "Weights: --command '9: GET {key}' '1: SET {key} {value}'\n"
       "Several commands as one request: --command 'SET {key} {value}; WAIT 2 0'\n"
-      "Keys such as key:000000000042 are overwritten, and stay.");
+      "Keys such as key:000000000042 are overwritten, and are not deleted afterwards.");
 }
 
 template <class T>

@@ -92,8 +92,9 @@ std::string remarks(const Plan& plan, const Tally& tally) {
             "so the percentiles understate pauses of the server. --rate measures those.\n";
   if (tally.lost + tally.unanswered + tally.latency_of_unsent.count() > 0)
     text +=
-        "Requests without an answer count until they were given up: true latencies are higher.\n";
-  text += fmt::format("The generator took {:.2f} us of processor time a request.\n",
+        "Unanswered requests count only until they were given up, so the true latencies are "
+        "higher.\n";
+  text += fmt::format("The generator took {:.2f} us of processor time per request.\n",
                       processor_us_a_request(tally));
   if (tally.processor_time.seconds() >
       0.9 * tally.elapsed.seconds() * static_cast<double>(plan.threads))

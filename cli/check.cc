@@ -66,7 +66,8 @@ int refuse_input(const Given& given, const Error& error) {
 }
 
 int refuse_empty(const Given& given) {
-  return refuse(exit_data, given.file + ": no operation is in it: there is nothing to judge");
+  return refuse(exit_data,
+                given.file + ": the history has no operations, so there is nothing to judge");
 }
 
 // Reads the file, or standard input; says how far it is, where a person looks.
@@ -227,14 +228,13 @@ std::vector<std::string> consistency_choices() {
 // What --help says of the exit codes and of the file.
 std::string history_help() {
   std::string text =
-      "Exit codes: 0 it holds, 1 it is violated, 3 a bound was met (the output says which), 65 the "
-      "input is bad.\n\n"
-      "A history has one operation a line:\n"
+      "Exit codes: 0 the history holds, 1 it is violated, 3 a limit was reached (the output says "
+      "which), 65 the input is bad.\n\n"
+      "A history has one operation per line:\n"
       "{\"client\":3,\"op\":\"set\",\"key\":\"x\",\"value\":\"7\",\"start_ns\":100,\"end_ns\":250,"
       "\"outcome\":\"ok\",\"result\":\"OK\"}\n"
-      "Times are nanoseconds of one clock. \"outcome\" is ok, fail (it has not happened) or "
-      "unknown. "
-      "Several arguments are a list: \"args\":[\"1\",\"2\"].\n\n"
+      "Times are in nanoseconds, on a clock that all clients share. \"outcome\" is ok, fail (it "
+      "has not happened) or unknown. Several arguments are a list: \"args\":[\"1\",\"2\"].\n\n"
       "With --consistency it may also have a line for each client, with time from left to right:\n"
       "Ann: W(x)1\n"
       "Ben:        R(x)nil  R(x)1\n\n"
@@ -256,28 +256,33 @@ int check(Arguments arguments) {
   uint64_t settled_ns = 0;
   const auto names = checker::model_names();
   Flags flags("coterie check",
-              "Checks a recorded history: can the results that clients saw come from one copy of "
-              "the data, each operation at one instant between its call and its return?");
+              "Checks whether a recorded history is linearizable: whether its results could have "
+              "come from one copy of the data, with each operation taking effect at one instant "
+              "between its call and its return.");
   flags.argument("FILE", given.file,
-                 "one JSON object a line, or a list of them; - reads standard input", true);
+                 "one JSON object per line, or a list of them; - reads standard input", true);
   flags.choice("--model", {names.begin(), names.end()}, given.model,
-               "what the keys are; auto takes each key for what its operations make it");
-  flags.choice("--initial", {"empty", "unknown"}, given.initial,
-               "what the keys held before the first operation; unknown: the first result tells");
-  flags.choice("--consistency", consistency_choices(), given.consistency,
-               "which consistency models allow it; for up to 64 operations, get and set");
+               "the data type of the keys; auto infers each key's type from its operations");
+  flags.choice(
+      "--initial", {"empty", "unknown"}, given.initial,
+      "what the keys held before the first operation; unknown: infer it from the first result");
+  flags.choice(
+      "--consistency", consistency_choices(), given.consistency,
+      "check which consistency models allow the history; for up to 64 get and set operations");
   flags.number("--settled-ns", "N", settled_ns,
                "for eventual consistency: reads from this time on must agree");
   flags.on("--json", given.as_json, "print the verdict as one JSON object");
-  flags.text("--html", "FILE", given.html, "draw the history and what is violated in it");
-  flags.number("--max-steps", "N", bounds.steps_max, "give up after so many steps of the search");
-  flags.number("--max-memory", "MIB", memory_mib, "give up when the search holds more");
+  flags.text("--html", "FILE", given.html, "draw the history and any violation in it");
+  flags.number("--max-steps", "N", bounds.steps_max, "give up after this many search steps");
+  flags.number("--max-memory", "MIB", memory_mib,
+               "give up when the search needs more memory than this");
   flags.number("--max-open", "N", bounds.open_max,
-               "give up when more operations than that overlap on one key, 1 to 1024");
+               "give up when more than this many operations overlap on one key, 1 to 1024");
   flags.number("--slack-ppm", "N", bounds.slack.ppm,
-               "by how much the store's time may run faster or slower, where things expire");
-  flags.number("--slack-ms", "N", slack_ms, "and by how much it may be off besides");
-  flags.on("--late-expiry", ends_any_time, "what expires may be seen for any time after it");
+               "for expiry: how much faster or slower the store's clock may run");
+  flags.number("--slack-ms", "N", slack_ms,
+               "for expiry: the fixed error that the store's clock may have in addition");
+  flags.on("--late-expiry", ends_any_time, "allow keys and leases to expire late, by any amount");
   flags.epilogue(history_help());
   if (const auto code = flags.parse(arguments)) return *code;
   if (bounds.open_max < 1 || bounds.open_max > 1'024)

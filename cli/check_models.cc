@@ -27,7 +27,7 @@ std::vector<std::string> witness_lines(const checker::NamedHistory& named,
   if (one.result.verdict == Verdict::violated)
     return {"violated by: " + named.text(one.result.operations)};
   if (one.info.model == checker::Consistency::eventual && !named.settled_ns)
-    return {"the history does not say when the end is: mark it with | or --settled-ns"};
+    return {"the history does not say from when reads must agree: mark it with | or --settled-ns"};
   std::vector<std::string> lines;
   for (const checker::View& view : one.result.views) {
     if (view.operations.size() < 2) continue;

@@ -53,7 +53,7 @@ std::string_view hint_for(std::string_view content, const toml::source_position&
   if (equals == std::string_view::npos || at.column <= equals) return "";
   const std::string_view value = without_blanks(line.substr(equals + 1));
   const bool quoted = value.empty() || value[0] == '"' || value[0] == '\'';
-  return quoted ? "" : " (a text stands in straight quotes: listen = \"127.0.0.1:7379\")";
+  return quoted ? "" : " (put strings in straight quotes: listen = \"127.0.0.1:7379\")";
 }
 
 Result<void> check_name(std::string_view name, const std::string& place) {
@@ -65,10 +65,11 @@ Result<void> check_name(std::string_view name, const std::string& place) {
     if (!parameter.alias.empty()) names.emplace_back(parameter.alias);
   }
   if (std::find(names.begin(), names.end(), name) != names.end()) return {};
-  return fail(Fault::invalid,
-              fmt::format("{}: there is no setting '{}'{} (they are named as the flags of coterie "
-                          "serve)",
-                          place, name, did_you_mean(name, names)));
+  return fail(
+      Fault::invalid,
+      fmt::format(
+          "{}: there is no setting '{}'{} (settings have the names of the flags of coterie serve)",
+          place, name, did_you_mean(name, names)));
 }
 
 Result<std::string> as_cluster(const toml::table& table, const std::string& path) {

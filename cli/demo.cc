@@ -20,11 +20,10 @@ void say(const std::string& text) {
 }  // namespace
 
 int demo(Arguments arguments) {
-  Flags flags("coterie demo",
-              "Starts three nodes on free ports and tells, step by step, what they do for each "
-              "other: message "
-              "passing, broadcast, replication, failure, recovery, consistency. Exit code 1: a "
-              "step failed.");
+  Flags flags(
+      "coterie demo",
+      "Starts three nodes on free ports and demonstrates, step by step: message passing, "
+      "broadcast, replication, failure, recovery, consistency. Exit code 1: a step failed.");
   if (const auto code = flags.parse(arguments)) return *code;
   const Style style(is_terminal(stdout));
   const Instant begun = process::monotonic_now();

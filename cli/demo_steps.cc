@@ -79,7 +79,7 @@ Result<uint64_t> equal_states(const DemoCluster& cluster) {
     }
     return same;
   });
-  if (!equal) return fail(Fault::refused, "the replicas do not come to one state: " + last);
+  if (!equal) return fail(Fault::refused, "the replicas do not reach the same state: " + last);
   return applied;
 }
 
@@ -165,8 +165,8 @@ Seen failure(const DemoCluster& cluster, DemoMemory& memory) {
   client.stop();
   memory.acknowledged = client.acknowledged;
   if (!client.complaint.empty())
-    return fail(Fault::refused, "the client was not served on: " + client.complaint);
-  if (!went_on) return fail(Fault::timed_out, "the client was not served on within 20 s");
+    return fail(Fault::refused, "the client stopped getting replies: " + client.complaint);
+  if (!went_on) return fail(Fault::timed_out, "the client's increments did not resume within 20 s");
   COTERIE_TRY(next, cluster.leader(leader));
   return std::vector{
       fmt::format("kill -9 of node {}, the leader, while a client of node {} increments a counter",

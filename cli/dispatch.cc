@@ -25,18 +25,18 @@ constexpr Subcommand subcommands[] = {
     {"up", up, "start a cluster of real processes on this machine; Ctrl-C stops it"},
     {"down", down, "stop the cluster that `up --detach` has started"},
     {"status", status, "ask every node for its own view of the cluster"},
-    {"logs", logs, "print what the nodes of `up` have logged"},
-    {"kill", kill_node, "send a signal to a node of `up`: see what happens"},
+    {"logs", logs, "print the logs of the nodes started by `up`"},
+    {"kill", kill_node, "send a signal to a node started by `up`, to see how the cluster reacts"},
     {"demo", demo, "show replication, failover and recovery on a real cluster, each step checked"},
     {"bench", bench, "measure throughput and latency of Coterie, Redis or etcd"},
     {"sim", nullptr, "run simulated clusters with faults, or replay one seed"},
     {"torture", nullptr,
-     "kill, stop and disconnect real processes while clients work, and check what these saw"},
-    {"check", nullptr, "check whether a recorded history is consistent, and why not"},
+     "kill, stop and disconnect real processes while clients work, and check what the clients saw"},
+    {"check", nullptr, "check whether a recorded history is consistent, and explain any violation"},
     {"lab", nullptr, "experiments on distributed systems, compared with theory"},
     {"exercise", nullptr, "run your own node, in any language, in the simulator; mark a class"},
     {"recover", recover,
-     "when a majority of the disks is lost: show what a remaining one holds, and continue with it"},
+     "after losing a majority of the disks: inspect a surviving one, and continue from it"},
     {"serve", serve, "run one node: alone, or as a member of a cluster"},
 };
 
@@ -47,8 +47,8 @@ std::string help() {
   for (const Subcommand& one : subcommands)
     text += fmt::format("  {:<8}  {}\n", one.name, one.summary);
   return text +
-         "\ncoterie SUBCOMMAND --help tells more; coterie --version tells the version and those of "
-         "its formats.\n";
+         "\ncoterie SUBCOMMAND --help gives details; coterie --version prints the versions of the "
+         "program and its formats.\n";
 }
 
 }  // namespace

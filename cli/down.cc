@@ -27,7 +27,8 @@ void stop_orphan(const NodeRecord& node) {
 
 int down(Arguments arguments) {
   std::string data = "./coterie-data";
-  Flags flags("coterie down", "Stops the cluster of a folder; its data stay.");
+  Flags flags("coterie down",
+              "Stops the cluster that `coterie up` started in a folder. Its data are kept.");
   flags.text("--data", "FOLDER", data, "the folder given to `coterie up`");
   if (const auto code = flags.parse(arguments)) return *code;
   const ClusterFolder folder(data);

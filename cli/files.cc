@@ -102,7 +102,7 @@ Result<Password> password_in(std::string_view bytes) {
   std::string_view line = bytes.substr(0, bytes.find('\n'));
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (line.find('\0') != std::string_view::npos)
-    return refuse("it is UTF-16, or no text: save it as UTF-8 without a byte order mark");
+    return refuse("it is UTF-16, or not text: save it as UTF-8 without a byte order mark");
   if (without_blanks(line).empty()) return refuse("the first line is empty");
   Password password{std::string(line), {}};
   TextDecoder decoder(TextDecoder::Guesses::refused);
@@ -113,7 +113,7 @@ Result<Password> password_in(std::string_view bytes) {
         "the password begins with a byte order mark or is not UTF-8: clients must send the same "
         "bytes";
   } else if (without_blanks(line) != line) {
-    password.remark = "the password has a blank at one of its ends: clients must send it too";
+    password.remark = "the password begins or ends with a blank: clients must send it too";
   }
   return password;
 }

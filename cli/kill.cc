@@ -30,7 +30,8 @@ Result<std::string> resolve(const std::string& target, const ClusterRecord& reco
   }
   COTERIE_TRY(view, client::ask_cluster(entries, seconds(1)));
   if (!view.leader)
-    return fail(Fault::not_found, "there is no leader now that a majority agrees on: try again");
+    return fail(Fault::not_found,
+                "a majority of the nodes does not agree on a leader at the moment: try again");
   return std::to_string(*view.leader);
 }
 
@@ -38,15 +39,14 @@ Result<std::string> resolve(const std::string& target, const ClusterRecord& reco
 
 int kill_node(Arguments arguments) {
   std::string data = "./coterie-data", target, signal_name = "KILL", password;
-  Flags flags(
-      "coterie kill",
-      "Sends a signal to a node of `coterie up`, which starts it again if it ends (not with "
-      "`coterie up --no-restart`).");
-  flags.argument("node", target, "its number, or `leader`", true);
+  Flags flags("coterie kill",
+              "Sends a signal to a node started by `coterie up`. A node that exits is restarted, "
+              "unless `coterie up` has --no-restart.");
+  flags.argument("node", target, "the node's number, or `leader`", true);
   flags.text("--signal", "NAME", signal_name, "KILL, TERM, STOP, CONT ... or a number");
   flags.text("--data", "FOLDER", data, "the folder given to `coterie up`");
   flags.text("--password", "PASSWORD", password,
-             "for finding the leader, when the nodes ask for one");
+             "the password of the nodes, if they have one; needed to find the leader");
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<int> signal = process::parse_signal(signal_name);
   if (!signal) return refuse("--signal: " + signal.error().message, exit_usage);

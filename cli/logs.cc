@@ -56,9 +56,11 @@ void follow(const std::string& folder, std::vector<LogReader>& readers) {
 int logs(Arguments arguments) {
   std::string data = "./coterie-data", node;
   bool following = false;
-  Flags flags("coterie logs", "Prints what the nodes of `coterie up` have logged.");
-  flags.argument("node", node, "one node's number; otherwise all, each line with its node", false);
-  flags.on("-f,--follow", following, "go on with what they log from now on");
+  Flags flags("coterie logs", "Prints the logs of the nodes started by `coterie up`.");
+  flags.argument("node", node,
+                 "a node's number; without it, all logs are printed and each line names its node",
+                 false);
+  flags.on("-f,--follow", following, "keep printing new lines as they are logged");
   flags.text("--data", "FOLDER", data, "the folder given to `coterie up`");
   if (const auto code = flags.parse(arguments)) return *code;
   const ClusterFolder folder(data);

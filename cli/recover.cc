@@ -60,20 +60,20 @@ int recover(Arguments arguments) {
   bool accept = false;
   std::string skip;
   Flags flags("coterie recover",
-              "When a majority of a cluster's disks is lost: says what a remaining one holds; with "
-              "--accept-loss makes it the cluster.");
+              "For a cluster that has lost a majority of its disks. Shows what a surviving data "
+              "directory holds, and with --accept-loss turns it into a new cluster.");
   flags.text("--data", "FOLDER", data, "the data directory of a node that is stopped");
   flags.on("--accept-loss", accept,
-           "go on with this replica alone: what only the lost disks held is gone");
-  flags.text("--skip-entry", "INDEX", skip,
-             "also take the requests of this entry out of the log, if it kills every node");
+           "continue from this replica alone; writes that only the lost disks held are gone");
+  flags.text(
+      "--skip-entry", "INDEX", skip,
+      "also remove the requests of this entry from the log; for an entry that crashes every node");
   flags.epilogue(
-      "Without --accept-loss nothing is changed. Take the node whose last entry has the highest "
-      "term; "
-      "among equal terms, the highest index. Keep a copy of all directories.");
+      "Without --accept-loss nothing is changed. Choose the node whose last entry has the highest "
+      "term; among equal terms, the highest index. Keep a copy of all directories.");
   if (const auto code = flags.parse(arguments)) return *code;
   if (data.empty()) {
-    fmt::print(stderr, "coterie recover: --data says which directory\n");
+    fmt::print(stderr, "coterie recover: name the data directory with --data\n");
     return exit_usage;
   }
   world::NetOptions options;

@@ -57,8 +57,8 @@ int serve(Arguments arguments) {
               "Runs one node: alone, or as a member of the cluster that --cluster names.");
   declare(flags, given, insecure_network);
   flags.text("--config", "FILE", config_path,
-             "settings in TOML, named as these flags; flags override it");
-  flags.on("--check-config", check_only, "say whether all of it makes sense, and start nothing");
+             "a TOML file of settings with the same names as these flags; flags override it");
+  flags.on("--check-config", check_only, "check the configuration and exit");
   if (const auto code = flags.parse(arguments)) return *code;
   if (insecure_network) given.insecure_network = "true";
 

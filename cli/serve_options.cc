@@ -21,56 +21,57 @@ namespace coterie::cli {
 const ServeSetting serve_settings[26] = {
     {"node", &ServeSettings::node, "N", "which of the nodes in --cluster this is"},
     {"cluster", &ServeSettings::cluster, "1=HOST:PORT,...",
-     "where the nodes hear each other, this one included; without it a single node"},
-    {"listen", &ServeSettings::listen, "HOST:PORT", "where clients are served"},
+     "the peer addresses of all nodes, including this one; without it, the node runs alone"},
+    {"listen", &ServeSettings::listen, "HOST:PORT", "the address for clients"},
     {"http", &ServeSettings::http, "HOST:PORT",
-     "where /healthz, /readyz and /status.json are served, or `off`"},
+     "the address for /healthz, /readyz and /status.json, or `off`"},
     {"peer-listen", &ServeSettings::peer_listen, "HOST[:PORT]",
-     "where this node listens for the others, if not at its own address in --cluster"},
+     "the address on which this node listens for its peers, if that differs from its address in "
+     "--cluster"},
     {"announce", &ServeSettings::announce, "HOST[:PORT]",
-     "the address that clients are told for this node, if they cannot reach it at --listen"},
+     "the address that this node advertises to clients, if they cannot reach it at --listen"},
     {"announce-http", &ServeSettings::announce_http, "HOST[:PORT]", "the same for --http"},
     {"data", &ServeSettings::data, "FOLDER",
      "where the log and the snapshots are kept [./coterie-data/NODE]"},
     {"fsync", &ServeSettings::fsync, "always|interval|never",
-     "when the log is synced; anything but always may lose acknowledged writes"},
+     "when the log is synced; any mode other than always may lose acknowledged writes"},
     {"disk-io", &ServeSettings::disk_io, "direct|buffered",
-     "whether synced writes to the log pass the page cache by, where the file system allows it"},
+     "whether synced writes to the log bypass the page cache, where the file system allows it"},
     {"request-timeout", &ServeSettings::request_timeout, "TIME",
      "how long a request may wait for a majority before it is answered with an error"},
     {"election-timeout", &ServeSettings::election_timeout, "TIME",
      "how long a leader may be silent before it is replaced; raise it for nodes that are far "
      "apart"},
     {"maxclients", &ServeSettings::maxclients, "N",
-     "how many clients are served at once; fewer where the process may not open so many files "
-     "(ulimit -n)"},
+     "the maximum number of clients; lowered if the process may not open that many files (ulimit "
+     "-n)"},
     {"io-threads", &ServeSettings::io_threads, "N",
-     "how many threads receive from clients and send to them, the main one included"},
+     "the number of threads that read from and write to clients, including the main thread"},
     {"memory-limit", &ServeSettings::memory_limit, "SIZE",
-     "the memory that this process may use, as 8gb, if it shares its machine; otherwise that of "
-     "its cgroup, its ulimit or the machine"},
+     "the memory that this process may use, such as 8gb, if it shares its machine; otherwise the "
+     "limit comes from its cgroup, its ulimit or the machine"},
     {"maxmemory", &ServeSettings::maxmemory, "SIZE",
-     "the most that keys and values may take, as 2gb; holds for the whole cluster"},
+     "the memory limit for keys and values, such as 2gb; applies to the whole cluster"},
     {"maxmemory-policy", &ServeSettings::maxmemory_policy, "POLICY",
-     "what happens above it: noeviction, allkeys-lru, volatile-ttl and the others of Redis"},
+     "what happens when maxmemory is reached: noeviction, allkeys-lru, volatile-ttl or another of "
+     "Redis' policies"},
     {"notify-keyspace-events", &ServeSettings::notify_keyspace_events, "CLASSES",
-     "which changes of keys are published, as KEA; holds for the whole cluster"},
+     "which keyspace events are published, such as KEA; applies to the whole cluster"},
     {"requirepass", &ServeSettings::requirepass, "PASSWORD",
-     "what clients must AUTH with (visible in ps: prefer a file)"},
+     "the password that clients must send with AUTH (visible in ps: prefer a file)"},
     {"requirepass-file", &ServeSettings::requirepass_file, "FILE",
      "a file whose first line is that password"},
     {"personality", &ServeSettings::personality, "any|single|cluster|sentinel",
-     "the kind of Redis that the nodes appear as, for clients that check it"},
+     "the kind of Redis deployment that the nodes present themselves as, for clients that check"},
     {"sentinel-name", &ServeSettings::sentinel_name, "NAME",
      "the name by which Sentinel clients ask for the primary"},
     {"log-level", &ServeSettings::log_level, "debug|info|warning|error", "how much is logged"},
-    {"log-format", &ServeSettings::log_format, "text|json", "how it is logged"},
+    {"log-format", &ServeSettings::log_format, "text|json", "the format of log lines"},
     {"enable-debug-command", &ServeSettings::enable_debug_command, "no|local|yes",
      "who may send DEBUG: nobody, clients on this machine, or all"},
     {"insecure-network", &ServeSettings::insecure_network, "",
-     "let --cluster and --http be reached from other machines. There is no encryption and no "
-     "password on them: whoever "
-     "reaches them can read and change everything"},
+     "let --cluster and --http be reached from other machines. These ports have no encryption and "
+     "no password: anyone who reaches them can read and change everything"},
 };
 
 namespace {
@@ -115,13 +116,15 @@ Result<std::map<NodeId, world::HostPort>> parse_cluster(std::string_view given) 
     COTERIE_TRY(number, parse_number(item.substr(0, equals), "--cluster: node"));
     COTERIE_TRY(address, parse_address("--cluster", item.substr(equals + 1)));
     if (address.port == 0) {
-      return fail(Fault::invalid,
-                  fmt::format("--cluster: '{}' needs a port, for the others must find it", item));
+      return fail(
+          Fault::invalid,
+          fmt::format("--cluster: '{}' needs a port, so that the other nodes can connect to it",
+                      item));
     }
     for (const auto& [other, taken] : nodes) {
       if (taken == address) {
         return fail(Fault::invalid,
-                    fmt::format("--cluster: nodes {} and {} have one address", other, number));
+                    fmt::format("--cluster: nodes {} and {} have the same address", other, number));
       }
     }
     if (!nodes.emplace(NodeId(number), address).second) {
@@ -154,8 +157,8 @@ Result<std::string> parse_path(std::string_view flag, const std::string& text) {
   const std::string path(without_blanks(text));
   if (!path.starts_with("~")) return path;
   const char* home = std::getenv("HOME");
-  return fail(Fault::invalid, fmt::format("{}: '{}' is no whole path: write {}{}", flag, path,
-                                          home == nullptr ? "/..." : home, path.substr(1)));
+  return fail(Fault::invalid, fmt::format("{}: '{}' is not an absolute path: write {}{}", flag,
+                                          path, home == nullptr ? "/..." : home, path.substr(1)));
 }
 
 Result<Password> read_password(const ServeSettings& settings) {
@@ -221,10 +224,11 @@ Result<void> check_exposure(const ServeSettings& settings, const server::ServeOp
   if (settings.insecure_network == "true") return {};
   const auto refuse = [](std::string_view what, const world::HostPort& address,
                          std::string_view harm) {
-    return fail(Fault::invalid, fmt::format("{} {} can be reached from other machines, without "
-                                            "encryption and password: {}. In a network "
-                                            "that only you can reach, say --insecure-network",
-                                            what, address.text(), harm));
+    return fail(
+        Fault::invalid,
+        fmt::format("{} {} can be reached from other machines, without encryption and password: "
+                    "{}. If only you can reach that network, add --insecure-network",
+                    what, address.text(), harm));
   };
   constexpr std::string_view everything = "whoever reaches it can read and change everything";
   if (const auto own = options.cluster.find(options.node);
@@ -268,7 +272,7 @@ Result<void> check_parameters(const ServeSettings& settings, server::ServeOption
     const server::Parameter& parameter = *server::find_parameter(name);
     if (name != parameter.name && given.contains(std::string(parameter.name))) {
       return fail(Fault::invalid,
-                  fmt::format("--{} is another name of {}: give only one", name, parameter.name));
+                  fmt::format("--{} is another name for {}: give only one", name, parameter.name));
     }
     const std::string_view value = text == "true"    ? "yes"
                                    : text == "false" ? "no"
@@ -328,7 +332,8 @@ Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions
   COTERIE_TRY(peers, parse_host("--peer-listen", settings.peer_listen,
                                 options.cluster.at(options.node).port));
   if (peers.port == 0)
-    return fail(Fault::invalid, "--peer-listen: the others cannot find port 0: choose a port");
+    return fail(Fault::invalid,
+                "--peer-listen: the other nodes cannot connect to port 0: choose a port");
   options.peer_listen = peers;
   return {};
 }
@@ -361,7 +366,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_TRY(cluster, parse_cluster(settings.cluster));
   if (!cluster.empty() && !cluster.contains(options.node)) {
     return fail(Fault::invalid, fmt::format("--cluster does not name node {}: add {}=HOST:PORT, or "
-                                            "say with --node which one this is",
+                                            "give this node's number with --node",
                                             node, node));
   }
   options.cluster = std::move(cluster);

@@ -54,7 +54,7 @@ TEST(ServeOptions, AClusterThatMakesNoSense) {
   EXPECT_THAT(complaint(member("1", "1=127.0.0.1:1,1=127.0.0.1:2")),
               HasSubstr("names node 1 twice"));
   EXPECT_THAT(complaint(member("1", "1=127.0.0.1:1,2=127.0.0.1:1")),
-              HasSubstr("nodes 1 and 2 have one address"));
+              HasSubstr("nodes 1 and 2 have the same address"));
   EXPECT_THAT(complaint(member("1", "127.0.0.1:1")), HasSubstr("is not NODE=HOST:PORT"));
   EXPECT_THAT(complaint(member("1", "0=127.0.0.1:1")), HasSubstr("not a number from 1"));
   EXPECT_THAT(complaint(member("1", "1=127.0.0.1")),
@@ -127,7 +127,7 @@ TEST(ServeOptions, AnAddressThatCannotWorkIsRefused) {
   settings.peer_listen = "0.0.0.0";
   EXPECT_THAT(complaint(settings), HasSubstr("--peer-listen 0.0.0.0:7579 can be reached"));
   settings.peer_listen = "127.0.0.1:0";
-  EXPECT_THAT(complaint(settings), HasSubstr("cannot find port 0"));
+  EXPECT_THAT(complaint(settings), HasSubstr("cannot connect to port 0"));
   settings.cluster = "";
   EXPECT_THAT(complaint(settings), HasSubstr("--peer-listen needs --cluster"));
 }
@@ -193,7 +193,8 @@ TEST(ServeOptions, AnAddressIsAHostAndAPort) {
 TEST(ServeOptions, ATildeIsNoHome) {
   ServeSettings settings;
   settings.data = "~/coterie";
-  EXPECT_THAT(complaint(settings), HasSubstr("--data: '~/coterie' is no whole path: write /"));
+  EXPECT_THAT(complaint(settings),
+              HasSubstr("--data: '~/coterie' is not an absolute path: write /"));
 }
 
 // A folder of this name may hold what an earlier start has written.
@@ -242,8 +243,8 @@ TEST(Password, IsTheFirstLineByteForByte) {
 
 TEST(Password, WhatOneDoesNotSeeBelongsToItAndIsTold) {
   const std::pair<std::string, const char*> hidden[] = {{"\xef\xbb\xbfsecret", "byte order mark"},
-                                                        {"secret ", "a blank at one of its ends"},
-                                                        {"\tsecret", "a blank at one of its ends"},
+                                                        {"secret ", "begins or ends with a blank"},
+                                                        {"\tsecret", "begins or ends with a blank"},
                                                         {"Schl\xfcssel", "not UTF-8"}};
   for (const auto& [line, remark] : hidden) {
     const auto password = password_in(line + "\n");
@@ -318,8 +319,8 @@ TEST(Config, WhatIsWrongIsSaidWithItsPlace) {
       {"\n[Cluster]\n1 = 'a:1'\n",
        "c.toml:2:2: there is no setting 'Cluster'; did you mean 'cluster'?"},
       {"colour = 'red'\n", "c.toml:1:1: there is no setting 'colour'"},
-      {"node = 1\n listen = 127.0.0.1:7379\n", "a text stands in straight quotes"},
-      {"listen = \u201c127.0.0.1:7379\u201d\n", "a text stands in straight quotes"}};
+      {"node = 1\n listen = 127.0.0.1:7379\n", "put strings in straight quotes"},
+      {"listen = \u201c127.0.0.1:7379\u201d\n", "put strings in straight quotes"}};
   for (const auto& [text, why] : wrong) {
     const auto config = parse_config(text, "c.toml");
     ASSERT_FALSE(config) << text;

@@ -76,38 +76,42 @@ struct SimFlags {
   ManyRuns many;
 
   void declare(Flags& flags) {
-    flags.text("--seed", "N", seed, "replay one seed, with all that its nodes log");
-    flags.text("--seeds", "A..B", seeds, "run these");
-    flags.text("--scenario", "FILE", scenario, "run a scenario, as --shrink and --write make them");
+    flags.text("--seed", "N", seed, "replay one seed, and print the logs of its nodes");
+    flags.text("--seeds", "A..B", seeds, "run this range of seeds");
+    flags.text("--scenario", "FILE", scenario,
+               "run a scenario file, such as one written by --write");
     flags.number("--nodes", "N", nodes, "nodes in the cluster, 1 to 9");
     flags.number("--clients", "N", clients, "simulated clients, 1 to 100");
     flags.number("--duration", "SECONDS", duration_s,
-                 "of work and faults, on virtual time, 1 to 3600");
-    flags.number("--pause", "MICROSECONDS", pause_us,
-                 "mean, between two commands of a client; 0: drawn, 3000 to 30000");
+                 "how long clients work and faults occur, in virtual time, 1 to 3600");
+    flags.number(
+        "--pause", "MICROSECONDS", pause_us,
+        "the mean pause between two commands of a client; 0: chosen at random from 3000 to 30000");
     flags.text("--faults", "KINDS", faults,
-               "all (a random half of them in each run), none, or names with commas between");
+               "all (a random half of them in each run), none, or names separated by commas");
     flags.choice("--limits", {"hostile", "production"}, limits,
-                 "hostile: some limits are narrow, others in each run");
+                 "hostile: some limits are set very low, and different ones in each run");
     flags.text("--mutant", "NAME", mutant,
-               "with a planted bug, in a build that has them; `list` shows their names");
-    flags.on("--shrink", shrink, "with --seed: make the failure small");
-    flags.number("--shrink-runs", "N", shrink_runs, "runs that shrinking may take");
+               "enable a planted bug, in a build that has them; `list` shows their names");
+    flags.on("--shrink", shrink, "with --seed: minimize the failing run");
+    flags.number("--shrink-runs", "N", shrink_runs, "the maximum number of runs for --shrink");
     flags.text("--write", "FILE", one.scenario_path, "with --seed: write the scenario");
     flags.text("--html", "FILE", one.html_path, "with --seed or --scenario: draw the run");
-    flags.number("--from", "MS", one.from_ms, "draw from that moment of virtual time on");
-    flags.number("--to", "MS", one.to_ms, "and up to that one; 0: all of the run");
-    flags.on("--picture", one.text_picture, "the same as text on the terminal");
+    flags.number("--from", "MS", one.from_ms, "start the picture at this virtual time");
+    flags.number("--to", "MS", one.to_ms,
+                 "end the picture at this virtual time; 0: at the end of the run");
+    flags.on("--picture", one.text_picture, "draw the run as text on the terminal");
     flags.text("--history", "FILE", one.history_path,
                "with --seed or --scenario: write what the clients saw, for `coterie check`");
-    flags.on("--quiet", one.quiet, "with --seed or --scenario: not what the nodes log");
+    flags.on("--quiet", one.quiet, "with --seed or --scenario: do not print the logs of the nodes");
     flags.on("--reached", many.reached, "print how often each rare path was taken");
-    flags.on("--all-reached", many.all_reached, "the same, and fail when one never was");
-    flags.number("--failures", "N", many.failures_max, "end after so many failures; 0: never");
-    flags.text("--shard", "I/N", shard, "only every N-th seed, from the I-th on");
+    flags.on("--all-reached", many.all_reached,
+             "like --reached, and fail if a rare path was never taken");
+    flags.number("--failures", "N", many.failures_max, "stop after this many failures; 0: never");
+    flags.text("--shard", "I/N", shard, "run only every N-th seed, starting with the I-th");
     flags.text("--results", "FILE", many.results_path,
                "write the results, for `coterie sim merge`");
-    flags.epilogue("coterie sim merge FILE...  puts the results of shards together.\nFaults: " +
+    flags.epilogue("coterie sim merge FILE...  combines the results of shards.\nFaults: " +
                    all_kinds());
   }
 };
@@ -179,7 +183,7 @@ int sim(Arguments arguments) {
                       : fmt::format("there is no planted bug '{}'{} (coterie sim --mutant list)",
                                     given.mutant, did_you_mean(given.mutant, all_mutants())));
   if (given.one.from_ms >= given.one.to_ms && given.one.from_ms + given.one.to_ms != 0)
-    return refuse("--from and --to take two moments, the second after the first");
+    return refuse("the time of --to must be later than that of --from");
   if (given.one.to_ms > 10'000'000) return refuse("--to takes 10000000 at most");
   if (!given.scenario.empty()) return sim_scenario(given);
 

@@ -142,7 +142,7 @@ int shrink_one(const trial::Plan& plan, const OneRun& what, uint64_t runs_max) {
   const std::string text =
       write_scenario(scenario, remarks_of(shrunk.plan, options.record(shrunk.plan)));
   fmt::print("\nshrunk in {} runs{}:\n\n{}", shrunk.runs,
-             shrunk.to_the_end ? "" : " (a bound was met: it may get smaller yet)", text);
+             shrunk.to_the_end ? "" : " (a limit was reached: it may shrink further)", text);
   if (!what.scenario_path.empty() && !write_file(who, what.scenario_path, text))
     return exit_cannot_create;
   OneRun drawn = what;

@@ -18,9 +18,8 @@ int start_tools(Arguments arguments) {
   if (program.empty()) {
     fmt::print(
         stderr,
-        "coterie: `coterie {}` needs the program coterie-tools of the same version, which is "
-        "not beside coterie: copy it there from where coterie was built (./dev program "
-        "builds both)\n",
+        "coterie: `coterie {}` needs the program coterie-tools of the same version in the same "
+        "folder as coterie: copy it there from the build folder (./dev program builds both)\n",
         name);
     return exit_unavailable;
   }

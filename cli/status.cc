@@ -49,13 +49,13 @@ std::string address_in_folder() {
 int status(Arguments arguments) {
   std::string address = "redis://127.0.0.1:7379";
   bool as_json = false;
-  Flags flags("coterie status",
-              "Asks every node for its own view of the cluster. Exit code 1: it is degraded.");
-  flags.text(
-      "--url", "URL", address,
-      "any node of it: redis://[:PASSWORD@]HOST:PORT; one that `coterie up` has started in this "
-      "folder comes first");
-  flags.on("--json", as_json, "for programs");
+  Flags flags(
+      "coterie status",
+      "Asks every node for its own view of the cluster. Exit code 1: the cluster is degraded.");
+  flags.text("--url", "URL", address,
+             "any node of the cluster: redis://[:PASSWORD@]HOST:PORT; without this flag, a cluster "
+             "that `coterie up` started in this folder is preferred");
+  flags.on("--json", as_json, "print the status as JSON");
   if (const auto code = flags.parse(arguments)) return *code;
   if (!flags.given("--url")) {
     if (std::string found = address_in_folder(); !found.empty()) address = std::move(found);

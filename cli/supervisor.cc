@@ -77,10 +77,10 @@ Result<void> Supervisor::check_ports() const {
   for (size_t i = 0; i < children_.size(); ++i) {
     for (const uint16_t offset : {uint16_t{0}, http_port_offset, peer_port_offset}) {
       if (port_is_free(port_of(i, offset))) continue;
-      return fail(Fault::refused, fmt::format("port {} is in use; choose others with --port (it "
-                                              "takes PORT to PORT+{}, and as many 100 and "
-                                              "200 above)",
-                                              port_of(i, offset), children_.size() - 1));
+      return fail(Fault::refused,
+                  fmt::format("port {} is in use; choose others with --port (the cluster uses PORT "
+                              "to PORT+{}, and the same ranges 100 and 200 higher)",
+                              port_of(i, offset), children_.size() - 1));
     }
   }
   return {};

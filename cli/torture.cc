@@ -314,8 +314,8 @@ std::string fault_help() {
         fmt::format("  {:<10}{}\n", torture::fault_kind_name(kind), torture::fault_kind_help(kind));
   }
   return text +
-         "\nExit codes: 0 what the clients saw holds; 1 it is violated, or nodes or clients did "
-         "not come back, or too little happened; 3 a bound was met before the check was complete.";
+         "\nExit codes: 0 the history is consistent; 1 it is violated, or nodes or clients did not "
+         "recover, or too little happened; 3 a limit was reached before the check was complete.";
 }
 
 }  // namespace
@@ -323,24 +323,28 @@ std::string fault_help() {
 int torture_processes(Arguments arguments) {
   TortureFlags given;
   Flags flags("coterie torture",
-              "Starts a cluster of real processes and kills, stops and cuts them off while clients "
-              "work; then checks what the clients saw. Or does so for a server that is running.");
+              "Starts a cluster of real processes, and kills, pauses and disconnects them while "
+              "clients work. Then checks what the clients saw. With --target, checks a running "
+              "server without injecting faults.");
   flags.number("--nodes", "N", given.nodes, "nodes of the cluster, 1 to 9");
   flags.number("--seconds", "N", given.seconds, "how long clients work and faults strike");
   flags.number("--clients", "N", given.clients, "clients, 1 to 100");
-  flags.number("--seed", "N", given.seed, "which faults, and what the clients do; 0: a new one");
+  flags.number("--seed", "N", given.seed,
+               "the seed for the faults and the clients' operations; 0: a random seed");
   flags.text("--faults", "LIST", given.faults, "all, none, kill,cut,... or all-but-kill,cut,...");
   flags.text("--target", "URL", given.target,
-             "instead of a cluster of our own, without faults: redis://HOST:PORT[,HOST:PORT...] or "
+             "test a running server, without faults: redis://HOST:PORT[,HOST:PORT...] or "
              "etcd://HOST:PORT, on this machine");
   flags.on("--flush", given.flush, "empty the target first");
   flags.text("--history", "FILE", given.history, "write what the clients saw, for coterie check");
-  flags.text("--html", "FILE", given.html,
-             "draw the run: all of a short one, else around what is violated, or its end");
-  flags.text("--keep", "FOLDER", given.keep, "where the nodes live; its logs are kept");
+  flags.text(
+      "--html", "FILE", given.html,
+      "draw the run: all of it if it is short, otherwise the part around a violation or its end");
+  flags.text("--keep", "FOLDER", given.keep,
+             "the folder in which to keep the nodes' data and logs");
   flags.text("--disk-shim", "FILE", given.disk_shim,
-             "the library that lets syncs fail, if it is not beside the program");
-  flags.on("--quiet", given.quiet, "print the verdict alone");
+             "the library that makes syncs fail, if it is not beside the program");
+  flags.on("--quiet", given.quiet, "print only the verdict");
   flags.epilogue(fault_help());
   if (const auto code = flags.parse(arguments)) return *code;
   if (given.nodes < 1 || given.nodes > nodes_max) return refuse("--nodes takes 1 to 9", exit_usage);

@@ -98,10 +98,10 @@ int supervise(const ClusterFolder& folder, const UpOptions& options,
 // it says.
 int supervise_detached(const ClusterFolder& folder, const UpOptions& options) {
   int words[2];
-  if (pipe2(words, O_CLOEXEC) != 0) return refuse("no pipe can be made", exit_software);
+  if (pipe2(words, O_CLOEXEC) != 0) return refuse("cannot create a pipe", exit_software);
   std::fflush(stdout);
   const pid_t child = fork();
-  if (child < 0) return refuse("no process can be started", exit_software);
+  if (child < 0) return refuse("cannot start a process", exit_software);
   if (child == 0) {
     setsid();
     const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -142,20 +142,21 @@ int up(Arguments arguments) {
   if (separator != arguments.end()) options.serve_arguments.assign(separator + 1, arguments.end());
   arguments = arguments.first(static_cast<size_t>(separator - arguments.begin()));
 
-  Flags flags(
-      "coterie up",
-      "Starts a cluster of real processes on this machine. Ctrl-C stops it; its data stay.");
+  Flags flags("coterie up",
+              "Starts a cluster of real processes on this machine. Ctrl-C stops it, and its data "
+              "are kept.");
   flags.number("--nodes", "N", options.nodes,
                fmt::format("how many nodes, 1 to {}", supervised_nodes_max));
   flags.number("--port", "PORT", options.port,
-               "where node 1 serves clients; the others follow, HTTP is 100 above, peers 200");
+               "the client port of node 1; the other nodes use the next ports. HTTP ports are 100 "
+               "higher, and peer ports 200 higher");
   flags.text("--data", "FOLDER", options.data, "where the cluster's data and logs are kept");
   flags.on("--fresh", options.fresh, "remove the data of an earlier cluster there first");
   flags.on("--no-restart", options.no_restart, "do not restart nodes that exit");
   flags.on("--detach", options.detach,
-           "come back when the cluster is ready; `coterie down` stops it");
+           "return as soon as the cluster is ready, and leave it running; `coterie down` stops it");
   flags.epilogue(
-      "What follows -- is given to every `coterie serve`: coterie up -- --fsync interval");
+      "Arguments after -- are passed to every `coterie serve`: coterie up -- --fsync interval");
   if (const auto code = flags.parse(arguments)) return *code;
   options.nodes_given = flags.given("--nodes");
   if (options.nodes < 1 || options.nodes > supervised_nodes_max) {
@@ -164,9 +165,11 @@ int up(Arguments arguments) {
         exit_usage);
   }
   if (options.port < 1 || options.port + peer_port_offset + options.nodes > 65'536) {
-    return refuse(fmt::format("--port: {} leaves no room for the ports above it, up to 200 more",
-                              options.port),
-                  exit_usage);
+    return refuse(
+        fmt::format(
+            "--port: {} leaves no room for the HTTP and peer ports, which are 100 and 200 higher",
+            options.port),
+        exit_usage);
   }
 
   ClusterFolder folder(options.data);

@@ -39,7 +39,7 @@ Result<RedisUrl> parse_redis_url(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
     return fail(
         Fault::invalid,
-        fmt::format("'{}' is no address of a node: {} (write redis://HOST:PORT)", text, why));
+        fmt::format("'{}' is not the address of a node: {} (write redis://HOST:PORT)", text, why));
   };
   constexpr std::string_view scheme = "redis://";
   std::string_view rest = without_blanks(text);

@@ -195,7 +195,8 @@ TEST_F(Check, MistakesOnTheCommandLine) {
     EXPECT_TRUE(one_line_error()) << error_;
   }
   EXPECT_EQ(run({"--help"}), exit_done);
-  EXPECT_THAT(out_, HasSubstr("Exit codes: 0 it holds, 1 it is violated, 3 a bound was met"));
+  EXPECT_THAT(
+      out_, HasSubstr("Exit codes: 0 the history holds, 1 it is violated, 3 a limit was reached"));
 }
 
 TEST_F(Check, BytesThatDisturbATerminalAreWrittenOut) {

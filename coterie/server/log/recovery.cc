@@ -43,14 +43,14 @@ Result<void> recover_identity(const std::vector<world::FileInfo>& files, const F
       COTERIE_COVERAGE_MARK("files without an identity");
       out.recovery.notes.push_back(
           "the identity file is missing: the other files belong to an unfinished first start, or "
-          "to a replica that cannot be known any more");
+          "to a replica that cannot be identified");
     }
     return {};
   }
   COTERIE_TRY(bytes, load_whole(*file, load));
   COTERIE_TRY(scan, scan_identity(bytes.view()));
   if (!scan.identity) {
-    out.recovery.notes.push_back("the identity file is damaged: this replica is as wiped");
+    out.recovery.notes.push_back("the identity file is damaged: this replica is treated as lost");
   } else if (scan.one_bad) {
     out.recovery.notes.push_back("one copy in the identity file is damaged, the other one is used");
   }
@@ -73,7 +73,7 @@ bool holds_data(const std::vector<world::FileInfo>& files, const FileLoader& loa
 
 void lose_state(RecoveredDirectory& out, const std::string& why) {
   COTERIE_COVERAGE_MARK("term and vote lost");
-  out.recovery.notes.push_back(why + ": this replica is as wiped");
+  out.recovery.notes.push_back(why + ": this replica is treated as lost");
   out.recovery.former = std::move(out.recovery.identity);
   out.recovery.identity.reset();
 }
@@ -179,8 +179,8 @@ void conclude(RecoveredDirectory& out) {
   if (out.log.damaged) {
     recovery.notes.push_back(
         "the log is damaged: this replica neither votes nor leads until it has been repaired from "
-        "its peers; if too few of them are whole to elect a leader, stop it and ask `coterie "
-        "recover` what can be saved");
+        "its peers; if too few of them are intact to elect a leader, stop it and run `coterie "
+        "recover` to see what can be saved");
     hard_state.damaged = true;
   }
   const Term newest = newest_term(out.log.entries);

@@ -80,7 +80,7 @@ Result<void> check_plan(const Plan& plan) {
   if (plan.mixture.request_bytes_max() + overhead_bytes >
       bytes_under_way_max / (plan.clients * plan.pipeline))
     return fail(Fault::invalid,
-                "more than 4 GiB would be under way: lower --clients, --pipeline or --value-bytes");
+                "more than 4 GiB would be in flight: lower --clients, --pipeline or --value-bytes");
   return {};
 }
 

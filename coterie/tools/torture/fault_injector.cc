@@ -47,7 +47,7 @@ Result<void> FaultInjector::turn(Instant now) {
         const Result<void> state = whole();
         return fail(
             Fault::timed_out,
-            fmt::format("the cluster has not become whole in {:.0f} s: {}",
+            fmt::format("the cluster has not recovered within {:.0f} s: {}",
                         whole_patience.seconds(), state ? "now it is" : state.error().message));
       }
       // The schedule's clock stands still.

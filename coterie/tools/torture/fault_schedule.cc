@@ -23,16 +23,16 @@ struct KindFacts {
 
 constexpr std::array<KindFacts, fault_kinds> facts{{
     {"kill", "kill -9 of a minority, and a restart"},
-    {"kill-all", "kill -9 of all at once"},
+    {"kill-all", "kill -9 of all nodes at once"},
     {"pause", "SIGSTOP of a minority, then SIGCONT"},
-    {"wipe", "kill -9 of one, and a restart with an empty folder"},
-    {"sync", "every fsync of one fails (needs the disk shim)"},
-    {"full", "the disk of one is full (needs root, for a small tmpfs)"},
-    {"cut", "nothing passes between some and the others"},
-    {"one-way", "nothing gets out of one, or nothing gets in"},
-    {"delay", "what passes between them comes late"},
+    {"wipe", "kill -9 of one node, and a restart with an empty folder"},
+    {"sync", "every fsync of one node fails (needs the disk shim)"},
+    {"full", "the disk of one node is full (needs root, for a small tmpfs)"},
+    {"cut", "nothing passes between some nodes and the others"},
+    {"one-way", "nothing gets out of one node, or nothing gets in"},
+    {"delay", "traffic between nodes is delayed"},
     {"narrow", "what passes to and from one comes slowly"},
-    {"reset", "connections between them are killed and refused"},
+    {"reset", "connections between nodes are closed and refused"},
 }};
 
 // Between two faults of a row there is a pause, for the nodes to come back.

@@ -60,7 +60,7 @@ Result<void> RunFolder::make() {
     fs::create_directories(path_, error);
     if (error || !fs::is_empty(path_, error) || error) {
       return fail(Fault::io,
-                  fmt::format("--keep: {} is not an empty folder, nor can be made one", path_));
+                  fmt::format("--keep: {} is not an empty folder, and cannot be created", path_));
     }
     path_ = fs::absolute(path_).lexically_normal().string();
     return {};

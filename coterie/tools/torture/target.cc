@@ -31,8 +31,8 @@ Result<void> prepare_redis(const client::RedisUrl& url, bool flush) {
   if (size.is_error())
     return fail(Fault::refused, fmt::format("{}: DBSIZE: {}", url.address(), size.text));
   if (size.integer == 0) return {};
-  return fail(Fault::refused, fmt::format("{} holds {} keys, and torture begins with none: name an "
-                                          "empty server, or say --flush to remove them all",
+  return fail(Fault::refused, fmt::format("{} holds {} keys, but torture must begin with none: "
+                                          "name an empty server, or add --flush to remove them all",
                                           url.address(), size.integer));
 }
 
@@ -49,10 +49,10 @@ Result<void> prepare_etcd(const Target& target, bool flush) {
                   fmt::format("{} does not answer as etcd does", target.nodes.front().address()));
     if (answer.value->is_error()) return fail(Fault::refused, answer.value->text);
     if (!flush && !answer.value->is_null()) {
-      return fail(Fault::refused,
-                  fmt::format("the key {} is there from an earlier run: say --flush "
-                              "to remove it and its like",
-                              key));
+      return fail(
+          Fault::refused,
+          fmt::format(
+              "the key {} is there from an earlier run: add --flush to remove all such keys", key));
     }
   }
   return {};
@@ -77,9 +77,11 @@ Result<Target> parse_target(std::string_view text) {
     COTERIE_TRY(
         url, client::parse_redis_url(std::string(redis_scheme) + std::string(without_blanks(one))));
     if (!is_loopback_host(url.host)) {
-      return fail(Fault::invalid, fmt::format("{} is not of this machine: torture takes loopback "
-                                              "addresses only, such as 127.0.0.1",
-                                              url.host));
+      return fail(
+          Fault::invalid,
+          fmt::format(
+              "{} is not on this machine: torture takes loopback addresses only, such as 127.0.0.1",
+              url.host));
     }
     target.nodes.push_back(url);
   } while (!text.empty());

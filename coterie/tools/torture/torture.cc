@@ -209,7 +209,7 @@ class ClusterRun {
     }
     for (const FaultKind kind : std::set(options_.kinds)) {
       if (bears(options_.nodes, kind)) continue;
-      note_(fmt::format("left out: {}: a cluster of {} cannot bear it", fault_kind_name(kind),
+      note_(fmt::format("left out: {}: a cluster of {} cannot tolerate it", fault_kind_name(kind),
                         options_.nodes));
     }
     const std::vector<ScheduledFault> all = draw_schedule({.seed = options_.load.seed,
