@@ -185,7 +185,7 @@ picture::Plot steps_plot(const Observed& found) {
   plot.title = fmt::format("Each step leaks: a broadcast reaches everybody {:.0f} % of the time",
                            100 * found.reached[2].share());
   if (found.arrived.share() == 1)
-    plot.title = "Nothing is lost, and yet: of two who write at once each takes the other's value";
+    plot.title = "No message is lost, but two nodes that write at once each take the other's value";
   picture::Curve once{"sent once, as the course does"}, log{"through a log that all share"};
   once.shape = log.shape = picture::Curve::Shape::bars;
   log.role = picture::Curve::Role::other;
@@ -260,13 +260,12 @@ lab::Outcome run(const lab::Setup& setup) {
     outcome.story = tell_five_steps(setup.settings.choice("version"), loss, setup.seed,
                                     setup.breaks("no-catch-up"));
   outcome.finding = fmt::format(
-      "Sent once, a broadcast reaches both others {:.0f} % of the time, and a node that comes back "
-      "has "
-      "none of what was written while it was away. {}",
+      "Sent once, a broadcast reaches both other nodes {:.0f} % of the time, and a node that comes "
+      "back has none of the writes that it missed. {}",
       100 * found.reached[2].share(),
       found.repaired_back.hits == 0
-          ? "So it is when nobody brings it what it missed."
-          : fmt::format("With a log that all share nothing is lost but time: {:.0f} ms.",
+          ? "That happens when no other node sends it those writes."
+          : fmt::format("With a shared log no write is lost, and the node catches up in {:.0f} ms.",
                         found.back_ms.mean()));
   outcome.answers = {answer_from(outcome.rows[0]),
                      answer_from(outcome.row("... two nodes write at once")),
@@ -284,32 +283,33 @@ lab::Lab day_one() {
   lab.summary = "three nodes, five steps: messages, a broadcast, replication, a failure, recovery";
   lab.texts = "Day 001";
   lab.rows = {"R21", "R22", "R23", "R24", "R25", "R26", "R27"};
-  lab.parameters = {
-      lab::choice("version", "whose five steps the picture shows", {"both", "course", "repaired"}),
-      lab::real("loss", "the probability that a message is lost", "0.05", 0, 0.5)};
+  lab.parameters = {lab::choice("version", "which version of the five steps the picture shows",
+                                {"both", "course", "repaired"}),
+                    lab::real("loss", "the probability that a message is lost", "0.05", 0, 0.5)};
   lab.key = "loss";
   lab.stops = {"0", "0.01", "0.02", "0.05", "0.1", "0.2", "0.3"};
-  lab.questions = {{"One message in twenty is lost. A node tells two others something, once. How "
-                    "often do both hear it?",
-                    "%",
-                    {},
-                    "100 %"},
-                   {"Two nodes write a different value at the same moment, and tell the others. "
-                    "How often do the three copies differ in the end?",
-                    "%",
-                    {},
-                    "0 %"},
-                   {"A node fails. Meanwhile the others write a new value. It comes back, and "
-                    "nobody writes again. What does "
-                    "it hold?",
-                    "",
-                    {"the new value", "nothing new", "that depends on chance"},
-                    "the new value"}};
-  lab.breaks = {{"send-once", "a message is sent once and not confirmed: the course's broadcast()"},
-                {"no-catch-up", "nobody tells a node what it has missed: the course's recover()"},
-                {"own-desk",
-                 "it was tried on one desk, and is used over the air: three times as much is lost "
-                 "there, and messages take longer"}};
+  lab.questions = {
+      {"One message in twenty is lost. A node sends a message to two others, once. How often do "
+       "both receive it?",
+       "%",
+       {},
+       "100 %"},
+      {"Two nodes write different values at the same moment, and each sends its value to the "
+       "others, which overwrite their own. How often do the three copies differ in the end?",
+       "%",
+       {},
+       "0 %"},
+      {"A node fails. Meanwhile the others write a new value. It comes back, and nobody writes "
+       "again. Which value does it hold?",
+       "",
+       {"the new value", "nothing new", "that depends on chance"},
+       "the new value"}};
+  lab.breaks = {
+      {"send-once", "a message is sent once and not acknowledged: the course's broadcast()"},
+      {"no-catch-up", "nobody tells a node what it has missed: the course's recover()"},
+      {"own-desk",
+       "the system is tested on one desk and run over a wireless network, which loses three times "
+       "as many messages and is slower"}};
   lab.runs = 4'000;
   lab.runs_least = 200;
   lab.runs_most = 1'000'000;

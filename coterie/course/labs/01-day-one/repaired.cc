@@ -77,7 +77,8 @@ class Repaired {
   }
   void note(NodeId node, std::string text) { story_.note(now(), node, std::move(text)); }
   picture::Run finish() {
-    story_.run().omissions.push_back({"heartbeats, and repeated words of what is there"});
+    story_.run().omissions.push_back(
+        {"heartbeats, and repeated announcements of each node's state"});
     return story_.finish(now());
   }
 

@@ -193,11 +193,11 @@ lab::Outcome run(const lab::Setup& setup) {
                                    "1 - (1-p)^100, Dean and Barroso 2013"));
 
   outcome.finding =
-      fmt::format("{} of work are done fastest by {} machine{}, in {}; {} of them take {}.",
+      fmt::format("{} of work is done fastest by {} machine{}, in {}; {} machines take {}.",
                   seconds_text(found.even.work.seconds()), found.best, found.best == 1 ? "" : "s",
                   seconds_text(found.best_s), 2 * found.best, seconds_text(found.twice_s));
   if (found.even.handover == milliseconds(100))
-    outcome.finding += " The course's formula says so too, its text never does.";
+    outcome.finding += " The course's formula agrees, but its text never says so.";
   outcome.answers = {answer_16(found), answer_queues(outcome), answer_from(outcome.rows.back())};
   if (setup.story) {
     Drawn drawn = draw_sharing(found.uneven, 16, mix_seed(setup.seed, 700));
@@ -214,43 +214,45 @@ lab::Lab scaling() {
   lab.name = "scaling";
   lab.folder = "02-scaling";
   lab.question = "When does another machine make it slower?";
-  lab.summary = "one job on more and more machines: what talking and waiting for the last one cost";
+  lab.summary =
+      "one job on more and more machines: the cost of handing out parts and waiting for the "
+      "slowest";
   lab.texts = "Module 01, 3.1 and 3.3; Smith";
   lab.rows = {"R1", "R5"};
   lab.parameters = {
-      lab::whole("workload", "units of work, each 10 ms for one machine", 1000, 50, 10'000),
-      lab::duration("handover", "what it takes to hand one part to another machine", "100ms",
+      lab::whole("workload", "units of work, each of which takes one machine 10 ms", 1000, 50,
+                 10'000),
+      lab::duration("handover", "the time it takes to hand one part to another machine", "100ms",
                     "20ms", "1s"),
       lab::real("load", "how busy the four machines with queues are", "0.9", 0.3, 0.95),
       lab::real("slow", "the probability that a part of an answer is slow", "0.01", 0.0001, 0.1)};
   lab.key = "workload";
   lab.stops = {"50", "100", "200", "500", "1000", "2000", "5000", "10000"};
   lab.questions = {
-      {"8 machines share a job and are done after 1.95 s, 1 would take 10 s. And 16?",
+      {"One machine needs 10 s for a job. 8 machines share it and finish in 1.95 s; handing out "
+       "each part takes 0.1 s. How long do 16 take?",
        "",
        {"about half as long as 8", "a little shorter than 8", "longer than 8"},
-       "its formula says longer, its text nothing"},
+       "its formula says longer; its text does not say"},
       {"Four machines are 90 % busy, each with a queue of its own. Now all four take from one "
-       "queue. How does the mean time from coming to leaving change?",
+       "queue. How does the mean time from a request's arrival to its completion change?",
        "",
        {"hardly: the same machines do the same work", "it halves", "it falls to a third or less"}},
       {"An answer needs 100 parts from 100 machines. Each is slow once in a hundred times. How "
        "many answers are slow?",
        "%"}};
-  lab.breaks = {
-      {"free-handover",
-       "handing out work costs nothing and nobody waits for it: what 'parallel processing "
-       "drastically reduces the time' takes for granted (Smith)"},
-      {"average-part",
-       "every part takes as long as the average one: a plan that is made with means"},
-      {"all-parallel",
-       "the part of the work that one machine has to do alone is left out of the plan"},
-      {"mean-load",
-       "machines are planned for the mean load of a day; at noon half of what was to spare is "
-       "gone"},
-      {"typo",
-       "the course's function is asked for 'Horizontal': whatever is not 'horizontal' to the "
-       "letter it takes for vertical, and says nothing"}};
+  lab.breaks = {{"free-handover",
+                 "handing out work costs nothing and nobody waits for it, as 'parallel processing "
+                 "drastically reduces the time' takes for granted (Smith)"},
+                {"average-part", "every part is assumed to take as long as the average part"},
+                {"all-parallel",
+                 "the part of the work that one machine has to do alone is left out of the plan"},
+                {"mean-load",
+                 "capacity is planned for the mean load of a day; at noon half of the spare "
+                 "capacity is gone"},
+                {"typo",
+                 "the course's function is given 'Horizontal': it silently treats anything but "
+                 "exactly 'horizontal' as vertical"}};
   lab.runs = 4'000;
   lab.runs_least = 100;
   lab.runs_most = 1'000'000;

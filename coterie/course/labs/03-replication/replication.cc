@@ -175,8 +175,8 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.tables = {course_table(found, outcome.rows)};
 
   outcome.finding = fmt::format(
-      "When machines are down {} of the time, {} can be read {} of it, and written {}. The course "
-      "finds 100 % for any number: it never asks where the copies are.",
+      "With machines down {} of the time, {} can be read {} of the time and written {}. The "
+      "course finds 100 % for any number: it never asks where the copies are.",
       percent(found.failures.down), copies == 1 ? "1 copy" : fmt::format("{} copies", copies),
       percent(found.placed[copies].readable.share()),
       percent(found.placed[copies].writable.share()));
@@ -195,7 +195,8 @@ lab::Outcome run(const lab::Setup& setup) {
 
 std::string refuse(const lab::Settings& settings) {
   if (settings.whole("copies") <= settings.whole("machines")) return "";
-  return fmt::format("{} copies need as many machines: set machines too", settings.whole("copies"));
+  return fmt::format("{} copies need at least as many machines: set machines too",
+                     settings.whole("copies"));
 }
 
 }  // namespace
@@ -211,12 +212,12 @@ lab::Lab replication() {
   lab.rows = {"R8", "R13", "R14"};
   lab.parameters = {
       lab::whole("copies", "machines that hold each item", 3, 1, 9),
-      lab::whole("machines", "of the whole system", 10, 3, 100),
+      lab::whole("machines", "machines in the whole system", 10, 3, 100),
       lab::real("down", "the probability that a machine is down", "0.2", 0.01, 0.6),
-      lab::real("common", "the share of failures that take all machines at once", "0", 0, 0.5),
+      lab::real("common", "the share of failures that take down all machines at once", "0", 0, 0.5),
       lab::duration("failure", "mean time until a machine fails (with repair)", "1000h", "100h",
                     "10000h"),
-      lab::duration("repair", "mean time until it is replaced", "1h", "30m", "100h")};
+      lab::duration("repair", "mean time until a failed machine is replaced", "1h", "30m", "100h")};
   lab.key = "down";
   lab.stops = {"0.01", "0.05", "0.1", "0.2", "0.3", "0.4", "0.5", "0.6"};
   lab.questions = {
@@ -234,15 +235,14 @@ lab::Lab replication() {
        "1 in a million"}};
   lab.breaks = {
       {"any-machine",
-       "data count as readable while any machine is up, whether it has a copy or not: the "
+       "data counts as readable while any machine is up, whether it has a copy or not: the "
        "course's check_data_availability()"},
-      {"half", "half of the copies are taken for a majority: two halves share nobody"},
+      {"half", "half of the copies count as a majority, although two halves share no machine"},
       {"one-item",
-       "one item can be read, and so it is believed of all: the odds of one are taken for those of "
-       "every one"},
+       "the probability that one item is readable is used as the probability that all items are"},
       {"late-repair",
-       "a repair is counted from when somebody begins with it; until then the machine was down "
-       "just as long"}};
+       "the repair time is counted from the start of the repair, although the machine was down "
+       "just as long before that"}};
   lab.runs = 20'000;
   lab.runs_least = 1'000;
   lab.runs_most = 10'000'000;

@@ -158,7 +158,7 @@ Told tell_outage(const RaftServiceOptions& options) {
   story.run().note(told.died + options.heartbeat() * 2, told.candidate, "hears nothing, and waits");
   run_for(around);
   told.run = story.finish(cluster);
-  told.run.title = "The leader dies, and is not missed until a replica has waited long enough";
+  told.run.title = "The leader dies, and no replica notices until its timeout expires";
   // Who leads, and who is answered, is the subject: not what is in the log.
   told.run.commits.clear();
   for (picture::Message& message : told.run.messages) {

@@ -133,8 +133,8 @@ picture::Network course_figure() {
   network.title = fmt::format("The course's figure: node {} is a single point of failure",
                               weak.nodes.front() + 1);
   network.notes = {
-      fmt::format("Without it, or without its line to node {0}, node {0} is cut off. One "
-                  "more line mends both: from node {0} to node {1}, for example.",
+      fmt::format("Without it, or without its link to node {0}, node {0} is cut off. One more link "
+                  "fixes both: from node {0} to node {1}, for example.",
                   weak.lines.front().second + 1, cure.first + 1)};
   return network;
 }

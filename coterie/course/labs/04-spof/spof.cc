@@ -178,13 +178,11 @@ Given given_by(const lab::Setup& setup) {
 
 std::string finding(const Given& given, const Deaths& deaths) {
   if (given.instant)
-    return "With instant failover nobody notices anything while one replica lives. That is "
-           "assumed, "
-           "not built.";
+    return "With instant failover, clients notice nothing as long as one replica is alive. That is "
+           "an assumption, not an implementation.";
   return fmt::format(
-      "When the leader of {} replicas dies, nobody answers for {} on average: it takes {} until "
-      "one of them "
-      "notices, and {} more until they have another leader.",
+      "When the leader of {} replicas dies, nobody answers for {} on average: it takes {} until a "
+      "follower notices, and {} more to elect another leader.",
       given.service.replicas, time_text(deaths.lasted_ms.mean()),
       time_text(deaths.noticed_ms.mean()), time_text(deaths.elected_ms.mean()));
 }
@@ -217,7 +215,7 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.networks = {course_figure()};
   outcome.finding = finding(believed, deaths);
   outcome.answers = {answer_from(outcome.row("nobody answers after the death")),
-                     {"node 5, and its line to node 7", "articulation points", 1},
+                     {"node 5, and its link to node 7", "articulation points", 1},
                      answer_from(outcome.row("two replicas, each down 1 %: both down"))};
   outcome.answers[2].choice = 1;
   return outcome;
@@ -226,8 +224,8 @@ lab::Outcome run(const lab::Setup& setup) {
 std::string refuse(const lab::Settings& settings) {
   if (settings.duration("timeout") >= settings.duration("delay") * 5) return "";
   return fmt::format(
-      "followers that wait only {} for messages that take {} elect for ever: five times as long is "
-      "the least",
+      "followers that wait only {} for messages that take {} never finish electing: the timeout "
+      "must be at least five times the delay",
       settings.text("timeout"), settings.text("delay"));
 }
 
@@ -244,36 +242,37 @@ lab::Lab spof() {
   lab.rows = {"R9", "R12"};
   lab.parameters = {
       lab::choice("failover", "how another replica takes over", {"raft", "instant"}),
-      lab::duration("timeout", "the least time that followers wait for a silent leader", "300ms",
+      lab::duration("timeout", "the minimum time that followers wait for a silent leader", "300ms",
                     "50ms", "5s"),
-      lab::duration("delay", "what a message takes from one replica to another", "10ms", "100us",
-                    "100ms"),
-      lab::whole("replicas", "of the service", 3, 3, 9),
-      lab::real("death", "the probability that a replica dies at half time (course's model)", "0.3",
-                0, 1)};
+      lab::duration("delay", "the time a message takes from one replica to another", "10ms",
+                    "100us", "100ms"),
+      lab::whole("replicas", "replicas of the service", 3, 3, 9),
+      lab::real("death",
+                "the probability that a replica dies halfway through the run (course's model)",
+                "0.3", 0, 1)};
   lab.key = "timeout";
   lab.stops = {"50ms", "100ms", "200ms", "300ms", "500ms", "1s", "2s", "5s"};
   lab.questions = {
-      {"Three replicas. The followers wait at least 300 ms for a silent leader, a message takes 10 "
-       "ms. The leader dies. For how long does nobody answer?",
+      {"There are three replicas. The followers wait at least 300 ms for a silent leader, and a "
+       "message takes 10 ms. The leader dies. For how long does nobody answer?",
        "ms",
        {},
        "0 ms"},
-      {"The course draws seven nodes with eight lines between them, to show a database without a "
+      {"The course draws seven nodes with eight links between them, to show a database without a "
        "single point of failure. How many single points of failure does it have?",
        "",
-       {"none", "one node and one line", "two nodes"},
+       {"none", "one node and one link", "two nodes"},
        "none"},
-      {"Two replicas, each down 1 % of the time. One failure in ten has a cause that they share. "
-       "How often are both down?",
+      {"Two replicas are each down 1 % of the time. One failure in ten has a cause that they "
+       "share. How often are both down?",
        "",
        {"1 in 10,000", "1 in 1,000", "1 in 100"}}};
   lab.breaks = {
       {"instant",
        "the others take over at once, without noticing or agreeing: the course's any(replicas)"},
       {"one-run", "one run is printed as if it were typical: the course's success rate"},
-      {"weakest-part", "a row of parts is thought to be as good as the weakest of them"},
-      {"independent", "two failures are thought to have nothing in common: 1 % of 1 %"}};
+      {"weakest-part", "parts in series are assumed to be as available as the weakest of them"},
+      {"independent", "the failures of two replicas are assumed to be independent: 1 % of 1 %"}};
   lab.runs = 10'000;
   lab.runs_least = 1'000;
   lab.runs_most = 1'000'000;

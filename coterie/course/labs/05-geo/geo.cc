@@ -213,7 +213,7 @@ lab::Outcome run(const lab::Setup& setup) {
 
   outcome.finding = fmt::format(
       "With the leader in {} a write waits {:.0f} ms until a majority has it. If it does not wait, "
-      "some {:.0f} answered writes are gone when the leader dies.",
+      "about {:.0f} acknowledged writes are lost when the leader dies.",
       cities[layout.leader].title, measured, outcome.rows[1].measured);
   const picture::Curve& commits = outcome.plots[1].curves[1];
   outcome.answers = {answer_from(outcome.rows[0]),
@@ -231,14 +231,15 @@ lab::Lab geo() {
   lab::Lab lab;
   lab.name = "geo";
   lab.folder = "05-geo";
-  lab.question = "What does distance cost, and whom?";
+  lab.question = "What does distance cost, and who pays?";
   lab.summary = "replicas around the world: quick reads, and writes that wait for a majority";
   lab.texts = "Module 01, 3.4; BEGINNER, 2.4; Day 001; Smith, 2";
   lab.rows = {"R29", "R33", "R34"};
   std::vector<std::string> names = city_names();
   lab.parameters = {
       lab::choice("leader", "the city of the leader", names),
-      lab::whole("replicas", "with the leader; they are in the cities nearest to it", 5, 2, 7),
+      lab::whole("replicas", "replicas, including the leader; they are in the cities nearest to it",
+                 5, 2, 7),
       lab::real("detour", "how much longer cables are than great circles", "1.5", 1, 3)};
   lab.key = "leader";
   lab.stops = names;
@@ -253,18 +254,17 @@ lab::Lab geo() {
        "",
        {"longer, by that distance", "just as long"},
        ""},
-      {"The leader could answer at once, and send the writes on later. At 1,000 writes a second, "
-       "how "
-       "many that it has answered are gone when it dies?",
+      {"The leader could acknowledge writes at once and replicate them later. At 1,000 writes a "
+       "second, how many acknowledged writes are lost when it dies?",
        "",
-       {"none", "some dozens", "all of the last second"},
+       {"none", "some dozens", "all writes of the last second"},
        ""}};
   lab.breaks = {
       {"nearest-writes",
-       "a write counts when the nearest replica has it: the course measures reads and promises "
-       "writes"},
+       "a write counts as done when the nearest replica has it: the course measures reads and "
+       "draws conclusions about writes"},
       {"flat-earth",
-       "distances are taken from a map, ten milliseconds a degree: the course's formula"}};
+       "distances are taken from a flat map, ten milliseconds a degree: the course's formula"}};
   lab.runs = 20'000;
   lab.runs_least = 1'000;
   lab.runs_most = 1'000'000;

@@ -274,7 +274,7 @@ lab::Outcome run(const lab::Setup& setup) {
   const double lost = outcome.row("last writer wins: confirmed writes lost").measured;
   outcome.finding = fmt::format(
       "A is cut off. The consistent store {}, and sells the last seat {}. The available store "
-      "answers everybody, sells it {}, and loses {} of {} writes that it has confirmed.",
+      "answers everybody, sells it {}, and loses {} of {} writes that it has acknowledged.",
       apart.drawn.answered_alone == 0 ? "sends A's customers away" : "answers A all the same",
       times(sales.consistent.tickets), times(sales.available.tickets),
       lab::number_text(lost < 10 ? std::round(10 * lost) / 10 : std::round(lost)),
@@ -300,45 +300,49 @@ lab::Lab cap() {
   lab.rows = {"R36", "R37", "R38", "R43"};
   lab.parameters = {
       lab::whole("writes", "writes on each side while the cut lasts", 500, 1, 5'000),
-      lab::whole("keys", "that they are spread over", 1'000, 10, 10'000),
-      lab::duration("retry", "silent replicas are asked so often whether they are back", "200ms",
-                    "50ms", "5s"),
-      lab::choice("cut", "what of A's lines is dead: both, what comes in, or that to B",
+      lab::whole("keys", "keys that the writes are spread over", 1'000, 10, 10'000),
+      lab::duration("retry",
+                    "the interval at which silent replicas are asked whether they are back",
+                    "200ms", "50ms", "5s"),
+      lab::choice("cut",
+                  "which of A's links fail: both, only incoming messages, or only the link to B",
                   {"clean", "one-way", "line"}),
-      lab::choice("store", "whose sale of the last seat the diagram shows",
+      lab::choice("store", "which store the diagram shows selling the last seat",
                   {"available", "consistent"})};
   lab.key = "keys";
   lab.stops = {"50", "100", "200", "500", "1000", "2000", "5000", "10000"};
   lab.scene = "store";
   lab.questions = {
-      {"Three offices are asked equally often, each has a replica. One is cut off from the others. "
-       "How many of all requests must a store refuse that stays consistent?",
+      {"Three offices each have a replica and get the same number of requests. One is cut off from "
+       "the others. What share of all requests must a consistent store refuse?",
        "%",
        {},
        "100 %"},
       {"A store that stays available has 1,000 keys, and takes 500 writes on each side of the cut. "
        "How many keys have then been changed on both sides?",
        "keys"},
-      {"You add a fourth replica to the consistent store, and the cut goes through the middle. How "
-       "many requests does it refuse now?",
+      {"You add a fourth replica to the consistent store, and the cut leaves two replicas on each "
+       "side. How many requests does it refuse now?",
        "",
        {"a quarter", "half", "all"},
        ""}};
   lab.breaks = {
       {"write-all",
-       "'strong' means to wait for all replicas, as in the course's exercise: one that is cut off "
-       "silences the others"},
-      {"one-replica", "'strong' is what the store calls itself; one replica decides, and answers"},
+       "'strong' means waiting for all replicas, as in the course's exercise: one replica that is "
+       "cut off blocks the others"},
+      {"one-replica", "the store calls itself 'strong', but a single replica decides and answers"},
       {"own-memory",
-       "a replica reads from its own memory and does not ask whether somebody else leads by now"},
+       "a replica reads from its own memory and does not ask whether another replica has become "
+       "the leader"},
       {"ask-majority",
        "the available store is told to ask a majority, to be on the safe side, and is still called "
        "available"},
       {"last-writer",
-       "the last writer wins wherever two have changed the same: also where both were to be kept, "
-       "or added up"},
+       "the last writer wins every conflict, even where both writes should have been kept or added "
+       "up"},
       {"even-load",
-       "writes are thought to be spread evenly over the keys; in life a fifth of them gets all"}};
+       "writes are assumed to be spread evenly over the keys, but a fifth of the keys gets all of "
+       "them"}};
   lab.runs = 10;
   lab.runs_least = 1;
   lab.runs_most = 10'000;

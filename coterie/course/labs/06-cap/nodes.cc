@@ -73,7 +73,7 @@ class Nodes final : public Store {
     picture::Run run = nodes_.finish(std::move(operations), std::move(verdict));
     for (picture::Node& node : run.nodes) node.name = office_name(NodeId(node.id));
     run.commits.clear();  // the log's own numbers are another lab's subject
-    leave_out(run, "heartbeats, and what nodes ask for themselves",
+    leave_out(run, "heartbeats, and the nodes' own requests",
               [&run](const picture::Message& one) { return one.routine || idle(one, run); });
     for (picture::Message& one : run.messages) one.text = plainly(one);
     run.standings = with_seats(run.standings);

@@ -93,7 +93,7 @@ class Replicas final : public Store {
     for (picture::ClientOperation& operation : operations) story_.add(std::move(operation));
     picture::Run run = story_.finish(simulator_.now());
     run.verdict = std::move(verdict);
-    leave_out(run, "reads that nobody waits for, and questions whether a silent replica is back",
+    leave_out(run, "reads that nobody waits for, and probes of whether a silent replica is back",
               [this](const picture::Message& one) {
                 const bool read = one.kind.starts_with("read");
                 const bool lost = one.fate != picture::Message::Fate::delivered;

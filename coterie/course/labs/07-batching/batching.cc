@@ -244,15 +244,15 @@ lab::Outcome run(const lab::Setup& setup) {
   const double one_by_one = std::round(1 / shop.cost.of(1));
   outcome.finding =
       shop.rate < one_by_one
-          ? fmt::format("{} requests a second can be answered one by one, too.",
+          ? fmt::format("At {} requests a second, this server keeps up even without batches.",
                         lab::number_text(shop.rate))
           : fmt::format(
-                "One by one this server answers {} requests a second; in batches it answers "
-                "these {}.",
+                "One by one this server answers {} requests a second; in batches it "
+                "answers all {} that arrive.",
                 lab::number_text(one_by_one), lab::number_text(shop.rate));
-  outcome.finding +=
-      fmt::format(" Natural batches take {} on average, those of the best fixed size, {}, take {}.",
-                  time_text(natural_s), found.best, time_text(best_s));
+  outcome.finding += fmt::format(
+      " Natural batches take {} on average; batches of the best fixed size, {}, take {}.",
+      time_text(natural_s), found.best, time_text(best_s));
   const double linger_s = found.runs[1].served.latency_s.mean();
   outcome.answers = {{fmt::format("{} against {} and {}", time_text(natural_s), time_text(best_s),
                                   time_text(linger_s)),
@@ -270,8 +270,10 @@ std::string refuse(const lab::Settings& settings) {
   const double item_s = settings.duration("item").seconds();
   const auto rate = static_cast<double>(settings.whole("rate"));
   if (rate * item_s <= 0.9) return "";
-  return fmt::format("{} requests a second of {} each keep no server below 90 %: {:.0f} do",
-                     settings.whole("rate"), settings.text("item"), std::floor(0.9 / item_s));
+  return fmt::format(
+      "{} requests a second that take {} each would keep the server over 90 % busy: use at most "
+      "{:.0f}",
+      settings.whole("rate"), settings.text("item"), std::floor(0.9 / item_s));
 }
 
 }  // namespace
@@ -280,45 +282,44 @@ lab::Lab batching() {
   lab::Lab lab;
   lab.name = "batching";
   lab.folder = "07-batching";
-  lab.question = "How long should a request wait for company?";
-  lab.summary =
-      "batches that are full, that linger, or that are what has come: latency and throughput";
+  lab.question = "How long should a request wait for its batch to fill?";
+  lab.summary = "fixed, lingering and natural batches: latency and throughput";
   lab.texts = "BEGINNER, fallacy 2; Module 01, exercise 3";
   lab.rows = {"R46", "R66"};
   lab.parameters = {
-      lab::whole("rate", "requests that come", 50'000, 200, 90'000, "a second"),
+      lab::whole("rate", "requests that arrive", 50'000, 200, 90'000, "a second"),
       lab::duration("sync", "what a batch costs, however small it is", "1ms", "200us", "5ms"),
-      lab::duration("item", "what each request in it costs besides", "10us", "1us", "100us"),
-      lab::duration("linger", "how long a lingering batch waits for more", "5ms", "500us", "50ms")};
+      lab::duration("item", "the extra cost of each request in a batch", "10us", "1us", "100us"),
+      lab::duration("linger", "how long a lingering batch waits for more requests", "5ms", "500us",
+                    "50ms")};
   lab.key = "rate";
   lab.stops = {"500", "1000", "2000", "5000", "10000", "20000", "50000", "90000"};
   lab.questions = {
-      {"A server needs 1 ms for a batch and 10 us for each request in it; 50,000 come in a second. "
-       "It "
-       "has nothing to do, and one request is there. What should it wait for?",
+      {"A server needs 1 ms for a batch, plus 10 us for each request in it; 50,000 requests arrive "
+       "per second. It is idle, and one request is waiting. What should it wait for?",
        "",
        {"nothing: begin at once", "until a batch is full", "a few milliseconds for more"}},
-      {"1,000 balances, 10 ms for each call: one after the other takes 10 s, one call for all 0.05 "
-       "s. "
-       "And 1,000 calls at once, without waiting for answers?",
+      {"You need 1,000 balances. A call takes 10 ms, nearly all of it on the network: one call "
+       "after another takes 10 s, a single call for all 0.05 s. How long do 1,000 calls take if "
+       "you send them without waiting for replies?",
        "s",
        {}},
-      {"A queue sends its messages on when 10 are there, as in the course's exercise. 1,003 come. "
-       "How many does it send on?",
+      {"A queue forwards its messages whenever 10 have gathered, as in the course's exercise. "
+       "1,003 messages arrive. How many does it forward?",
        "messages",
        {}}};
   lab.breaks = {
       {"no-linger",
-       "a batch goes when it is full and only then, as the course's queue does with its "
-       "batch_size: the "
-       "last ones wait for ever"},
-      {"restart", "each request starts the lingering time anew: under steady load it never ends"},
+       "a batch is sent only when it is full, as in the course's queue with its batch_size: the "
+       "last requests wait for ever"},
+      {"restart", "each request restarts the linger timer: under steady load it never expires"},
       {"free-items",
-       "a batch costs the same whatever is in it: what the course's 200-fold speed-up suggests"},
+       "a batch costs the same whatever is in it, as the course's 200-fold speed-up suggests"},
       {"day-rate",
-       "sizes and times were chosen for the requests of the day; at night a fifth of them comes"},
+       "batch sizes and times were chosen for the daytime load; at night the load is a fifth of "
+       "that"},
       {"calls-are-work",
-       "the time of a call is thought to pass on the way, but the server works on it"}};
+       "the time of a call is assumed to be spent on the network, but it is work on the server"}};
   lab.runs = 10'000;
   lab.runs_least = 1'000;
   lab.runs_most = 1'000'000;

@@ -50,7 +50,7 @@ picture::Run tell_batches(const Cost& cost, double real_rate, uint64_t seed) {
   constexpr uint32_t door = 1;
   const double rate = std::min(real_rate, std::round(in_a_batch / cost.batch_s));
   picture::Run run;
-  run.title = fmt::format("The same {} requests come to three servers{}", requests,
+  run.title = fmt::format("The same {} requests arrive at three servers{}", requests,
                           rate < real_rate ? ", in slow motion" : "");
   run.nodes = {{door, "requests"},
                {2, "natural"},

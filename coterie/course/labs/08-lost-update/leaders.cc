@@ -105,7 +105,7 @@ AskedTwice ask_two_leaders(bool numbered, uint64_t seed, bool story) {
   if (!story) return told;
   nodes.world().run_for(milliseconds(100));
   told.story = asking.finish();
-  told.story->title = "The leader dies before it can answer, and another is asked";
+  told.story->title = "The leader dies before it can reply, and the retry goes to another node";
   return told;
 }
 

@@ -261,7 +261,7 @@ lab::Outcome run(const lab::Setup& setup) {
   const double lost = outcome.row("lost by GET, add one, SET").measured;
   outcome.finding = fmt::format(
       "When {} server{} read the counter, add one and write it back, {} % of the views are lost. "
-      "When answers are lost and they ask again, 100 views count as {:.0f}.",
+      "When replies are lost and the servers retry, 100 views count as {:.0f}.",
       site.servers, site.servers == 1 ? "" : "s",
       lost < 10 ? lab::number_text(lost, 0.1) : fmt::format("{:.0f}", lost),
       100 * silence.ask_again.per_view.mean());
@@ -278,30 +278,29 @@ lab::Lab lost_update() {
   lab.name = "lost-update";
   lab.folder = "08-lost-update";
   lab.version = 2;
-  lab.question = "A hundred servers count one thing. Is the number right?";
-  lab.summary = "a counter that many change at once, over a network that loses messages";
+  lab.question = "A hundred servers increment one counter. Is the total right?";
+  lab.summary = "a counter that many servers change at once, over a network that loses messages";
   lab.texts = "BEGINNER, 6.1 and 9; Smith";
   lab.rows = {"R44", "R52", "R53", "R54", "R106", "R109", "R110"};
   lab.parameters = {
       lab::whole("servers", "servers that count views of one page", 100, 1, 500),
-      lab::real("rate", "views that each of them sees", "10", 1, 20, "/s"),
-      lab::duration("trip", "to the store and back, on average", "1ms", "200us", "2ms"),
+      lab::real("rate", "page views that each server gets", "10", 1, 20, "/s"),
+      lab::duration("trip", "the mean round trip to the store", "1ms", "200us", "2ms"),
       lab::real("loss", "the probability that a message is lost", "0.1", 0.001, 0.3),
-      lab::choice("story", "what the picture tells: how views are miscounted, or a leader's death",
+      lab::choice("story", "what the picture shows: how views are miscounted, or a leader's death",
                   {"views", "leader"})};
   lab.key = "rate";
   lab.stops = {"1", "2", "3", "5", "7", "10", "15", "20"};
   lab.scene = "story";
   lab.questions = {
-      {"100 servers see 10 views a second each. For each view they read the counter, add one and "
-       "write it back, which takes 1 ms. How many views are lost?",
+      {"100 servers get 10 page views a second each. For each view they read a shared counter, add "
+       "one and write it back, which takes 1 ms. What share of the views is lost?",
        "%"},
-      {"A call to the store times out, because a message was lost. How likely is it that the view "
-       "was counted all the same?",
+      {"One message in ten is lost, whether it is a request or a reply, and so a call to the store "
+       "times out. How likely is it that the view was counted all the same?",
        "%"},
-      {"One message in ten is lost. The servers ask again until they have an answer. How often is "
-       "a "
-       "view counted, on average?",
+      {"One message in ten is lost. The servers retry until they get a reply. How many times is "
+       "each view counted, on average?",
        "times",
        {},
        "1"}};
@@ -313,11 +312,11 @@ lab::Lab lost_update() {
        "instead of INCR each server reads, adds one and writes back under a lock of its own: the "
        "course's safe_increment(), 'in a distributed environment'"},
       {"one-visitor",
-       "it is tried by one person, one click after the other: then nothing is ever lost"},
+       "the counter is tested by one person, one click after another, so no view is ever lost"},
       {"tries-once",
-       "SET ... IFEQ and EXEC may refuse, and nobody looks at what they answer, or tries again"},
+       "SET ... IFEQ and EXEC may refuse, but the servers neither check the reply nor retry"},
       {"answers-arrive",
-       "a call that timed out is taken for one that never arrived: only requests get lost"}};
+       "a call that timed out is assumed never to have arrived, as if only requests were lost"}};
   lab.real = true;
   lab.runs = 20'000;
   lab.runs_least = 500;

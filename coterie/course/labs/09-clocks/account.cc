@@ -106,8 +106,8 @@ Told tell_deletion(const Deletion& deletion) {
   story.run().clocks = {{static_cast<uint32_t>(london.value), 0, -deletion.skew.ns, false}};
   story.run().title =
       deletion.skew > deletion.later
-          ? "The account that rises from the dead: its deletion bears the earlier time."
-          : "The account is deleted, and stays so.";
+          ? "The account that rises from the dead: its deletion has the earlier timestamp."
+          : "The account is deleted, and stays deleted.";
   told.run = story.finish(simulator.now());
   return told;
 }

@@ -234,13 +234,14 @@ lab::Lab clocks() {
   lab.rows = {"R94", "R95", "R96", "R97", "R98", "R99", "R100"};
   lab.parameters = {
       lab::duration("skew", "how far London's clock is behind New York's", "5s", "0s", "10s"),
-      lab::duration("way", "what a message between sites takes on average", "35ms", "1ms", "500ms"),
-      lab::duration("later", "between the account's change and its deletion", "3s", "1s", "10s"),
+      lab::duration("way", "the mean delay of a message between sites", "35ms", "1ms", "500ms"),
+      lab::duration("later", "the time between the account's change and its deletion", "3s", "1s",
+                    "10s"),
       lab::real("rate", "how often others write the same key", "100", 0.1, 1000, "/s"),
-      lab::duration("detour", "how much longer the way there takes than the way back", "20ms", "0s",
-                    "100ms"),
-      lab::whole("sites", "whose events are ordered", 3, 2, 6),
-      lab::whole("events", "at each of them, receipts not counted", 20, 2, 40),
+      lab::duration("detour", "how much longer a request for the time takes than its reply", "20ms",
+                    "0s", "100ms"),
+      lab::whole("sites", "sites whose events are ordered", 3, 2, 6),
+      lab::whole("events", "events at each site, not counting the receipt of messages", 20, 2, 40),
       lab::choice("scene", "what the diagram of messages shows: the account, or one event's past",
                   {"account", "stamps"})};
   lab.key = "way";
@@ -248,30 +249,32 @@ lab::Lab clocks() {
   lab.scene = "scene";
   lab.questions = {
       {"In one building messages take 0.5 ms, and NTP keeps two clocks within 10 ms of each other. "
-       "Of the messages to the slower clock, how many arrive before they were sent, by the clocks?",
+       "According to the clocks, what share of the messages to the slower clock arrives before it "
+       "was sent?",
        "%"},
-      {"New York changes an account. 3 s later London, which has seen that, deletes it. London's "
-       "clock is 5 s behind, and the last write wins. What is left?",
+      {"New York changes an account. 3 s later London, which has seen the change, deletes the "
+       "account. London's clock is 5 s behind, and the last write wins. What is left?",
        "",
        {"nothing: it is deleted", "the account, as changed", "both, as a conflict"},
        "nothing: it is deleted"},
-      {"Three nodes do 20 things each and never talk. Take one thing here and one there: how many "
-       "such pairs does Lamport's clock put in an order?",
+      {"Three nodes have 20 events each and never exchange a message. Take any two events on "
+       "different nodes: what share of such pairs does a Lamport clock put in order?",
        "%"}};
   lab.breaks = {
       {"course-compare",
        "vector clocks are compared as the course does it: equal ones are called concurrent, so "
        "that a change that is sent twice is in conflict with itself"},
       {"wall-time",
-       "events are stamped with wall time alone, whatever stamps arrive with the messages; keys "
-       "expire by it, too"},
+       "events are stamped with wall time alone, ignoring the timestamps on incoming messages; "
+       "keys also expire by wall time"},
       {"trust-ntp",
-       "clocks that NTP sets are taken for right and never set back, and the way there for as long "
-       "as the way back"},
-      {"all-honest", "it is taken for granted that no clock lies: all that were asked must agree"},
+       "clocks set by NTP are assumed to be correct and never to jump back, and network delays are "
+       "assumed to be symmetric"},
+      {"all-honest",
+       "it is taken for granted that no clock lies: all the clocks that were asked must agree"},
       {"one-vector",
-       "each key has one vector clock, not a number for each write: what the course's advice comes "
-       "to"}};
+       "each key has one vector clock, not a number for each write, which is what the course's "
+       "advice amounts to"}};
   lab.runs = 20'000;
   lab.runs_least = 200;
   lab.runs_most = 1'000'000;

@@ -94,9 +94,8 @@ picture::Run tell_stamps(bool course_compare_them) {
     story.name(site, std::string(1, static_cast<char>('A' + site.value - 1)));
   picture::Run run = story.finish(simulator.now());
   run.title = fmt::format(
-      "X is number {} for Lamport. Lower numbers came before it, or have nothing to do with it: "
-      "only "
-      "the vectors say which.",
+      "X has Lamport number {}. Events with lower numbers happened before it, or are unrelated to "
+      "it: only the vectors say which.",
       x->stamps.lamport.time);
   return run;
 }

@@ -310,50 +310,52 @@ lab::Lab failure_detectors() {
   lab.folder = "10-failure-detectors";
   lab.version = 2;
   lab.question = "How long until a silent node may be called dead?";
-  lab.summary = "detectors against each other: finding a crash soon, or not accusing the living";
+  lab.summary = "failure detectors compared: finding a crash quickly, or avoiding false alarms";
   lab.texts = "BEGINNER, 4, 7 and example 3; Comprehensive Introduction, 3";
   lab.rows = {"R84", "R85", "R86", "R91", "R92", "R93"};
   lab.parameters = {
-      lab::duration("timeout", "a node is called dead after so much silence", "3s", "1s", "10s"),
+      lab::duration("timeout", "a node is called dead after this much silence", "3s", "1s", "10s"),
       lab::real("loss", "the probability that a message is lost", "0.05", 0.001, 0.3),
       lab::duration("delay", "how long a heartbeat takes, on average", "20ms", "1ms", "200ms"),
-      lab::whole("members", "of a SWIM group", 100, 10, 1'000),
-      lab::whole("helpers", "asked by a member of it when no answer comes", 3, 0, 8)};
+      lab::whole("members", "members of a SWIM group", 100, 10, 1'000),
+      lab::whole("helpers", "other members that are asked to try when a ping gets no reply", 3, 0,
+                 8)};
   lab.key = "loss";
   lab.stops = {"0.005", "0.01", "0.02", "0.05", "0.1", "0.2", "0.3"};
-  lab.questions = {
-      {"A heartbeat comes every second; one in twenty is lost. You wait for 3.1 s instead of 3 s. "
-       "How many false alarms does that spare you?",
-       "",
-       {"one in thirty", "every third", "nine of ten"}},
-      {"Each of 1,000 nodes asks one other, drawn by lot, once a second. One dies. When does the "
-       "first of the others ask it?",
-       "",
-       {"after 1.6 s", "after 30 s", "after 8 minutes"}},
-      {"Messages take at most D, and working out an answer at most P. You have asked a node, and "
-       "hear nothing. When is it surely dead?",
-       "",
-       {"after D + P", "after 2D + P", "one can never know"},
-       "after D + P"}};
+  lab.questions = {{"A heartbeat is sent every second; one in twenty is lost. You raise the "
+                    "timeout from 3 s to 3.1 s. What share of the false alarms does that prevent?",
+                    "",
+                    {"one in thirty", "every third", "nine of ten"}},
+                   {"Once a second, each of 1,000 nodes pings one other node, chosen at random. "
+                    "One node dies. On average, when is it first pinged?",
+                    "",
+                    {"after 1.6 s", "after 30 s", "after 8 minutes"}},
+                   {"A message takes at most D, and computing a reply at most P. You have sent a "
+                    "node a request, and hear nothing. When can you be sure that it is dead?",
+                    "",
+                    {"after D + P", "after 2D + P", "one can never know"},
+                    "after D + P"}};
   lab.breaks = {
       {"no-receiver",
-       "heartbeats are sent, but nobody takes them in, so that everybody seems dead: the course's "
+       "heartbeats are sent, but nothing receives them, so every node seems dead: the course's "
        "HeartbeatMonitor"},
       {"one-way",
-       "who asks waits for D + P, the time of one message and the work, not of two: the course's "
-       "synchronous network"},
-      {"never-seen", "who was not heard yet is dead: the course's FailureDetector.is_alive()"},
+       "the caller waits for D + P, which allows for the work and one message instead of two: the "
+       "course's synchronous network"},
+      {"never-seen",
+       "a node that has not been heard from yet counts as dead: the course's "
+       "FailureDetector.is_alive()"},
       {"wall-clock", "silence is measured by a clock that people set: time.time() in the course"},
       {"no-slack",
-       "three heartbeats are taken for missed when the third is just due: timeout = 3 * interval "
-       "in the course"},
+       "three heartbeats count as missed when the third is just due: timeout = 3 * interval in the "
+       "course"},
       {"quiet-night",
        "timeouts are chosen by what was measured at night; by day twice as many messages are lost, "
        "and they take longer"},
-      {"bell-shape", "delays are taken for normally distributed, without a heavy tail"},
-      {"never-learns", "a detector that has erred goes on with the same timeout"},
-      {"alone", "who gets no answer asks nobody else before it accuses"},
-      {"one-watcher", "one node watches all others, and asks one of them a second"}};
+      {"bell-shape", "delays are assumed to be normally distributed, without a heavy tail"},
+      {"never-learns", "a detector keeps the same timeout after a false alarm"},
+      {"alone", "a node that gets no reply declares the other dead without asking any helper"},
+      {"one-watcher", "one node watches all others, and pings one of them per second"}};
   lab.runs = 100;  // hours of heartbeats
   lab.runs_least = 5;
   lab.runs_most = 5'000;

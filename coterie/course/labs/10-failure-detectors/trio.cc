@@ -138,7 +138,8 @@ Told tell_slow_or_dead(Duration timeout, Duration mean_delay, uint64_t seed) {
   simulator.run_for(seconds(3));
   story.run().omissions.push_back({"heartbeats to nodes 1 and 3"});
   told.run = story.finish(simulator.now());
-  told.run.title = "Node 1 hangs, node 3 is dead: until node 2 gives up it hears the same of both.";
+  told.run.title =
+      "Node 1 hangs and node 3 is dead: until node 2 gives up, they look the same to it.";
   return told;
 }
 

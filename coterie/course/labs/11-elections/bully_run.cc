@@ -67,7 +67,8 @@ picture::Run tell_bully(size_t nodes) {
   run.span.start_ns = begin.ns;
   picture::begin_at_zero(run);
   run.title = fmt::format(
-      "The bully: whoever is asked asks everybody above. After {} messages all know that {} leads.",
+      "The bully: each challenged node challenges all higher ones. After {} messages all know that "
+      "{} leads.",
       simulator.sent() - before, nodes - 1);
   return run;
 }

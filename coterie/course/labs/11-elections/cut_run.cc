@@ -90,7 +90,7 @@ UnderCut bully_under_cut(size_t nodes, bool watched, bool whole) {
   result.story = story.finish(simulator.now());
   result.story->span.start_ns = begin.ns;
   picture::begin_at_zero(*result.story);
-  result.story->title = "The bully: each side of the cut has a strongest node, and both lead.";
+  result.story->title = "The bully: each side of the cut has a highest node, and both lead.";
   return result;
 }
 

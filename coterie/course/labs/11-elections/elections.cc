@@ -219,17 +219,18 @@ std::string finding(const Outages& outages, Duration spread) {
   };
   if (spread.ns == 0)
     return fmt::format(
-        "When all wait the same time after the last heartbeat, {} of the clusters {} a leader ten "
-        "seconds after the death: all ask at once, and each votes for itself.",
+        "When all followers have the same timeout, {} of the clusters {} a leader ten seconds "
+        "after the old one dies: all ask for votes at once, and each votes for itself.",
         share(none), none > 99.5 ? "has" : "have");
   if (!std::isfinite(median))
     return fmt::format(
-        "With waits that differ by up to {} {} of the clusters have a leader ten seconds after the "
-        "death; with equal waits {}.",
+        "With timeouts that differ by up to {}, {} of the clusters have a leader ten seconds after "
+        "the old one dies; with equal timeouts {}.",
         lab::spoken(spread), share(none), share(none_of_equal));
   return fmt::format(
-      "With waits of 150 ms and up to {} more, since the last heartbeat, half of all clusters have "
-      "a leader again {:.0f} ms after the death; with equal waits {} after ten seconds.",
+      "With timeouts of 150 ms plus up to {}, counted from the last heartbeat, half of all "
+      "clusters have a new leader {:.0f} ms after the old one dies; with equal timeouts {} after "
+      "ten seconds.",
       lab::spoken(spread), median,
       none_of_equal > 99.5 ? "none has one" : fmt::format("{:.0f} % have none", none_of_equal));
 }
@@ -259,7 +260,7 @@ lab::Outcome run(const lab::Setup& setup) {
       {fmt::format("{:.0f} % have no leader after ten seconds", leaderless),
        "they split the vote again and again", 2},
       {fmt::format("{} messages", bully_messages(10, Notices::lowest)), "89 messages", {}},
-      {"", "each side has a highest node, and one side only a majority", 1}};
+      {"", "each side has a highest node, and only one side has a majority", 1}};
   return outcome;
 }
 
@@ -271,11 +272,13 @@ lab::Lab elections() {
   lab.folder = "11-elections";
   lab.version = 2;
   lab.question = "The leader is dead. Who leads now, and who says so?";
-  lab.summary = "the bully, Raft's random waits, and votes that elect two leaders or none";
+  lab.summary =
+      "the bully algorithm, Raft's random timeouts, and votes that elect two leaders or none";
   lab.texts = "Comprehensive Introduction, 3.2; BEGINNER, 8.1";
   lab.rows = {"R101", "R103"};
   lab.parameters = {
-      lab::duration("spread", "by how much the followers' waits differ at most (150 ms and more)",
+      lab::duration("spread",
+                    "the most by which the followers' timeouts differ (each is at least 150 ms)",
                     "50ms", "0s", "1s"),
       lab::whole("nodes", "that elect", 5, 3, 9),
       lab::choice("scene", "what the diagram of messages shows",
@@ -283,35 +286,35 @@ lab::Lab elections() {
   lab.key = "spread";
   lab.stops = {"0s", "1ms", "5ms", "10ms", "25ms", "50ms", "150ms", "300ms"};
   lab.scene = "scene";
-  lab.questions = {{"Four followers lose their leader. All of them wait exactly 150 ms since they "
-                    "heard him last, and then "
-                    "ask for votes. When do they "
-                    "have a new leader?",
-                    "",
-                    {"at the first try", "after some tries", "never"},
-                    ""},
-                   {"In the bully algorithm the strongest leads. Ten nodes, the strongest dies, "
-                    "the weakest notices. How many "
-                    "messages until all know the new leader?",
-                    "messages",
-                    {},
-                    ""},
-                   {"A cut divides the network. How many leaders do the bully and Raft have now?",
-                    "",
-                    {"one each", "the bully two, Raft one", "two each"},
-                    "one each"}};
+  lab.questions = {
+      {"Four followers lose their leader. All of them wait exactly 150 ms after the last "
+       "heartbeat, and then ask for votes. When do they have a new leader?",
+       "",
+       {"at the first try", "after some tries", "never"},
+       ""},
+      {"In the bully algorithm the highest node leads; a node that misses the leader challenges "
+       "all higher nodes, which answer and do the same. Of ten nodes the highest dies, and the "
+       "lowest notices. How many messages are sent until all know the new leader?",
+       "messages",
+       {},
+       ""},
+      {"A partition cuts the network in two. How many leaders do the bully algorithm and Raft have "
+       "now?",
+       "",
+       {"one each", "the bully two, Raft one", "two each"},
+       "one each"}};
   lab.breaks = {{"course-vote",
-                 "a vote that is given once for ever, and forgotten at a restart: the course's "
-                 "request_vote()"},
+                 "a node never votes again in a higher term, and forgets its vote at a restart: "
+                 "the course's request_vote()"},
                 {"no-majority",
-                 "each side of a cut elects its strongest: the bully, trusted with a partition"},
+                 "each side of a partition elects its highest node, as the bully algorithm does"},
                 {"slow-network",
-                 "waits are chosen for a quick network, and messages take five times as long"},
+                 "timeouts are chosen for a fast network, but messages take five times as long"},
                 {"by-hand",
-                 "the nodes are started by hand, one after the other, so that equal waits do not "
-                 "end at once: it works in the test"},
-                {"whole-network", "the bully is tried on a network that is never cut"},
-                {"count-heard", "only messages that arrive are counted, not those to the dead"}};
+                 "the nodes are started by hand, one after the other, so that equal timeouts do "
+                 "not expire together and the test passes"},
+                {"whole-network", "the bully algorithm is tested on a network that is never cut"},
+                {"count-heard", "only messages that arrive are counted, not those to dead nodes"}};
   lab.runs = 400;
   lab.runs_least = 40;
   lab.runs_most = 100'000;

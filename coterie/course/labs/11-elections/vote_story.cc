@@ -119,11 +119,12 @@ picture::Run tell_split_vote(size_t nodes, Duration spread, uint64_t seed) {
     if (!then && i < tries) continue;
     election.run(milliseconds(80), false);
     picture::Run run = election.story.finish(election.simulator.now());
-    run.title =
-        then ? fmt::format("Too many stand at once: nobody has {} votes of {}, and all wait again.",
+    run.title = then ? fmt::format(
+                           "Too many candidates stand at once: none gets {} votes of {}, and all "
+                           "wait again.",
                            nodes / 2 + 1, nodes)
-        : at_once ? "One stands well before the others, and is elected."
-                  : "All wait alike: they stand at once, again and again.";
+                : at_once ? "One candidate stands well before the others, and is elected."
+                          : "All nodes have the same timeout: they stand at once, again and again.";
     return run;
   }
 }

@@ -82,7 +82,7 @@ class Telling {
   std::string length(double units) const { return time_text(ms(units) - 1); }
   picture::Run finish(double at) {
     story_.run().title = fmt::format(
-        "Ann takes the lock for {}; {} later she stands still for {}: for {} two hold one lock",
+        "Ann takes the lock for {}; {} later she pauses for {}: for {} the lock has two holders",
         length(30), length(3.5), length(31), length(4));
     return story_.finish(when(at));
   }

@@ -183,8 +183,8 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.tables = {cures_table(given)};
   if (setup.story) outcome.story = tell(given.turn);
   outcome.finding = fmt::format(
-      "{} % of all holders stand still until their lease of {} is over, do not notice, and write "
-      "all the same; {}",
+      "{} % of all holders pause until their lease of {} has expired, do not notice, and write all "
+      "the same; {}",
       percent_text(course.overwritten), time_text(given.turn.lease_ms),
       given.turn.fenced ? "where the account asks for a fencing token, none of these writes counts."
                         : "nothing stops them.");
@@ -206,16 +206,17 @@ lab::Lab locks() {
   lab.texts = "BEGINNER, 8.2 and 7.3";
   lab.rows = {"R89", "R104", "R105"};
   lab.parameters = {
-      lab::duration("lease", "after so long the lock is free again", "30s", "1s", "10m"),
-      lab::duration("pause", "mean of how long a holder stands still before it writes", "10s", "1s",
+      lab::duration("lease", "the time after which the lock expires", "30s", "1s", "10m"),
+      lab::duration("pause", "the mean time that a holder pauses before it writes", "10s", "1s",
                     "2m"),
-      lab::duration("work", "that it does besides", "3s", "0s", "1m")};
+      lab::duration("work", "the time that a holder works, apart from the pause", "3s", "0s",
+                    "1m")};
   lab.key = "pause";
   lab.stops = {"1s", "2s", "5s", "10s", "15s", "20s", "30s", "1m"};
   lab.questions = {
-      {"A lock is free again after 30 s. Its holders work for 3 s, and stand still for 10 s on "
-       "average before they write: a garbage collection, a slow disk, a closed laptop. How many "
-       "write when the lock is no longer theirs?",
+      {"A lock expires after 30 s. Each holder works for 3 s, then pauses before it writes: a "
+       "garbage collection, a slow disk, a closed laptop. The pauses are exponential, with a mean "
+       "of 10 s. What share of the holders writes when the lock is no longer theirs?",
        "%",
        {},
        "0 %"},
@@ -224,18 +225,17 @@ lab::Lab locks() {
        {"a longer lease", "a look at the clock before each write",
         "a fencing token, which the account asks for"},
        "a fencing token, which the account asks for"},
-      {"Ann's lease is over, and Ben has the lock. Ann is done, and releases \"the lock\": DEL "
-       "lock. What happens?",
+      {"Ann's lease has expired, and Ben has the lock. Ann finishes, and releases the lock with "
+       "DEL lock. What happens?",
        "",
-       {"nothing, it is Ben's", "a third one may take it while Ben works", "Ben is told"}}};
+       {"nothing, it is Ben's", "a third client may take it while Ben works", "Ben is told"}}};
   lab.breaks = {
       {"no-fence", "the lock gives out tokens, but what it protects does not ask for them"},
-      {"release", "the lock is deleted without asking whose it is by now: the course's release()"},
-      {"ask-again", "a request whose reply was late is sent again without its number"},
-      {"idle-machine",
-       "it was tried on a machine that had nothing else to do: there nobody ever stands still"},
+      {"release", "the lock is deleted without checking who owns it now: the course's release()"},
+      {"ask-again", "a request whose reply was late is sent again without its request number"},
+      {"idle-machine", "the lock is tested on an idle machine, where no process ever pauses"},
       {"nameless",
-       "the lock's value does not say whose it is, so that a holder cannot find itself"}};
+       "the lock's value does not name its owner, so a holder cannot recognise its own lock"}};
   lab.runs = 10'000;
   lab.runs_least = 500;
   lab.runs_most = 1'000'000;

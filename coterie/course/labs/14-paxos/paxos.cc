@@ -211,7 +211,7 @@ lab::Lab paxos() {
   lab.texts = "Smith; BEGINNER; Comprehensive Introduction";
   lab.rows = {"R102"};
   lab.parameters = {
-      lab::duration("timeout", "how long a node waits for a silent leader, at least", "300ms",
+      lab::duration("timeout", "the minimum time that a node waits for a silent leader", "300ms",
                     "20ms", "10s"),
       lab::duration("delay", "how long each message takes", "10ms", "100us", "200ms"),
       lab::whole("nodes", "how many nodes each protocol runs on", 3, 3, 7),
@@ -223,15 +223,16 @@ lab::Lab paxos() {
   lab.stops = {"200ms", "250ms", "300ms", "350ms", "400ms", "500ms", "600ms"};
   lab.scene = "scene";
   lab.questions = {
-      {"A leader of Raft commits a command in 2 message delays: to the followers and back. Paxos "
-       "has two phases. How many delays does a leader of Multi-Paxos need?",
+      {"A Raft leader commits a command in 2 message delays: to the followers and back. Paxos has "
+       "two phases. How many delays does an established Multi-Paxos leader need for a command?",
        "delays"},
       {"The leader of three nodes dies. In each protocol the others wait at least 300 ms for it. "
-       "Which has a new leader first?",
+       "Which protocol has a new leader first?",
        "",
        {"Multi-Paxos", "Viewstamped Replication", "Raft"}},
       {"Paxos without a leader: two nodes propose at the same moment, and each tries again as soon "
-       "as it is outbid. Nothing fails, and all messages take the same time. What is chosen?",
+       "as the other outbids it with a higher proposal number. Nothing fails, and all messages "
+       "take the same time. Which value is chosen?",
        "",
        {"one of the values", "both", "nothing, ever"}}};
   lab.breaks = {

@@ -165,7 +165,7 @@ picture::Run story_of(const Given& given, const std::string& scene) {
   };
   if (scene == "wrong-result")
     return titled(given, Lie::wrong_result, Place::backup,
-                  "a backup tells Ann that she has a million");
+                  "a backup tells Ann that she has a balance of a million");
   if (scene == "silent-primary")
     return titled(given, Lie::silence, Place::primary, "the primary says nothing");
   return titled(scene == "too-few" ? as_for_crashes(given) : given, Lie::equivocation,
@@ -258,14 +258,16 @@ lab::Lab lying_nodes() {
        "lies. Can the two correct ones end up with different balances?",
        "",
        {"no, they are the majority", "yes"}},
-      {"Of four replicas one may lie. How many equal replies does a client need?",
+      {"Of four replicas one may lie. How many matching replies does a client need?",
        "",
        {"one", "two", "three", "four"}},
-      {"With three nodes of Raft a request takes 6 messages, the client's two included. How many "
-       "with four replicas of PBFT?",
+      {"With three Raft nodes a request takes 6 messages, including the client's two. In PBFT the "
+       "leader sends the request to the others, the replicas vote twice, each to all the others, "
+       "and all reply. About how many messages does it take with four replicas?",
        "messages"}};
   lab.breaks = {
-      {"majority", "2f + 1 replicas, of which a majority decides, as is right against crashes"},
+      {"majority",
+       "2f + 1 replicas, of which a majority decides, which is enough only against crashes"},
       {"one-more-liar", "f + 1 replicas lie, since they have the same flaw"},
       {"first-reply", "the client believes the first reply"},
       {"shared-key", "all nodes sign with one secret, so that each can sign for all"},

@@ -218,24 +218,25 @@ lab::Lab ring() {
       lab::whole("virtual", "how many positions each node has on the ring", 32, 1, 256)};
   lab.key = "joining";
   lab.stops = {"1", "2", "3", "4", "6", "9", "12"};
-  lab.questions = {{"A key is stored on node hash(key) mod 9. A tenth node joins, and it is "
-                    "hash(key) mod 10. How many keys are now on the wrong node?",
-                    "%"},
-                   {"Nine nodes take one random position each on a ring. How many times its equal "
-                    "share does the fullest hold?",
-                    "times"},
-                   {"Orders are sorted by their time and cut into nine equal ranges, one for each "
-                    "node. How many of the new orders does the busiest node get?",
-                    "%"}};
+  lab.questions = {
+      {"A key is stored on node hash(key) mod 9. A tenth node joins, and the rule becomes "
+       "hash(key) mod 10. What share of the keys is now on the wrong node?",
+       "%"},
+      {"Nine nodes take one random position each on a ring. A key belongs to the next node after "
+       "its own position. How many times its fair share of the keys does the fullest node hold?",
+       "times"},
+      {"Orders are sorted by their time and cut into nine equal ranges, one for each node. What "
+       "share of the new orders does the busiest node get?",
+       "%"}};
   lab.breaks = {
       {"no-copy",
-       "the ring changes and the data stay where they were, as in the course's DistributedCache"},
+       "the ring changes and the data stays where it was, as in the course's DistributedCache"},
       {"modulo", "hash mod n is used in place of the ring: fallacy 5, \"topology doesn't change\""},
       {"one-position", "each node has one position on the ring"},
       {"by-index",
        "a node's positions come from its index in the list of nodes, not from its name"},
       {"copy-once", "each key is copied once, though it may be written afterwards"},
-      {"stop-writes", "a shard takes no writes while it is copied"},
+      {"stop-writes", "a shard refuses writes while it is copied"},
       {"time-first", "the key of an order begins with its time, not with its customer"}};
   lab.runs = 800;
   lab.runs_least = 60;

@@ -85,7 +85,7 @@ void add_stampede(const lab::Setup& setup, lab::Outcome& outcome) {
   outcome.tables.push_back(std::move(table));
   outcome.finding = fmt::format(
       "When a copy that is read {} times a second expires, the database does the work of {} "
-      "queries in place of one; with early refresh, of {}.",
+      "queries instead of one; with early refresh, that falls to {}.",
       lab::spoken(crowd.rate), lab::spoken(plain.queries.mean()),
       lab::spoken(early.queries.mean()));
 }
@@ -237,14 +237,14 @@ lab::Lab caches() {
                     "500ms"),
       lab::duration("gap", "the time between a query and the write that races with its reply",
                     "1ms", "1us", "20ms"),
-      lab::duration("distance", "the round trip between a far copy and the database", "150ms",
+      lab::duration("distance", "the round trip between a distant copy and the database", "150ms",
                     "1ms", "400ms"),
       lab::duration("ttl", "how long a copy or a read lease lasts", "10s", "1s", "2m"),
       lab::duration("change", "the mean time between two writes to a key", "30s", "2s", "1h"),
       lab::whole("capacity", "how many of 1,000 keys fit into the cache", 100, 10, 900),
       lab::real("skew", "the i-th most popular key is read in proportion to 1 / i^skew", "1", 0,
                 1.3),
-      lab::choice("scene", "what is drawn in space and time",
+      lab::choice("scene", "what the space-time diagram shows",
                   {"race", "fill-lease", "stampede", "read-lease"})};
   lab.key = "rate";
   lab.stops = {"50", "100", "200", "300", "400", "500", "700"};
@@ -258,8 +258,9 @@ lab::Lab caches() {
        "For how long can the cache serve the old value?",
        "",
        {"not at all", "until the message arrives", "until the copy expires"}},
-      {"The cache has room for 100 of 1,000 keys. The second most popular key is read half as "
-       "often as the first, the third a third as often, and so on. How many reads are hits?",
+      {"The cache has room for 100 of 1,000 keys, and evicts the least recently used. The second "
+       "most popular key is read half as often as the first, the third a third as often, and so "
+       "on. What share of the reads are hits?",
        "%"}};
   lab.breaks = {
       {"no-expiry",
@@ -267,7 +268,7 @@ lab::Lab caches() {
       {"no-coalescing", "every read that misses sends a query of its own"},
       {"no-fill-lease", "whatever the database replies is stored, however late it comes"},
       {"slow-clock", "the cache's clock runs 30 % slow, and the database does not allow for that"},
-      {"confirm-first", "a write is confirmed before the database has it"},
+      {"confirm-first", "a write is acknowledged before the database has it"},
       {"oldest-first", "the oldest copy is evicted, however often it is read"},
       {"one-client", "the load test never sent a read while a query was running"}};
   lab.runs = 100;

@@ -62,7 +62,7 @@ picture::Run draw_lease(Duration time_to_live, int64_t cache_drift_ppm) {
   service.wait();
   service.run_for(tenth * 3);
   return service.finish(
-      "The cache is cut off, so the write waits until the database takes its lease to be over");
+      "The cache is cut off, so the write waits until the database considers its lease expired");
 }
 
 }  // namespace coterie::labs::caching

@@ -91,7 +91,8 @@ picture::Run record_entries(Simulation& simulation, uint64_t wanting,
   });
   for (uint64_t node = 1; node <= wanting; ++node) simulation.ask(NodeId(node), 1);
   simulation.run();
-  std::string result = fmt::format("They enter in turn, for {} messages", simulation.world.sent());
+  std::string result =
+      fmt::format("They enter in turn, at a cost of {} messages", simulation.world.sent());
   if (!simulation.entries_left.empty()) result = "They wait for ever";
   if (simulation.overlaps > 0) result = "More than one is inside";
   simulation.world.run_for(stay);

@@ -214,24 +214,25 @@ lab::Lab mutual_exclusion() {
   lab.stops = {"3", "5", "7", "10", "13", "21", "31"};
   lab.scene = "story";
   lab.questions = {
-      {"With a lock server an entry costs 3 messages. Now 13 nodes do without one: a node that "
-       "wants the lock gets the permission of all others. What does an entry cost?",
+      {"With a lock server, each entry into the critical section costs 3 messages. Now 13 nodes do "
+       "without one: a node that wants the lock gets the permission of all others. How many "
+       "messages does an entry cost?",
        "messages"},
       {"One of the 13 crashes. It neither has the lock nor wants it. Who can still get it?",
        "",
        {"all the others", "about half of them", "nobody"}},
-      {"The 13 work for 100 ms on average, some far longer, and wait for each other at a barrier. "
-       "How long does a round take?",
+      {"Each of the 13 works for an exponentially distributed time with a mean of 100 ms, and then "
+       "waits at a barrier until all have finished. How long does a round take?",
        "ms"}};
   lab.breaks = {
-      {"counter", "the barrier counts arrivals, repeated ones too: the course's increment()"},
+      {"counter", "the barrier counts arrivals, including repeated ones: the course's increment()"},
       {"own-barrier", "every worker makes a barrier of its own: the course's uuid4()"},
       {"no-deadline", "the barrier waits for a dead worker for ever: the course's while True"},
       {"no-yield", "in Maekawa's algorithm a vote is never given back"},
       {"small-sets", "each of Maekawa's request sets lacks one node, so not all of them overlap"},
-      {"old-list", "the topology is taken to be fixed: a node was added, and nobody asks it"},
-      {"unordered", "messages are taken as they arrive, though one may overtake another"},
-      {"second-token", "a node took the token for lost, and has made another"}};
+      {"old-list", "the topology is assumed to be fixed: a node was added, and nobody asks it"},
+      {"unordered", "messages are processed as they arrive, though one may overtake another"},
+      {"second-token", "a node assumes that the token is lost, and creates another"}};
   lab.runs = 800;
   lab.runs_least = 40;
   lab.runs_most = 10'000;

@@ -122,10 +122,11 @@ picture::Run draw_round(Workers workers) {
       [&] { return simulation.done[1] == workers.count; }, milliseconds(300));
   simulation.world.run_for(milliseconds(30));
   picture::Run run = recorder.finish(simulation.world.now());
-  run.title = !worked ? "Each waits at a barrier of its own"
-              : simulation.result.left_early > 0
-                  ? "An arrival is counted twice, and two leave while the third still works"
-                  : "A double barrier: all begin with the last, and leave with the slowest";
+  run.title =
+      !worked ? "Each waits at a barrier of its own"
+      : simulation.result.left_early > 0
+          ? "An arrival is counted twice, and two leave while the third still works"
+          : "A double barrier: all start when the last arrives, and leave when the slowest is done";
   return run;
 }
 

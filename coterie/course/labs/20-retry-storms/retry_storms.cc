@@ -316,14 +316,16 @@ lab::Lab retry_storms() {
   lab.texts = "Comprehensive Introduction, 8 and 9";
   lab.rows = {"R56", "R57", "R58", "R59"};
   lab.parameters = {
-      lab::real("load", "the load, as a share of the 100 requests a second that the server can do",
+      lab::real("load",
+                "the load, as a share of the 100 requests a second that the server can answer",
                 "60", 10, 85, "%"),
       lab::duration("stall", "how long the server does nothing", "4s", "0s", "8s"),
       lab::duration("timeout", "how long a caller waits for the answer to an attempt", "1s",
                     "500ms", "3s"),
       lab::whole("attempts", "how many attempts a call may make, the first included", 3, 1, 6),
-      lab::duration("backoff", "the longest wait before the first retry; it doubles", "1s", "1ms",
-                    "3s"),
+      lab::duration("backoff",
+                    "the longest wait before the first retry; it doubles with each retry", "1s",
+                    "1ms", "3s"),
       lab::whole("budget", "how many retries the budget allows, as a share of the calls", 10, 1,
                  100, "%"),
       lab::choice("diagram", "what the space-time diagram shows",
@@ -337,15 +339,16 @@ lab::Lab retry_storms() {
        "do callers see 20 s later?",
        "",
        {"answers, as before", "nothing but timeouts"}},
-      {"The same without any retries, and the stall comes early in a run of 30 s. How many of all "
-       "calls are answered?",
+      {"Now the callers never retry, and the stall comes early in a run of 30 s. What share of all "
+       "calls is answered?",
        "%"},
-      {"A browser calls a gateway, the gateway a service, the service a database. Each makes three "
-       "attempts. The database is down. How many requests does it get for one click?",
+      {"A browser calls a gateway, the gateway a service, the service a database. Each of these "
+       "callers makes up to three attempts. The database is down. How many requests does it get "
+       "for one click?",
        "requests"}};
   lab.breaks = {
       {"no-jitter", "all clients wait equally long: the course's sleep(2 ** attempt)"},
-      {"never-closes", "the breaker stays open: the course's is never told of a success"},
+      {"never-closes", "the breaker stays open: the course's breaker is never told of a success"},
       {"unlimited", "any number of requests may wait, as with the course's async handler"},
       {"budget-per-call", "each call makes a new client, and with it a full budget"},
       {"every-layer", "each layer retries what the layer below it has retried"},

@@ -211,7 +211,7 @@ lab::Lab calls() {
       lab::whole("items", "how many items of 100 bytes the client needs", 1000, 2, 10'000),
       lab::duration("work", "how long the server takes to look one item up", "40us", "1us", "10ms"),
       lab::duration("overhead", "the server's processor time for a message", "10us", "1us", "1ms"),
-      lab::real("bandwidth", "the bandwidth of the line", "10000", 1, 100'000, "Mbit/s"),
+      lab::real("bandwidth", "the bandwidth of the link", "10000", 1, 100'000, "Mbit/s"),
       lab::whole("handshakes", "round trips to open a connection: 1 for TCP, 2 with TLS 1.3", 2, 1,
                  5),
       lab::real("loss", "the probability that a message is lost, in the rows on loss", "0.005",
@@ -219,8 +219,8 @@ lab::Lab calls() {
   lab.key = "round-trip";
   lab.stops = {"20us", "100us", "500us", "2ms", "10ms", "30ms", "100ms"};
   lab.questions = {
-      {"A loop looks up 1,000 balances in 40 ms. They move to a server with a round trip of 10 ms, "
-       "on a line of 10 Gbit/s. How long does the loop take now?",
+      {"A loop looks up 1,000 balances in 40 ms. The balances move to a server with a round trip "
+       "of 10 ms, on a link of 10 Gbit/s. How long does the loop take now?",
        "s",
        {},
        "10 s"},
@@ -229,8 +229,8 @@ lab::Lab calls() {
        {"10 times the bandwidth", "a server 10 times as fast", "a server 10 times as near",
         "one call for all"},
        "one call for all"},
-      {"That line carries a gigabyte in 0.8 s. A message costs 10 µs of processor time. How long "
-       "does the gigabyte take in messages of 1 kB, if none waits for a reply?",
+      {"That link carries a gigabyte in 0.8 s. A message costs 10 µs of processor time. How long "
+       "does the gigabyte take in messages of 1 kB, if the sender never waits for a reply?",
        "s"}};
   lab.breaks = {
       {"hidden-loop",

@@ -106,8 +106,8 @@ void add_times(const lab::Setup& setup, const Transfer& given, lab::Outcome& out
   const lab::Row tuned = add("... with a large window", full, "S / B, if W >= B R");
   add("... large window, compressed", compressed(full, setup), "max(S / (r B), S / C)");
   outcome.finding = fmt::format(
-      "On a line of {} with a round trip of {} a gigabyte takes {}, and with ten times the "
-      "bandwidth {}. With a window of {} in place of {} it takes {}.",
+      "On a link of {} with a round trip of {} a gigabyte takes {}, and with ten times the "
+      "bandwidth {}. With a window of {} instead of {} it takes {}.",
       lab::spoken(given.bits_per_second / 1e6, "Mbit/s"), rounded_time(given.round_trip_s),
       rounded_time(plain.measured), rounded_time(wider.measured), window_text(full),
       window_text(given), rounded_time(tuned.measured));
@@ -261,32 +261,32 @@ lab::Lab gigabyte() {
   lab.rows = {"R68", "R69", "R70", "R71"};
   lab.parameters = {
       lab::duration("round-trip", "the time to the receiver and back", "80ms", "100us", "1s"),
-      lab::real("bandwidth", "the bandwidth of the line", "1000", 1, 100'000, "Mbit/s"),
-      lab::whole("window", "how much may be unacknowledged, in whole chunks of 64 kB", 256, 64,
+      lab::real("bandwidth", "the bandwidth of the link", "1000", 1, 100'000, "Mbit/s"),
+      lab::whole("window", "how much data may be unacknowledged, in whole chunks of 64 kB", 256, 64,
                  1'000'000, "kB"),
       lab::real("loss", "the probability that a packet is lost, in the row on loss", "0.001",
                 0.0001, 0.01),
       lab::real("ratio", "how many times smaller the compressor makes the data", "5", 1, 100),
       lab::real("speed", "how fast the compressor reads", "300", 1, 10'000, "MB/s"),
       lab::whole("edits", "how many bytes are inserted into a file of 100 kB", 10, 1, 500),
-      lab::real("price", "what sending a gigabyte costs, an example", "0.09", 0, 10, "$")};
+      lab::real("price", "the price of sending a gigabyte; an example", "0.09", 0, 10, "$")};
   lab.key = "round-trip";
   lab.stops = {"200us", "1ms", "5ms", "20ms", "80ms", "200ms", "600ms"};
-  lab.questions = {
-      {"A line of 1 Gbit/s crosses an ocean, with a round trip of 80 ms. The sender lets 256 kB be "
-       "unacknowledged. How long does a gigabyte take?",
-       "s"},
-      {"A compressor makes data 5 times smaller, at 300 MB/s. On a line of 10 Gbit/s to the next "
-       "rack, what does it do to the transfer?",
-       "",
-       {"makes it faster", "makes it slower"}},
-      {"10 bytes are inserted here and there in a file of 100 kB. Of the old file the sender knows "
-       "only checksums, of blocks of 400 bytes. How much of the file must it send?",
-       "kB"}};
+  lab.questions = {{"A link of 1 Gbit/s crosses an ocean, with a round trip of 80 ms. The sender "
+                    "allows at most 256 kB to be unacknowledged. How long does a gigabyte take?",
+                    "s"},
+                   {"A compressor makes data 5 times smaller, at 300 MB/s. On a link of 10 Gbit/s "
+                    "to the next rack, what does it do to the transfer?",
+                    "",
+                    {"makes it faster", "makes it slower"}},
+                   {"Ten single bytes are inserted at random places in a file of 100 kB. The "
+                    "receiver has the old file, and the sender knows only the checksums of its "
+                    "400-byte blocks. How much of the new file must the sender transmit?",
+                    "kB"}};
   lab.breaks = {
       {"send-everything", "\"bandwidth is infinite\": every file is sent whole and uncompressed"},
       {"stop-and-wait", "the sender waits for each acknowledgement before it sends more"},
-      {"always-compress", "data are compressed even where the line is faster than the compressor"},
+      {"always-compress", "data is compressed even where the link is faster than the compressor"},
       {"fixed-blocks", "a block is looked for only at the offset where it was before"}};
   lab.real = true;
   lab.runs = 1000;

@@ -81,7 +81,8 @@ Sent send(const Transfer& transfer) {
 picture::Run diagram(Transfer transfer) {
   constexpr size_t chunks = 12;
   picture::Run run;
-  run.title = fmt::format("{} chunks of 64 kB, through two windows on equal lines", chunks);
+  run.title =
+      fmt::format("{} chunks of 64 kB, sent with two window sizes over identical links", chunks);
   transfer.bytes = chunks * chunk_bytes;
   add_lanes(run, transfer);
   transfer.window = chunks;

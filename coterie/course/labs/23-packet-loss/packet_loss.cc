@@ -250,33 +250,37 @@ lab::Lab packet_loss() {
   lab.rows = {"R64", "R88"};
   lab.parameters = {
       lab::real("loss", "the share of packets that are lost, in each direction", "1", 0, 10, "%"),
-      lab::duration("burst", "mean time for which a line loses everything; 0s: single packets",
-                    "0s", "0s", "200ms"),
+      lab::duration(
+          "burst",
+          "the mean length of a burst in which a link loses everything; 0s means single packets",
+          "0s", "0s", "200ms"),
       lab::duration("delay", "how long each packet takes", "5ms", "100us", "100ms"),
       lab::duration("retransmit",
-                    "the link's shortest timeout before it sends again; TCP in Linux has 200ms",
+                    "the link's shortest timeout before it retransmits; TCP in Linux uses 200ms",
                     "200ms", "1ms", "300ms"),
       lab::whole("nodes", "how many nodes the cluster has", 3, 3, 7),
-      lab::whole("clients", "how many clients make the load, each with one write under way", 50, 1,
-                 64),
+      lab::whole("clients", "how many clients generate the load, each with one write in flight", 50,
+                 1, 64),
       lab::choice("scene", "what the diagram shows", {"datagrams", "link", "three-messages"})};
   lab.key = "loss";
   lab.stops = {"0", "0.1", "0.2", "0.5", "1", "2", "5"};
   lab.scene = "scene";
-  lab.questions = {{"Three nodes of Raft are a round trip of 10 ms apart, on connections that work "
-                    "like TCP. 50 clients get 5,000 writes a second, each a packet. Now 1 % of the "
-                    "packets are lost. How much of the throughput is lost?",
+  lab.questions = {{"Three Raft nodes are a round trip of 10 ms apart, on connections that work "
+                    "like TCP. 50 clients together complete 5,000 writes a second, of one packet "
+                    "each. Now 1 % of the packets are lost. How much of the throughput is lost?",
                     "%"},
-                   {"The same losses, but one write at a time, over plain datagrams. A write is "
-                    "four packets. What share of the writes takes longer than a round trip?",
+                   {"The same losses, but one write at a time, over plain datagrams. A write takes "
+                    "four packets: one to each of the two followers, and their replies. What share "
+                    "of the writes takes longer than a round trip?",
                     "%"},
-                   {"And while one follower is down?", "%"}};
+                   {"And what share while one follower is down?", "%"}};
   lab.breaks = {
       {"reliable-network",
-       "the first fallacy: a datagram that was sent has arrived, so none is sent again"},
-      {"no-numbers", "lost messages are sent again, and the receiver takes them as they come"},
+       "the first fallacy: every datagram is assumed to arrive, so none is sent again"},
+      {"no-numbers",
+       "lost messages are sent again, but the receiver delivers them in the order they arrive"},
       {"wait-for-all", "a write is answered when all live followers have it, not a majority"},
-      {"loopback", "it was measured on one machine, where no packet is lost"}};
+      {"loopback", "the cluster is measured on one machine, where no packet is lost"}};
   lab.runs = 3000;
   lab.runs_least = 100;
   lab.runs_most = 100'000;

@@ -250,8 +250,9 @@ lab::Lab growth() {
   lab.texts = "Module 01, 3.1; BEGINNER, 2.1; Smith";
   lab.rows = {"R2", "R3", "R30", "R144"};
   lab.parameters = {
-      lab::real("shared", "the part of a request that one database does for all", "5", 0.1, 30,
-                "%"),
+      lab::real("shared",
+                "the share of each request's work that is done in the one shared database", "5",
+                0.1, 30, "%"),
       lab::real("overhead", "the work that messages add to each request in a cluster", "50", 0, 300,
                 "%"),
       lab::real("price", "what a small machine costs, in dollars; an example", "100", 10, 1000),
@@ -271,21 +272,23 @@ lab::Lab growth() {
   lab.key = "shared";
   lab.stops = {"0.5", "1", "2", "3", "5", "7", "10", "20"};
   lab.questions = {
-      {"5 % of each request is done in one database, which serves one request at a time. 64 "
-       "machines do the work of how many?",
+      {"5 % of the work of each request is done in a shared database, which serves one request at "
+       "a time. The throughput of 64 machines equals that of how many independent machines?",
        "machines"},
-      {"An autoscaler keeps 10 replicas 70 % busy; a new one is ready after 60 s. The load jumps "
-       "to five times as much. For how long is the service overloaded?",
+      {"An autoscaler keeps 10 replicas 70 % busy. It sees only how busy they are, and waits for "
+       "new replicas, which take 60 s to start, before it asks for more. The load suddenly rises "
+       "fivefold. For how long is the service overloaded?",
        "s"},
-      {"A spot machine costs 30 % of the regular price, and vanishes after 6 hours on average. A "
-       "job of 24 hours then begins again. What does it cost, in percent of the regular price?",
+      {"A spot machine costs 30 % of the regular price, but is taken away at random, after 6 hours "
+       "on average. A job of 24 hours must then start again from the beginning. What does the job "
+       "cost, in percent of the regular price?",
        "%"}};
   lab.breaks = {
-      {"no-queue", "the load test uses a mock database, at which nobody ever waits"},
+      {"no-queue", "the load test uses a mock database, which never has a queue"},
       {"cores-only", "processes tell the scheduler their cores, but not their memory and disk"},
       {"together", "the scheduler is not told to keep the copies of a shard apart"},
       {"count-starting",
-       "the autoscaler takes replicas that are starting to be as busy as the others"},
+       "the autoscaler counts replicas that are still starting as being as busy as the others"},
       {"local-checkpoint", "checkpoints are written to the disk of the machine that vanishes"}};
   lab.runs = 1000;
   lab.runs_least = 50;

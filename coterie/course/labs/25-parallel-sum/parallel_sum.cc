@@ -228,22 +228,22 @@ lab::Lab parallel_sum() {
       lab::duration("start", "how long a simulated process takes to start", "2ms", "10us", "1s")};
   lab.key = "processes";
   lab.stops = {"2", "3", "4", "5", "6", "7", "8"};
-  lab.questions = {
-      {"task(n) adds the square roots of 1 to n. The course gives task(n / 8) to each of 8 "
-       "processes. How much of task(n) do their results add up to?",
-       "%",
-       {},
-       "100 %"},
-      {"Now each process gets a range of its own, and every term is added once. The program runs "
-       "with 1, 2, ... 8 processes. How many different sums does it print?"},
-      {"The sum takes 100 ms in a plain loop, and a process starts in 2 ms. How many times as fast "
-       "are 8 processes on 4 cores?",
-       "times"}};
+  lab.questions = {{"task(n) adds the square roots of 1 to n. The course gives task(n / 8) to each "
+                    "of 8 processes. What share of task(n) do their results add up to?",
+                    "%",
+                    {},
+                    "100 %"},
+                   {"Now each process gets a range of its own, and every term is added once, as a "
+                    "floating-point number. The program runs with 1, 2, ... 8 processes. How many "
+                    "different sums does it print?"},
+                   {"The sum takes 100 ms in a plain loop, and the processes are started one after "
+                    "another, in 2 ms each. How many times as fast are 8 processes on 4 cores?",
+                    "times"}};
   lab.breaks = {
       {"same-range",
        "each process is told the size of its part, but not where it begins: the course's program"},
       {"no-remainder", "each part has n / p terms, rounded down, as in the course"},
-      {"arrival-order", "the parent adds the results as they come"},
+      {"arrival-order", "the parent adds the results in the order they arrive"},
       {"rounded-parts", "only the parent adds exactly; the workers have rounded already"},
       {"one-lock",
        "the workers are threads under one lock, as in an interpreter with a global lock"}};

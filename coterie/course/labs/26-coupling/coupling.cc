@@ -250,8 +250,7 @@ lab::Lab coupling() {
   lab.name = "coupling";
   lab.folder = "26-coupling";
   lab.question = "Workers share a counter, and one process dies. Who else stops?";
-  lab.summary =
-      "from shared memory over sockets to Raft: what an operation costs, what a crash does";
+  lab.summary = "shared memory, sockets and Raft: what an operation costs, what a crash does";
   lab.texts = "Module 01, 5";
   lab.rows = {"R6"};
   lab.parameters = {
@@ -262,28 +261,29 @@ lab::Lab coupling() {
                     "1us", "1ms"),
       lab::duration("round-trip", "the time to another machine and back", "100us", "10us", "10ms"),
       lab::duration("sync", "how long a replica's disk takes to sync", "500us", "10us", "10ms"),
-      lab::duration("timeout", "how long followers wait at least for a silent leader", "300ms",
+      lab::duration("timeout", "the minimum time that followers wait for a silent leader", "300ms",
                     "150ms", "5s"),
       lab::choice("story", "which crash the diagram shows", {"lock", "robust-lock", "leader"})};
   lab.key = "workers";
   lab.stops = {"2", "3", "4", "6", "8", "12", "16"};
   lab.scene = "story";
-  lab.questions = {
-      {"Four processes share a counter in memory. Each works for 4 µs, then holds its lock for 1 "
-       "µs. One is killed at a random moment. How often do all others stop for good?",
-       "%"},
-      {"Now they share nothing, and send messages to a server that keeps the counter. One of the "
-       "five processes is killed. How often do all stop?",
-       "%"},
-      {"Now three Raft replicas keep it. One of the seven processes is killed. How often do all "
-       "have to pause?",
-       "%"}};
+  lab.questions = {{"Four processes share a counter in memory. Each works for 4 µs, then holds the "
+                    "counter's lock for 1 µs. One is killed at a random moment. How likely is it "
+                    "that all the others stop for good?",
+                    "%"},
+                   {"Now they share nothing, and send messages to a server that keeps the counter. "
+                    "One of the five processes is killed. How likely is it that all workers stop?",
+                    "%"},
+                   {"Now three Raft replicas keep the counter. One of the seven processes is "
+                    "killed. How likely is it that all workers have to pause?",
+                    "%"}};
   lab.breaks = {
       {"remote-lock",
        "the program for shared memory is moved to sockets as it is: lock, read, write, unlock"},
       {"work-in-lock", "a worker does its own work while it holds the lock in memory"},
       {"plain-lock", "the lock that was meant to be robust has the default attributes"},
-      {"no-repair", "a replica has died earlier, and since all went on nobody has replaced it"}};
+      {"no-repair",
+       "a replica died earlier and was never replaced, since everything kept working"}};
   lab.real = true;
   lab.runs = 3000;
   lab.runs_least = 100;

@@ -236,7 +236,7 @@ lab::Outcome run(const lab::Setup& setup) {
   }
   outcome.finding = fmt::format(
       "With no message lost, the leaderless store shows {} of the answers before their questions; "
-      "the causal store, which also answers from one replica, {}.",
+      "the causal store, which also answers from one replica, shows {}.",
       percent(leaderless.missed), percent(causal.missed));
   outcome.answers = {
       answer_from(outcome.rows[0]),
@@ -259,29 +259,34 @@ lab::Lab consistency() {
   lab.texts = "Comprehensive Introduction, 4.2; Smith";
   lab.rows = {"R40", "R41", "R42", "R43"};
   lab.parameters = {
-      lab::duration("delay", "mean time of a message between replicas: from 0 to twice this",
-                    "20ms", "100us", "80ms"),
+      lab::duration(
+          "delay",
+          "the mean delay of a message between replicas; delays range from 0 to twice this", "20ms",
+          "100us", "80ms"),
       lab::duration("pause", "mean time between a client's requests", "5ms", "100us", "1s"),
-      lab::real("move", "the probability that a client takes a request to another replica", "0.3",
+      lab::real("move", "the probability that a client sends a request to another replica", "0.3",
                 0, 1),
-      lab::real("loss", "the probability that a message is lost; not in Raft or the conversations",
-                "0.03", 0, 0.2),
+      lab::real(
+          "loss",
+          "the probability that a message is lost; does not apply to Raft or to the conversations",
+          "0.03", 0, 0.2),
       lab::choice("store", "which store the diagram shows", {"leaderless", "causal", "raft"})};
   lab.key = "delay";
   lab.stops = {"100us", "1ms", "2ms", "5ms", "10ms", "20ms", "50ms"};
   lab.scene = "store";
-  lab.questions = {{"Ann, Ben and Cai each use a different replica. A write is sent to the other "
-                    "two at once, and takes 0 to 40 ms to each. Ben answers Ann's question as soon "
-                    "as he sees it. How often does Cai see the answer first?",
-                    "%"},
-                   {"Every write waits for two of three replicas, and every read asks two. Does "
-                    "the store behave like a single copy: is it linearizable?",
-                    "",
-                    {"always", "mostly, but not always", "hardly ever"}},
-                   {"Writes go through Raft. Each client stays with one node, which answers reads "
-                    "from its own memory. Which is the strongest model that always holds?",
-                    "",
-                    {"linearizable", "sequential", "causal", "eventual"}}};
+  lab.questions = {
+      {"Ann, Ben and Cai each use a different replica. A write is sent to the other two at once, "
+       "and takes 0 to 40 ms, at random, to reach each. Ann posts a question, and Ben answers it "
+       "as soon as he sees it. How often does Cai see the answer before the question?",
+       "%"},
+      {"Every write waits for two of three replicas, and every read asks two. Does "
+       "the store behave like a single copy: is it linearizable?",
+       "",
+       {"always", "mostly, but not always", "hardly ever"}},
+      {"Writes go through Raft. Each client stays with one node, which answers reads from its own "
+       "memory. Which is the strongest consistency model that always holds?",
+       "",
+       {"linearizable", "sequential", "causal", "eventual"}}};
   lab.breaks = {
       {"no-repair",
        "a write is sent once, and \"eventually\" is left to happen by itself, as in the course"},
@@ -289,7 +294,8 @@ lab::Lab consistency() {
       {"no-session", "clients of the causal store move to another replica without their session"},
       {"local-reads", "Raft's nodes answer reads from their own memory, and that is called strong"},
       {"any-node", "a load balancer sends local reads to any of Raft's nodes"},
-      {"one-machine", "it was tried with all replicas on one machine, where latency is zero"}};
+      {"one-machine",
+       "the store is tested with all replicas on one machine, where latency is zero"}};
   lab.runs = 60;
   lab.runs_least = 2;
   lab.runs_most = 3'000;

@@ -223,7 +223,7 @@ lab::Outcome run(const lab::Setup& setup) {
   add_sites(setup, outcome);
   outcome.finding = fmt::format(
       "Replacing one server at a time fails {:.0f} requests, and switching all traffic to new "
-      "servers {:.0f}; with a canary, which waits before it goes on, it is {:.0f}.",
+      "servers fails {:.0f}; trying the release on one canary server first fails {:.0f}.",
       rolling, blue_green, seen[Strategy::canary].failures.mean());
   return outcome;
 }
@@ -235,7 +235,7 @@ lab::Lab rollouts() {
   lab::Lab lab;
   lab.name = "rollouts";
   lab.folder = "29-rollouts";
-  lab.question = "The new version has a bug. How many requests meet it?";
+  lab.question = "The new version has a bug. How many requests hit it?";
   lab.summary = "rolling, blue-green, canary; versions that must work together; draining a site";
   lab.texts = "Smith; BEGINNER, fallacy 6; Module 01, 3.2";
   lab.rows = {"R31", "R78", "R142"};
@@ -263,12 +263,12 @@ lab::Lab rollouts() {
        "",
        {"rolling: one server after the other",
         "blue-green: all traffic to ten new servers at once"}},
-      {"Another release has no bug. It renames a field of the orders, and reads both "
-       "names. During its rolling update each new order is read by a random server. "
-       "How many of these reads fail?",
+      {"Another release has no bug. It renames a field of the orders: it writes the new name and "
+       "reads both, while the old version knows only the old name. During its rolling update each "
+       "new order is read by a random server. What share of these reads fails?",
        "%"},
-      {"Three data centres run at 75 % of their capacity. One is drained for "
-       "maintenance. How many of all sessions are refused?",
+      {"Three data centres run at 75 % of their capacity. One is drained for maintenance: all its "
+       "sessions move to the other two. What share of all sessions is refused?",
        "%"}};
   lab.breaks = {
       {"one-administrator",
@@ -277,8 +277,8 @@ lab::Lab rollouts() {
       {"one-step", "a server writes the new format as soon as it is upgraded"},
       {"fleet-average", "the canary passes if under 5 % of the requests to all servers fail"},
       {"stop-blue", "the old servers are stopped right after the switch, to save money"},
-      {"no-drain", "a server is stopped while it has requests"},
-      {"blind-drain", "a site is drained without a look at the load of the others"}};
+      {"no-drain", "a server is stopped while it has open requests"},
+      {"blind-drain", "a site is drained without checking the load of the others"}};
   lab.runs = 240;
   lab.runs_least = 8;
   lab.runs_most = 5'000;

@@ -211,9 +211,10 @@ picture::Run tell(const Move& move, uint64_t seed) {
   story.name(new_address, "B");
   Experiment experiment(move, seed, &story);
   const size_t failed = experiment.run().failed.size();
-  constexpr const char* changes[] = {
-      "The service crashes at A and starts at B", "The service moves to B, and another one gets A",
-      "The service starts at B, withdraws A, and then stops there", "The registry dies"};
+  constexpr const char* changes[] = {"The service crashes at A and starts at B",
+                                     "The service moves to B, and another service gets A",
+                                     "The service starts at B, withdraws A, and then stops there",
+                                     "The registry dies"};
   story.run().title = fmt::format("{}: {} {}", changes[static_cast<size_t>(move.change)], failed,
                                   failed == 1 ? "call fails" : "calls fail");
   return story.finish(experiment.now());

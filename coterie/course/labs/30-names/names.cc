@@ -117,7 +117,7 @@ void add_moves(const lab::Setup& setup, lab::Outcome& outcome) {
         failing_curve("asks again after a failure", asking, Curve::Shape::steps)},
        {{ttl, "time to live"}}});
   outcome.finding = fmt::format(
-      "With a time to live of {} and a lease of {}, the old address is still called after {}. A "
+      "With a time to live of {} and a lease of {}, clients still call the old address after {}. A "
       "client loses {:.0f} calls on average; one that reports a failure to its resolver loses {}.",
       lab::spoken(move.time_to_live.seconds(), "s"), lab::spoken(move.lease.seconds(), "s"), last,
       cached.failed.mean(), most(asking));
@@ -198,7 +198,7 @@ lab::Lab names() {
   lab::Lab lab;
   lab.name = "names";
   lab.folder = "30-names";
-  lab.question = "The service has moved. How long is its old address called?";
+  lab.question = "The service has moved. How long do clients call its old address?";
   lab.summary = "names, addresses and identifiers: a registry, leases, caches, collisions";
   lab.texts = "BEGINNER, fallacy 5; Module 01, 4; Comprehensive Introduction, 2";
   lab.rows = {"R76", "R119"};
@@ -213,18 +213,17 @@ lab::Lab names() {
   lab.key = "ttl";
   lab.stops = {"0s", "2s", "5s", "10s", "20s", "30s", "1m", "2m"};
   lab.scene = "scene";
-  lab.questions = {
-      {"A service crashes, and is back at once at another address. The registry drops an instance "
-       "that is silent for 30 s; clients keep its answers for 30 s. How long after the crash does "
-       "the last call fail?",
-       "s"},
-      {"Now the clients ask the registry before every call. How many calls fail just after the "
-       "crash?",
-       "",
-       {"none", "half of them", "all"}},
-      {"Each instance draws one of a million identifiers (20 bits) at random. How many are drawn, "
-       "on average, until one repeats?",
-       "identifiers"}};
+  lab.questions = {{"A service crashes, and is back at once at another address. The registry drops "
+                    "an instance that is silent for 30 s; clients keep the registry's answers for "
+                    "30 s. How long after the crash does the last call fail?",
+                    "s"},
+                   {"Now the clients ask the registry before every call, and pick one of its "
+                    "addresses at random. How many calls fail just after the crash?",
+                    "",
+                    {"none", "half of them", "all"}},
+                   {"Each instance picks an identifier at random from a million possible ones (20 "
+                    "bits). How many identifiers are picked, on average, until one repeats?",
+                    "identifiers"}};
   lab.breaks = {
       {"fixed-address",
        "the client looks the name up once, at its start: \"topology does not change\""},

@@ -220,7 +220,7 @@ lab::Lab untrusted_network() {
                 "%"),
       lab::real("noise", "the share of payments in which a bit flips by accident", "5", 0, 20, "%"),
       lab::duration("lifetime", "how long a signed token is valid", "20m", "1m", "24h"),
-      lab::real("flood", "requests a second from the flooding client; the server can do 100",
+      lab::real("flood", "requests a second from the flooding client; the server can answer 100",
                 "1000", 200, 5000),
       lab::choice("scene", "the protection in the diagram",
                   {"encrypted", "plain", "authenticated", "numbered"})};
@@ -229,24 +229,25 @@ lab::Lab untrusted_network() {
   lab.scene = "scene";
   lab.questions = {
       {"Payments get a checksum, and are then encrypted with a stream cipher. Eve, who has no key, "
-       "tries to raise the amount in 20 % of them. For how many of all payments does the bank pay "
-       "the raised amount?",
+       "tries to raise the amount in 20 % of them. For what share of all payments does the bank "
+       "pay the raised amount?",
        "%"},
       {"Each payment also gets an authentication code, which only Ann and the bank can make. What "
        "can Eve still do?",
        "",
        {"nothing", "have a payment made twice", "change the amount"}},
-      {"A signed token is good for 20 minutes, and is renewed every 10. A user is locked out. For "
-       "how long, on average, is she still served?",
+      {"A signed token is good for 20 minutes, and is renewed every 10. A user's access is "
+       "revoked, so her token is not renewed again. For how long, on average, is she still served?",
        "min"}};
-  lab.breaks = {{"trusted-network", "a checksum is all there is, since \"the network is secure\""},
-                {"no-mac", "the authentication code is left out, since the messages are encrypted"},
-                {"no-window", "every sequence number below the newest is refused"},
-                {"friendly-link", "it was tried on a link where nobody alters or repeats anything"},
-                {"any-name", "a valid certificate is accepted, whatever name is in it"},
-                {"no-expiry", "the shop checks a token's signature, but not its time"},
-                {"remember-yes", "the shop asks the centre once, and keeps the answer"},
-                {"unproven-names", "the rate is counted for the name that a client gives itself"}};
+  lab.breaks = {
+      {"trusted-network", "a checksum is the only protection, since \"the network is secure\""},
+      {"no-mac", "the authentication code is left out, since the messages are encrypted"},
+      {"no-window", "every sequence number below the newest is refused"},
+      {"friendly-link", "the protocol is tested on a link where nobody alters or repeats anything"},
+      {"any-name", "a valid certificate is accepted, whatever name is in it"},
+      {"no-expiry", "the shop checks a token's signature, but not its expiry time"},
+      {"remember-yes", "the shop asks the centre once, and keeps the answer"},
+      {"unproven-names", "the rate limit is applied to the name that a client gives itself"}};
   lab.runs = 10'000;
   lab.runs_least = 400;
   lab.runs_most = 200'000;

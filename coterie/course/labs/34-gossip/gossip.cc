@@ -137,7 +137,7 @@ void add_spreading(const lab::Setup& setup, lab::Outcome& outcome) {
                   nodes, outcome.rows[0].measured, missed);
   outcome.finding = fmt::format(
       "A rumour reaches all {} nodes in {:.1f} rounds by push and in {:.1f} by push-pull; if nodes "
-      "stop when those they call know it already, {} never hear it.",
+      "stop when they call one that already knows, {} never hear it.",
       nodes, outcome.rows[0].measured, outcome.rows[2].measured, missed);
   outcome.plots.push_back(std::move(plot));
   outcome.tables.push_back(std::move(table));
@@ -234,39 +234,40 @@ lab::Lab gossip() {
   lab::Lab lab;
   lab.name = "gossip";
   lab.folder = "34-gossip";
-  lab.question = "Each tells one other, at random. When do all know?";
+  lab.question = "Each node tells one other, at random. When do all of them know?";
   lab.summary = "epidemic broadcast, rumours that die, and repair by Merkle trees and deltas";
   lab.texts = "Day 001; BEGINNER, fallacy 3";
   lab.rows = {"R22", "R40", "R71"};
   lab.parameters = {
       lab::whole("nodes", "how many nodes the rumour must reach", 100, 5, 500),
-      lab::whole("k", "a node that tells the rumour in vain stops with probability 1/k", 1, 1, 4),
+      lab::whole("k", "a node that calls one that already knows stops with probability 1/k", 1, 1,
+                 4),
       lab::real("loss", "the probability that a message is lost", "0", 0, 0.4),
       lab::whole("keys", "how many keys the two replicas compare", 2'000, 100, 200'000),
       lab::whole("value", "the size of the value of each key", 100, 1, 100'000, "bytes"),
       lab::whole("branches", "how many children a node of the Merkle tree has", 16, 2, 64),
-      lab::choice("style", "the gossip that is drawn, among seven nodes",
+      lab::choice("style", "the style of gossip that the diagram shows, among seven nodes",
                   {"stopping", "push", "pull", "push-pull"})};
   lab.key = "nodes";
   lab.stops = {"5", "10", "25", "50", "100", "200", "400"};
   lab.scene = "style";
   lab.questions = {
-      {"One of 100 nodes has news. In each round, every node that knows it tells one other, drawn "
-       "at random. After how many rounds do all know?",
+      {"One of 100 nodes has news. In each round, every node that knows it tells one other node, "
+       "chosen at random. After how many rounds do all nodes know?",
        "rounds"},
-      {"To save messages, a node stops as soon as it calls one that knows already. How many never "
-       "hear the news?",
+      {"To save messages, a node stops as soon as it calls a node that already knows. What share "
+       "of the nodes never hears the news?",
        "%"},
       {"Two replicas have 2,000 keys with values of 100 bytes. One value differs, and neither "
-       "knows which. What must they send to repair it, as a share of the whole table?",
+       "knows which. How much must they send to repair it, as a share of the whole table?",
        "%"}};
   lab.breaks = {
-      {"no-repair",
-       "what was broadcast is taken to have arrived, as in the course: no anti-entropy"},
+      {"no-repair", "a broadcast is assumed to have arrived, as in the course: no anti-entropy"},
       {"neighbours", "each node calls only the tenth of the nodes that are nearest to it"},
       {"keys-only", "the Merkle tree covers the keys, and not their values"},
-      {"send-once", "\"send only deltas\" is taken at its word: each is sent once, and forgotten"},
-      {"whole-state", "bandwidth is taken to be infinite: every message carries the whole set"}};
+      {"send-once",
+       "\"send only deltas\" is taken literally: each delta is sent once, and forgotten"},
+      {"whole-state", "bandwidth is assumed to be infinite: every message carries the whole set"}};
   lab.runs = 100;
   lab.runs_least = 3;
   lab.runs_most = 5'000;
