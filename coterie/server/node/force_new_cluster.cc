@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "coterie/base/codec.h"
 #include "coterie/server/node/skip_entry.h"
 #include "coterie/server/node/snapshots.h"
@@ -88,6 +90,14 @@ Result<DirectoryReport> ForceNewCluster::look() {
 }
 
 Result<std::map<std::string, uint64_t>> ForceNewCluster::skip(Index index) {
+  // The log may still hold such an entry, but no start applies it again.
+  if (recovery_.snapshot && index <= recovery_.snapshot->index) {
+    return fail(
+        Fault::invalid,
+        fmt::format("entry {} cannot be skipped: this node has applied it, and its snapshot "
+                    "reaches up to entry {}. Check the number in the node's log message",
+                    index, recovery_.snapshot->index));
+  }
   COTERIE_TRY(skipped, skip_entry(recovery_.entries, index));
   rewritten_ = std::move(skipped.entries);
   return std::move(skipped.requests);

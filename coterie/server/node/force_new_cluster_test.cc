@@ -8,6 +8,7 @@
 #include "coterie/server/node/node_test_util.h"
 #include "coterie/server/node/snapshots.h"
 #include "coterie/server/node/wire.h"
+#include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::node::testing {
 namespace {
@@ -19,6 +20,13 @@ Entry stamp_entry(uint64_t index, uint64_t term) {
   header.index = Index(index);
   header.stamp_ms = static_cast<int64_t>(1'000 + index);
   return make_entry(header, "");
+}
+
+Entry request_entry(uint64_t index, uint64_t term) {
+  Entry header = stamp_entry(index, term);
+  header.kind = EntryKind::commands;
+  return make_entry(header,
+                    state::block_of({SessionId(1), index, 0}, {state::encoded({"SET", "a", "1"})}));
 }
 
 class Surviving : public ::testing::Test {
@@ -33,7 +41,7 @@ class Surviving : public ::testing::Test {
                        [](const Result<void>& done) { ASSERT_TRUE(done); });
     disk.run_completions();
     std::vector<Entry> entries;
-    for (uint64_t index = 1; index <= 7; ++index) entries.push_back(stamp_entry(index, 2));
+    for (uint64_t index = 1; index <= 7; ++index) entries.push_back(request_entry(index, 2));
     log.write(1, HardState{Term(2), own, false}, entries);
     log.flush(world.now());
     disk.run_completions();
@@ -132,6 +140,14 @@ TEST_F(Surviving, GoesOnAloneWithAllThatItSaid) {
     EXPECT_FALSE(after->lost_term || after->damaged);
     survivor.reset();
   }
+}
+
+TEST_F(Surviving, SkipsOnlyEntriesThatAreNotInItsSnapshot) {
+  ASSERT_TRUE(look());
+  const auto in_snapshot = survivor->skip(Index(5));
+  ASSERT_FALSE(in_snapshot);
+  EXPECT_THAT(in_snapshot.error().message, ::testing::HasSubstr("snapshot reaches up to entry 5"));
+  EXPECT_TRUE(survivor->skip(Index(6)));
 }
 
 TEST_F(Surviving, WithAClockThatWasNeverSetItChangesNothing) {
