@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/net/signal_events.h"
 
 namespace coterie::world {
 
@@ -20,11 +21,16 @@ DiskHelper::~DiskHelper() {
   if (thread_.joinable()) thread_.join();
 }
 
+Result<void> DiskHelper::start() {
+  COTERIE_TRY(thread, start_thread_without_signals([this] { run(); }));
+  thread_ = std::move(thread);
+  return {};
+}
+
 void DiskHelper::submit(std::unique_ptr<DiskTask> task) {
   {
     const std::lock_guard guard(mutex_);
     queue_.push_back(std::move(task));
-    if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
   }
   wake_.notify_one();
 }

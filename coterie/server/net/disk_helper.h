@@ -19,13 +19,15 @@ namespace coterie::world {
 class DiskHelper {
  public:
   // `on_done` is called by the helper's thread when take_done() has something to give after having
-  // had nothing. `store` outlives the helper. The thread starts with the first task.
+  // had nothing. `store` outlives the helper.
   DiskHelper(FileStore& store, std::function<void()> on_done);
   // Waits for the system call that is under way; what was not begun is dropped.
   ~DiskHelper();
   DiskHelper(const DiskHelper&) = delete;
   DiskHelper& operator=(const DiskHelper&) = delete;
 
+  // Once, before the first task. Fault::io: the system refuses a thread.
+  Result<void> start();
   void submit(std::unique_ptr<DiskTask> task);
   // In the order of completion; tasks on one file in the order of submission.
   DiskTasks take_done();

@@ -9,6 +9,7 @@
 #include <climits>
 #include <cstring>
 #include <filesystem>
+#include <utility>
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -557,12 +558,16 @@ Result<void> FileStore::remove(const DiskTask& task, const Breathe& breathe) {
     free_blocks(*kept_open, breathe);
     return {};
   }
-  std::jthread closer([this, last = std::move(kept_open)](const std::stop_token& stop) mutable {
-    free_blocks(*last, [&] { return !stop.stop_requested(); });
-    last = nullptr;
-  });
-  const std::lock_guard guard(mutex_);
-  closer_.swap(closer);  // the one before is stopped and joined without the lock
+  const auto last = std::make_shared<OpenFilePtr>(std::move(kept_open));
+  try {
+    std::jthread closer([this, last](const std::stop_token& stop) {
+      free_blocks(*std::exchange(*last, nullptr), [&] { return !stop.stop_requested(); });
+    });
+    const std::lock_guard guard(mutex_);
+    closer_.swap(closer);  // the one before is stopped and joined without the lock
+  } catch (const std::system_error&) {
+    free_blocks(**last, breathe);  // the system refuses a thread, as when memory is short
+  }
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include "coterie/server/net/faulty_calls_for_test.h"
 #include "coterie/server/net/file_system.h"
 #include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/net/no_threads_for_test.h"
 #include "coterie/server/net/socket.h"
 
 namespace coterie::world {
@@ -84,6 +85,14 @@ TEST_F(FileStoreTest, LargeFilesThatWereRemovedAreClosed) {
     EXPECT_TRUE(store_->list()->empty());
     EXPECT_LE(descriptors(), before + 1);
   }
+}
+
+TEST_F(FileStoreTest, ALargeFileIsRemovedEvenIfNoThreadCanBeStarted) {
+  ASSERT_TRUE(create("large", 0));
+  ASSERT_TRUE(write("large", 64u << 20, {"end"}));
+  const NoThreads no_threads;
+  EXPECT_TRUE(simple(DiskTask::Kind::remove, "large"));
+  EXPECT_TRUE(store_->list()->empty());
 }
 
 class RemovedFile : public FileStoreTest {

@@ -27,6 +27,8 @@ class NetDisk final : public Disk {
 
   // `store` outlives the disk.
   NetDisk(FileStore& store, DiskLimits limits, Surroundings surroundings);
+  // Starts the helper thread. Once, before work().
+  Result<void> start() { return helper_.start(); }
 
   // For the loop.
   void work();     // carries out or hands over what was submitted

@@ -123,6 +123,7 @@ Result<std::unique_ptr<NetWorld>> NetWorld::open(NetOptions options, FileCalls* 
   const std::string warning = store->durability_warning();
   auto impl = std::make_unique<Impl>(std::move(options), std::move(sink), std::move(own_calls),
                                      std::move(store));
+  COTERIE_CHECK(impl->disk.start());
   COTERIE_CHECK(impl->peers.listen());
   std::unique_ptr<NetWorld> world(new NetWorld(std::move(impl)));
   if (!warning.empty()) world->log(LogLevel::warning, warning);

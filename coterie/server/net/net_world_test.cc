@@ -8,6 +8,7 @@
 
 #include "coterie/server/net/faulty_calls_for_test.h"
 #include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/net/no_threads_for_test.h"
 
 namespace coterie::world {
 namespace {
@@ -54,6 +55,13 @@ TEST_F(NetWorldTest, ATurnHasItsOrder) {
   EXPECT_EQ(*(durable - 1), "after 1")
       << "the sync comes last in its turn, and completes first in the next";
   EXPECT_EQ(*(durable + 1), "before 1");
+}
+
+TEST_F(NetWorldTest, WithoutMemoryForTheDiskThreadItSaysSoAndDoesNotOpen) {
+  const NoThreads no_threads;
+  const auto other = NetWorld::open(options_for_test(scratch_, 2));
+  ASSERT_FALSE(other);
+  EXPECT_THAT(other.error().message, HasSubstr("out of memory"));
 }
 
 TEST_F(NetWorldTest, RepliesLeaveBeforeTheDiskWorks) {

@@ -46,7 +46,8 @@ Result<std::thread> start_thread_without_signals(std::function<void()> run) {
   try {
     thread = std::thread(std::move(run));
   } catch (const std::system_error& error) {
-    thread = fail(Fault::io, std::string("cannot start a thread: ") + error.what());
+    thread = fail(Fault::io, std::string("cannot start a thread (") + error.what() +
+                                 "): the process is out of memory or at its limit on threads");
   }
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   return thread;
