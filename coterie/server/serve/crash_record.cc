@@ -48,6 +48,7 @@ void CrashRecord::on_fatal_signal(int signal) {
 
 std::optional<CrashRecord::Death> CrashRecord::open(const std::string& data_directory) {
   const std::string path = data_directory + "/applying";
+  if (file_ >= 0) ::close(file_);
   file_ = system_call([&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); });
   if (file_ < 0) return {};
   Page before, now;

@@ -28,7 +28,8 @@ class CrashRecord {
   // For the replica to write; its address never changes.
   node::Applying* applying() { return &page_->applying; }
   // Begins to record, and returns where the process before died, if that was within an entry. It
-  // is only an aid: where the file cannot be made, nothing is recorded.
+  // is only an aid: where the file cannot be made, nothing is recorded. It is called again when
+  // the process starts its node anew.
   std::optional<Death> open(const std::string& data_directory);
   // From now on applying touches no file. REQUIRES: nothing is being applied
   void record_only_fatal_signals();

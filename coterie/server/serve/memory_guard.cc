@@ -59,6 +59,7 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory) 
   world.log(world::LogLevel::info,
             fmt::format("may use {} MiB of memory (set by {}), and can hold {} MiB of data",
                         limit_.bytes >> 20, limit_.source, plan_.ceiling >> 20));
+  looks_while_ready_ = 0;
   if (const auto death = crash_record_.open(data_directory))
     world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
 }

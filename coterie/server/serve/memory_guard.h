@@ -26,7 +26,7 @@ class MemoryGuard {
   Result<void> reserve() const;
   void fit(node::ReplicaOptions& options);  // this outlives the replica
   void fit(Settings& settings) const;
-  // When the node has accepted its data directory, before its first turn.
+  // When the node has accepted its data directory, before its first turn. At every start.
   void start(world::World& world, const std::string& data_directory);
   // Between turns.
   void watch(world::World& world, const node::Node& node, Instant now);

@@ -1,0 +1,62 @@
+// The record of the entry that is being applied, in a process that starts its node more than once.
+#include "coterie/server/serve/memory_guard.h"
+
+#include <filesystem>
+#include <iterator>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/node/node_test_util.h"
+
+namespace coterie::server {
+namespace {
+
+class GuardedNode : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    guard_.fit(options_);
+    ASSERT_TRUE(cluster_.run_until(
+        [&] { return cluster_.whole() && cluster_.at(1)->node()->not_ready_reason().empty(); }));
+  }
+  void start() { guard_.start(cluster_.simulation.node(NodeId(1)), scratch_.path()); }
+  void serve_for(Duration time) {
+    for (const Instant end = now_ + time; now_ < end; now_ = now_ + milliseconds(10))
+      guard_.watch(cluster_.simulation.node(NodeId(1)), *cluster_.at(1)->node(), now_);
+  }
+  bool applying_touches_the_file() {
+    const std::string before = world::text_of_file(scratch_.path("applying"));
+    options_.applying->index = 7;
+    const bool touched = world::text_of_file(scratch_.path("applying")) != before;
+    options_.applying->index = 0;
+    return touched;
+  }
+
+  world::ScratchDir scratch_;
+  node::testing::NodeCluster cluster_{1};
+  MemoryGuard guard_{1u << 30};
+  node::ReplicaOptions options_;
+  Instant now_{0};
+};
+
+TEST_F(GuardedNode, FollowsEachEntryOnlyForAWhileAfterEveryStart) {
+  for (int run = 1; run <= 2; ++run) {
+    start();
+    EXPECT_TRUE(applying_touches_the_file()) << run;
+    serve_for(seconds(10));
+    EXPECT_FALSE(applying_touches_the_file()) << run;
+  }
+}
+
+TEST_F(GuardedNode, LeavesNoFileOpenFromAnEarlierStart) {
+  const auto descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  start();
+  const auto before = descriptors();
+  start();
+  EXPECT_EQ(descriptors(), before);
+}
+
+}  // namespace
+}  // namespace coterie::server
