@@ -15,6 +15,7 @@
 #include "coterie/base/coverage_count.h"
 #include "coterie/server/node/node.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace coterie::node::testing {
@@ -58,6 +59,7 @@ class TestNode final : public world::Process, public ClientSink {
 class NodeCluster {
  public:
   explicit NodeCluster(uint64_t nodes, uint64_t seed = 1) : simulation(seeded(seed)) {
+    state::reclaim_all();  // what earlier tests have left to be freed would cause extra turns
     options.log.segment_bytes = 64u << 10;
     options.replica.snapshot_log_bytes = 32u << 10;
     options.replica.keep_log_bytes = 4u << 10;
