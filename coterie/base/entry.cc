@@ -6,23 +6,25 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
+#include "coterie/base/entry_layout.h"
 
 namespace coterie {
 
 Result<Entry> Entry::from_bytes(const Payload& bytes) {
+  using namespace entry_layout;
   if (bytes.size() < entry_header_bytes)
     return fail(Fault::corrupt, "entry shorter than its header");
   const char* at = bytes.data();
-  const auto size_bytes = load_le<uint32_t>(at);
+  const auto size_bytes = load_le<uint32_t>(at + size_at);
   if (size_bytes < entry_header_bytes || size_bytes > bytes.size() ||
       size_bytes > entry_bytes_max) {
     return fail(Fault::corrupt, "entry with an impossible size");
   }
-  if (crc32c({at + 8, size_bytes - 8}) != load_le<uint32_t>(at + 4)) {
+  if (crc32c({at + checked_from, size_bytes - checked_from}) != load_le<uint32_t>(at + crc_at)) {
     return fail(Fault::corrupt, "entry fails its CRC");
   }
-  const auto kind = load_le<uint16_t>(at + 12);
-  const auto feature_level = load_le<uint16_t>(at + 14);
+  const auto kind = load_le<uint16_t>(at + kind_at);
+  const auto feature_level = load_le<uint16_t>(at + feature_level_at);
   if (kind > static_cast<uint16_t>(EntryKind::level_raised) ||
       feature_level > feature_level_known) {
     return fail(Fault::invalid, "entry of a newer version (kind " + std::to_string(kind) +
@@ -30,12 +32,12 @@ Result<Entry> Entry::from_bytes(const Payload& bytes) {
                                     "): install that version here too");
   }
   Entry entry;
-  entry.group = GroupId(load_le<uint32_t>(at + 8));
+  entry.group = GroupId(load_le<uint32_t>(at + group_at));
   entry.kind = static_cast<EntryKind>(kind);
   entry.feature_level = feature_level;
-  entry.term = Term(load_le<uint64_t>(at + 16));
-  entry.index = Index(load_le<uint64_t>(at + 24));
-  entry.stamp_ms = load_le<int64_t>(at + 32);
+  entry.term = Term(load_le<uint64_t>(at + term_at));
+  entry.index = Index(load_le<uint64_t>(at + index_at));
+  entry.stamp_ms = load_le<int64_t>(at + stamp_at);
   entry.bytes = bytes.slice(0, size_bytes);
   return entry;
 }
@@ -46,18 +48,19 @@ void reserve_entry_header(PayloadBuilder& out) {
 }
 
 Entry seal_entry(const Entry& header, PayloadBuilder& out) {
+  using namespace entry_layout;
   COTERIE_ASSERT(out.size() >= entry_header_bytes && out.size() <= entry_bytes_max);
   char bytes[entry_header_bytes];
-  store_le(bytes, static_cast<uint32_t>(out.size()));
-  store_le(bytes + 8, static_cast<uint32_t>(header.group.value));
-  store_le(bytes + 12, static_cast<uint16_t>(header.kind));
-  store_le(bytes + 14, header.feature_level);
-  store_le(bytes + 16, header.term.value);
-  store_le(bytes + 24, header.index.value);
-  store_le(bytes + 32, header.stamp_ms);
-  out.overwrite(8, {bytes + 8, entry_header_bytes - 8});
-  store_le(bytes + 4, crc32c(out.view().substr(8)));
-  out.overwrite(0, {bytes, 8});
+  store_le(bytes + size_at, static_cast<uint32_t>(out.size()));
+  store_le(bytes + group_at, static_cast<uint32_t>(header.group.value));
+  store_le(bytes + kind_at, static_cast<uint16_t>(header.kind));
+  store_le(bytes + feature_level_at, header.feature_level);
+  store_le(bytes + term_at, header.term.value);
+  store_le(bytes + index_at, header.index.value);
+  store_le(bytes + stamp_at, header.stamp_ms);
+  out.overwrite(checked_from, {bytes + checked_from, entry_header_bytes - checked_from});
+  store_le(bytes + crc_at, crc32c(out.view().substr(checked_from)));
+  out.overwrite(0, {bytes, checked_from});
   Entry entry = header;
   entry.bytes = out.take();
   return entry;

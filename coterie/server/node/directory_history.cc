@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/entry_layout.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::node {
@@ -18,14 +19,13 @@ namespace {
 
 constexpr Duration progress_interval = milliseconds(100);
 constexpr Duration retry_interval = seconds(1);
-constexpr size_t entry_crc_at = 4, entry_term_at = 16;  // base/entry.h
 constexpr std::string_view what_to_do =
     "A node has lost data, perhaps because a backup was put into its directory. The entries are "
     "kept here: stop all nodes, and use `coterie recover` on the log to go on with";
 
 uint32_t checksum_at(const raft::Raft& raft, Index index) {
   const Entry* entry = raft.entry_at(index);
-  return entry == nullptr ? 0 : load_le<uint32_t>(entry->bytes.data() + entry_crc_at);
+  return entry == nullptr ? 0 : load_le<uint32_t>(entry->bytes.data() + entry_layout::crc_at);
 }
 
 // Whether a log with an entry of `term` at `index` cannot hold the committed entry `known`.
@@ -164,7 +164,8 @@ std::optional<std::string> DirectoryHistory::conflict(const raft::Message& messa
     const Payload& entry = append->entries[i];
     index = index.next();
     if (entry.size() < entry_header_bytes) break;
-    lacks |= excludes(index, Term(load_le<uint64_t>(entry.data() + entry_term_at)), known, raft);
+    lacks |=
+        excludes(index, Term(load_le<uint64_t>(entry.data() + entry_layout::term_at)), known, raft);
   }
   if (!lacks) return std::nullopt;
   return fmt::format(

@@ -2,10 +2,10 @@
 #include "coterie/server/node/memory_ceiling.h"
 
 #include <algorithm>
-#include <string>
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/format/leader_block.h"
 
 namespace coterie::node {
 
@@ -42,12 +42,7 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Membership& membership,
 
 void CeilingProposer::propose(uint64_t ceiling, Index index, PayloadBuilder& body) {
   proposed_at_ = index;
-  const std::string text = std::to_string(ceiling);
-  const std::string_view argument = text;
-  PayloadBuilder command;
-  state::encode_command(command, state::number::memory_ceiling, 0, {&argument, 1});
-  state::encode_block_header(body, {SessionId(0), 0, 0, 1}, command.size());
-  body.append(command.view());
+  state::encode_leader_block(body, state::number::memory_ceiling, ceiling);
 }
 
 }  // namespace coterie::node

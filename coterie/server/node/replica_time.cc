@@ -1,13 +1,12 @@
 // See replica.h. What a replica derives from log time: entries for deadlines that fall due, the
 // present for reads, and the floor of revisions after a cold start.
 #include <optional>
-#include <string>
-#include <string_view>
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica.h"
 #include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/format/leader_block.h"
 
 namespace coterie::node {
 
@@ -40,15 +39,9 @@ void Replica::propose_housekeeping() {
   for (SessionId silent : state_.silent_sessions(now_ms)) {
     if (silence_is_excused(silent, now.monotonic)) continue;
     COTERIE_COVERAGE_MARK("replica: a silent session closed");
-    const std::string text = std::to_string(silent.value);
-    const std::string_view argument = text;
-    PayloadBuilder command;
-    const size_t size_bytes =
-        state::encode_command(command, state::number::close_session, 0, {&argument, 1});
     PayloadBuilder body;
     reserve_entry_header(body);
-    state::encode_block_header(body, {SessionId(0), 0, 0, 1}, size_bytes);
-    body.append(command.view());
+    state::encode_leader_block(body, state::number::close_session, silent.value);
     propose(EntryKind::commands, body);
   }
 }

@@ -2,9 +2,9 @@
 #include "coterie/server/state/data/revision_skip.h"
 
 #include <algorithm>
-#include <string>
 #include <string_view>
 
+#include "coterie/server/state/format/leader_block.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
@@ -24,19 +24,16 @@ std::optional<Revision> revision_floor_at(int64_t time_ms) {
 }
 
 void encode_revision_skip(Revision floor, PayloadBuilder& body) {
-  const std::string text = std::to_string(floor.value);
-  const std::string_view argument = text;
-  PayloadBuilder command;
-  const size_t size_bytes = encode_command(command, skip_revisions_number, 0, {&argument, 1});
-  encode_block_header(body, {SessionId(0), 0, 0, 1}, size_bytes);
-  body.append(command.view());
+  encode_leader_block(body, skip_revisions_number, floor.value);
 }
 
 bool is_revision_skip(const Entry& entry) {
   if (entry.kind != EntryKind::commands || entry.bytes.size() > entry_bytes_of_a_skip_max)
     return false;
-  const auto block = BlockView::check(entry.bytes.view().substr(entry_header_bytes));
-  if (!block || block->header().session) return false;
+  const std::string_view body = entry.bytes.view().substr(entry_header_bytes);
+  if (!begins_with_leader_block(body)) return false;
+  const auto block = BlockView::check(body);
+  if (!block) return false;
   const auto command = CommandView::check(block->bytes().substr(block_header_bytes));
   return command && command->command() == skip_revisions_number;
 }
