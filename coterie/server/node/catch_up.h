@@ -37,6 +37,8 @@ class CatchUp {
 
   // In each turn, before entries are proposed and before any are released.
   void observe(const Own& own, Instant now);
+  // False: observe() may be left out, since this node has no followers and waits for none.
+  bool has_work() const { return first_needed_ != Index(UINT64_MAX) || !raft_.progress().empty(); }
   // This node has been busy for so long, and could not help anybody forward.
   void excuse(Duration time);
 

@@ -190,22 +190,34 @@ std::optional<std::string> DirectoryHistory::conflict(const Hello& hello,
 }
 
 Index DirectoryHistory::known_commit(const raft::Raft& raft) const {
-  const bool holds = raft.term_at(record_.own.index) == record_.own.term;
-  return holds ? std::max(raft.commit(), record_.own.index) : raft.commit();
+  const Index commit = raft.commit();
+  const DirectoryMark& own = record_.own;
+  return own.index > commit && raft.term_at(own.index) == own.term ? own.index : commit;
 }
 
-void DirectoryHistory::end_turn(const raft::Raft& raft) {
-  const Index held = std::min(raft.commit(), raft.durable_index());
-  if ((held > record_.own.index && raft.term_at(held)) || lacks_entry(raft, record_.own)) {
-    record_.own.index = held;
-    record_.own.term = raft.term_at(held);
-    record_.own.checksum = checksum_at(raft, held);
+void DirectoryHistory::take_mark(const raft::Raft& raft) {
+  held_ = std::min(raft.commit(), raft.durable_index());
+  if ((held_ > record_.own.index && raft.term_at(held_)) || lacks_entry(raft, record_.own)) {
+    record_.own.index = held_;
+    record_.own.term = raft.term_at(held_);
+    record_.own.checksum = checksum_at(raft, held_);
     record_.known_in = raft.term();
     record_.leader = raft.leader();
+    marked_in_ = record_.leader && held_ ? record_.known_in : Term();
     changed_ = true;
   }
-  const Instant due = next_deadline();
-  if (due != Instant::never() && due <= world_.now().monotonic) write();
+}
+
+// Under one leader the mark only moves forward, so it need not be taken until it is written or sent.
+void DirectoryHistory::end_turn(const raft::Raft& raft, Instant now) {
+  if (!marked_in_ || marked_in_ != raft.term()) {
+    take_mark(raft);
+  } else if (!changed_) {
+    changed_ = std::min(raft.commit(), raft.durable_index()) > held_;
+  }
+  if (now < next_deadline()) return;
+  take_mark(raft);
+  write();
 }
 
 Instant DirectoryHistory::next_deadline() const {

@@ -34,6 +34,8 @@ class DirectoryHistory {
   bool found_earlier(ClusterId cluster, ReplicaId replica) const;
   void begin_run(ClusterId cluster, ReplicaId replica);
 
+  // Brings this replica's own mark up to date, as before a Hello.
+  void take_mark(const raft::Raft& raft);
   // Fills in the marks of a Hello to that peer.
   void introduce(NodeId peer, Hello& hello) const;
   // Takes a Hello of the same cluster. From the moment it returns, went_back() may be true.
@@ -52,7 +54,7 @@ class DirectoryHistory {
   std::optional<std::string> conflict(const Hello& hello, const raft::Raft& raft) const;
 
   // Notes how far the replica is, and writes the file when that is due.
-  void end_turn(const raft::Raft& raft);
+  void end_turn(const raft::Raft& raft, Instant now);
   Instant next_deadline() const;
   // For a clean stop: what is known now is synced, and then saved() is true.
   void save_now() { sync_wanted_ = running_; }
@@ -73,6 +75,8 @@ class DirectoryHistory {
   bool running_ = false;
   bool run_is_durable_ = false;
   std::set<NodeId> checked_;  // peers whose mark of this replica was compared in this run
+  Term marked_in_;            // a term with a known leader in which this run has taken its mark
+  Index held_;                // the newest committed entry on the disk, as of the last take_mark()
   bool news_ = false;
   bool stopped_to_rejoin_ = false;
   bool changed_ = false;  // since the last write began

@@ -31,9 +31,10 @@ void KeyReports::after_apply(const Session& session) {
 }
 
 // Log time stands still between entries, but keys grow idle and leases run out all the same.
-void KeyReports::before_reads(const state::State& state, std::optional<int64_t> leader_ms) {
-  const Instant now = world_.now().monotonic;
-  if (std::exchange(log_time_ms_, state.now_ms()) != state.now_ms()) log_time_seen_ = now;
+void KeyReports::before_reads(const state::State& state, Instant now,
+                              std::optional<int64_t> leader_ms) {
+  const int64_t state_ms = state.now_ms();
+  if (std::exchange(log_time_ms_, state_ms) != state_ms) log_time_seen_ = now;
   activity_.now_ms =
       leader_ms ? std::max(log_time_ms_, *leader_ms) : log_time_ms_ + (now - log_time_seen_).ms();
 }
@@ -58,7 +59,7 @@ void KeyReports::after_reads(const raft::Membership& membership, NodeId self) {
 }
 
 void KeyReports::on_report(const KeysRead& report, const state::State& state) {
-  before_reads(state);
+  before_reads(state, world_.now().monotonic);
   for (const state::KeyUse& use : report.uses) activity_.used_elsewhere(state.data(), use);
 }
 

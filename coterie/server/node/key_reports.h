@@ -29,7 +29,8 @@ class KeyReports {
   void before_apply() { first_of_entry_ = activity_.accesses.size(); }
   void after_apply(const Session& session);
   // Around the reads of a turn. `leader_ms`: log time as the leader has it now, if that is known.
-  void before_reads(const state::State& state, std::optional<int64_t> leader_ms = std::nullopt);
+  void before_reads(const state::State& state, Instant now,
+                    std::optional<int64_t> leader_ms = std::nullopt);
   void after_reads(const raft::Membership& membership, NodeId self);
 
   void on_report(const KeysRead& report, const state::State& state);

@@ -45,20 +45,23 @@ void LongWork::on_hello(const Hello& hello) {
 }
 
 void LongWork::prepare_signs() {
+  const Term term = raft_.term();
   const bool leads = raft_.role() == raft::Role::leader;
-  if (raft_.leader()) excused_without_leader_ = {};
-  if (std::exchange(signs_are_stale_, false) || said_.term != raft_.term() ||
-      said_.leads != leads) {
-    said_ = {.term = raft_.term(), .leads = leads, .commit = {}};
-    world::BusySigns signs;
-    if (!COTERIE_MUTANT("busy-node-is-silent")) signs.to.assign(peers_.begin(), peers_.end());
-    signs.interval = heartbeat_interval_ / 2;
-    signs.limit = limit_;
-    signs.frame = encode_frame(NodeMessage{said_}).front().text();
-    signs.mark_offset = signs.frame.size() - sizeof(said_.commit.value);
-    world_.set_busy_signs(std::move(signs));
-  }
-  if (leads) world_.set_busy_mark(raft_.commit().value);
+  if (excused_without_leader_.ns != 0 && raft_.leader()) excused_without_leader_ = {};
+  if (signs_are_stale_ || said_.term != term || said_.leads != leads) renew_signs(term, leads);
+  if (leads && !peers_.empty()) world_.set_busy_mark(raft_.commit().value);
+}
+
+void LongWork::renew_signs(Term term, bool leads) {
+  signs_are_stale_ = false;
+  said_ = {.term = term, .leads = leads, .commit = {}};
+  world::BusySigns signs;
+  if (!COTERIE_MUTANT("busy-node-is-silent")) signs.to.assign(peers_.begin(), peers_.end());
+  signs.interval = heartbeat_interval_ / 2;
+  signs.limit = limit_;
+  signs.frame = encode_frame(NodeMessage{said_}).front().text();
+  signs.mark_offset = signs.frame.size() - sizeof(said_.commit.value);
+  world_.set_busy_signs(std::move(signs));
 }
 
 Duration LongWork::take_own_work() {

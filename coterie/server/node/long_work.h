@@ -37,6 +37,7 @@ class LongWork {
 
   // How long this node has been busy since the last call.
   Duration take_own_work();
+  bool has_own_work() const { return world_.long_work() != own_work_; }
   // That peer has said that it is busy; this node itself, when it holds writes back. Returns the
   // time to excuse now. No moment is excused twice, however many nodes were busy in it.
   Duration on_busy(NodeId node, Instant now);
@@ -47,6 +48,8 @@ class LongWork {
   bool was_busy_lately(NodeId node, Instant now) const;
 
  private:
+  void renew_signs(Term term, bool leads);
+
   world::World& world_;
   const raft::Raft& raft_;
   const Duration heartbeat_interval_;

@@ -22,22 +22,22 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
           .input = usable / 16};
 }
 
-std::optional<uint64_t> CeilingProposer::due(const raft::Membership& membership,
-                                             const state::State& state) const {
+std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state) {
   if (state.applied() < proposed_at_) return {};
   constexpr uint64_t none = UINT64_MAX;
   const auto or_none = [](uint64_t ceiling) { return ceiling == 0 ? none : ceiling; };
   const uint64_t current = or_none(state.settings().memory_ceiling);
   uint64_t smallest = none;
-  for (const raft::Member& member : membership.members) {
+  for (const raft::Member& member : raft.membership().members) {
     const auto known = ceilings_.find(member.node);
     const bool ignored = !member.voter || (COTERIE_MUTANT("ceiling-of-first-node-only") &&
                                            member.node != ceilings_.begin()->first);
     if (!ignored)
       smallest = std::min(smallest, known == ceilings_.end() ? current : or_none(known->second));
   }
-  if (smallest == current) return {};
-  return smallest == none ? 0 : smallest;
+  if (smallest != current) return smallest == none ? 0 : smallest;
+  settled_for_ = raft.membership_index();
+  return {};
 }
 
 void CeilingProposer::propose(uint64_t ceiling, Index index, PayloadBuilder& body) {

@@ -9,7 +9,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
-#include "coterie/server/raft/message.h"
+#include "coterie/server/raft/raft.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::node {
@@ -29,18 +29,27 @@ class CeilingProposer {
   // A ceiling of 0, here and in heard(), means that the node names none.
   CeilingProposer(NodeId self, uint64_t own_ceiling) : ceilings_{{self, own_ceiling}} {}
 
-  void heard(NodeId node, uint64_t ceiling) { ceilings_[node] = ceiling; }
+  void heard(NodeId node, uint64_t ceiling) {
+    ceilings_[node] = ceiling;
+    settled_for_.reset();
+  }
+  // False: due() has found nothing to write, and nothing that it depends on has changed since.
+  bool may_be_due(const raft::Raft& raft) const { return settled_for_ != raft.membership_index(); }
   // The ceiling that the leader should write now, if any. It falls as soon as one voter needs that,
   // but rises only when all have been heard: the smallest may be the one that is down.
-  std::optional<uint64_t> due(const raft::Membership& membership, const state::State& state) const;
+  std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state);
   // Appends a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);
   // Another term has begun.
-  void reset() { proposed_at_ = {}; }
+  void reset() {
+    proposed_at_ = {};
+    settled_for_.reset();
+  }
 
  private:
   std::map<NodeId, uint64_t> ceilings_;
   Index proposed_at_;
+  std::optional<Index> settled_for_;  // the membership for which the ceiling is right
 };
 
 }  // namespace coterie::node

@@ -200,6 +200,7 @@ Hello Node::own_hello() const {
 
 void Node::say_hello(NodeId to) {
   Hello hello = own_hello();
+  if (replica_) history_->take_mark(replica_->raft());
   history_->introduce(to, hello);
   world_.network().send(to, encode_frame(NodeMessage{std::move(hello)}));
 }
@@ -260,21 +261,22 @@ void Node::end_turn() {
     world_.wake_at(world_.now().monotonic + shut_down_interval);
     return deliver_answers();
   }
-  excuse_own_work();
+  if (was_busy()) excuse_own_work();
   if (phase_ == Phase::empty) try_bootstrap();
   if (!replica_) early_.tick(world_.now());
   if (awake()) {
     check_disks();
     replica_->end_turn();
-    compare_replicas();
+    if (!replica_->state_checks().idle() || !divergence_.refusal().empty()) compare_replicas();
   } else {
     log_->flush(world_.now());
   }
-  if (replica_) history_->end_turn(replica_->raft());
+  const Instant now = world_.now().monotonic;
+  if (replica_) history_->end_turn(replica_->raft(), now);
   if (history_->take_news()) hello_at_ = {0};
-  if (introduces_itself() && world_.now().monotonic >= hello_at_) say_hello_to_all();
+  if (now >= hello_at_ && introduces_itself()) say_hello_to_all();
   deliver_answers();
-  excuse_own_work();  // before the next turn's messages and clients see the clock
+  if (was_busy()) excuse_own_work();  // before the next turn's messages and clients see the clock
   drive_shut_down();
   set_wake();
 }

@@ -130,6 +130,7 @@ class Node : public world::Process, public Gateway {
   void stop_if_misplaced();
   bool stops_for(const std::optional<std::string>& conflict);
   void check_disks();
+  bool was_busy() const { return replica_ && replica_->was_busy(); }
   void excuse_own_work();
   Duration in_proportion(Duration usual) const;
   void compare_replicas();

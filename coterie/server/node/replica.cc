@@ -134,9 +134,10 @@ void Replica::on_message(NodeId, raft::Message&& message) {
   if (std::holds_alternative<raft::SnapshotChunk>(message.body)) {
     return on_chunk(std::move(message));
   }
+  const Now now = world_.now();
   if (const auto* reply = std::get_if<raft::ReadIndexReply>(&message.body))
-    leader_clock_.heard(message.term, reply->log_time_ms, world_.now().monotonic);
-  step(raft::ReceivedMessage{std::move(message)});
+    leader_clock_.heard(message.term, reply->log_time_ms, now.monotonic);
+  raft_.step(raft::ReceivedMessage{std::move(message)}, now, effects_);
 }
 
 void Replica::on_forward(NodeId from, Forward&& forward) {
@@ -319,7 +320,7 @@ void Replica::raise_feature_level() {
 
 void Replica::propose_memory_ceiling() {
   if (feature_level_ < state::feature_level_of_memory_limits) return;
-  const auto ceiling = ceiling_.due(raft_.membership(), state_);
+  const auto ceiling = ceiling_.due(raft_, state_);
   if (!ceiling) return;
   PayloadBuilder body;
   reserve_entry_header(body);
@@ -342,14 +343,13 @@ Instant Replica::batch_closes_at() const {
   return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
 }
 
-void Replica::propose_batches() {
-  if (!proposing()) return;
+// REQUIRES: proposing()
+void Replica::propose_batches(Now now) {
   raise_feature_level();
   propose_revision_skip();
-  propose_memory_ceiling();
+  if (ceiling_.may_be_due(raft_)) propose_memory_ceiling();
   propose_eviction();
-  const Instant now = world_.now().monotonic;
-  if (now < batch_closes_at()) return;
+  if (now.monotonic < batch_closes_at()) return;
   const uint64_t requests = proposals_.requests();
   while (!proposals_.empty() && catch_up_.room_bytes() > 0) {
     const uint64_t bytes_max = std::min(options_.entry_bytes, catch_up_.room_bytes());
@@ -363,7 +363,7 @@ void Replica::propose_batches() {
       if (node != options_.raft.node) step(raft::EagerCommit{node, raft_.last_index()});
     }
   }
-  group_commit_.closed(raft_.last_index(), requests - proposals_.requests(), now);
+  group_commit_.closed(raft_.last_index(), requests - proposals_.requests(), now.monotonic);
 }
 
 // A client waits until that node has what is committed: in WAIT, in BLPOP or as a subscriber.
@@ -378,8 +378,7 @@ void Replica::notify_followers() {
   for (const auto& [node, peer] : raft_.progress()) notify_follower(node);
 }
 
-void Replica::ask_for_reads() {
-  const Now now = world_.now();
+void Replica::ask_for_reads(Now now) {
   if (auto round = reads_.begin_round(now)) step(raft::ReadIndex{*round});
   if (now.monotonic >= probe_at_) {
     probe_at_ = now.monotonic + probe_interval;
@@ -399,11 +398,13 @@ void Replica::end_turn() {
   reads_.tick(now);
   lead_or_follow();
   gather_writes();
-  watch_followers(now);
+  if (catch_up_.has_work()) watch_followers(now);
   group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
-  propose_batches();
-  propose_housekeeping();
-  ask_for_reads();
+  if (proposing()) {
+    propose_batches(now);
+    propose_housekeeping(now);
+  }
+  ask_for_reads(now);
   if (copies_.take_asked()) notify_followers();
   raft_.flush(now, effects_);
   long_work_.prepare_signs();
@@ -413,7 +414,7 @@ void Replica::end_turn() {
   if (group_commit_.advanced(raft_.durable_index(), state_.applied(), proposals_.requests(),
                              now.monotonic))
     world_.want_turn();
-  key_reports_.before_reads(state_, leader_time_ms());
+  key_reports_.before_reads(state_, now.monotonic, leader_time_ms(now));
   if (!evictor_.holds_reads(state_)) reads_.serve(state_, level_of_all(), now);
   copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
   saves_.answer_up_to(raft_.snapshot().index, now);
@@ -428,23 +429,24 @@ void Replica::end_turn() {
 
 // Frames leave before the disk works: the world sees to that.
 void Replica::carry_out() {
-  if (effects_.empty()) return log_.flush(world_.now());
+  const Now now = world_.now();
+  if (effects_.empty()) return log_.flush(now);
   raft::Effects effects = std::exchange(effects_, {});
   for (raft::Message& message : effects.messages) {
     if (auto* reply = std::get_if<raft::ReadIndexReply>(&message.body); reply && reply->granted)
-      reply->log_time_ms = log_time_.reading_ms(world_.now());
+      reply->log_time_ms = log_time_.reading_ms(now);
     world_.network().send(message.to_node, encode_frame(message));
   }
   for (raft::Write& write : effects.writes)
     log_.write(write.number, write.hard_state, write.entries);
-  log_.flush(world_.now());
+  log_.flush(now);
   for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
   for (const raft::ReadGrant& grant : effects.reads) {
     // Before its level is raised a new cluster would answer as an old version does.
     if (grant.granted && state_.feature_level() >= level_of_next_write()) {
-      reads_.granted(grant.number, grant.index, world_.now());
+      reads_.granted(grant.number, grant.index, now);
     } else {
-      reads_.refused(grant.number, world_.now());
+      reads_.refused(grant.number, now);
     }
   }
   if (distrusted_) effects.snapshot_reads.clear();

@@ -105,6 +105,7 @@ class Replica {
   // Takes the time that this node has been busy since the last call out of all time limits, and
   // returns it.
   Duration excuse_own_work();
+  bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
   void on_durable(uint64_t number);
   void end_turn();
@@ -147,17 +148,17 @@ class Replica {
   void propose_memory_ceiling();
   void propose_eviction();
   Instant batch_closes_at() const;
-  void propose_batches();
+  void propose_batches(Now now);
   void notify_follower(NodeId node);
   void notify_followers();
   bool overdue() const;
-  void propose_housekeeping();
+  void propose_housekeeping(Now now);
   uint16_t level_of_all() const;
   void raise_feature_level();
   void propose_revision_skip();
-  std::optional<int64_t> leader_time_ms() const;
+  std::optional<int64_t> leader_time_ms(Now now) const;
   void propose(EntryKind kind, PayloadBuilder& body);
-  void ask_for_reads();
+  void ask_for_reads(Now now);
   void carry_out();
   bool defers_applying();
   void apply_committed();

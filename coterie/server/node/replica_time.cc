@@ -21,10 +21,8 @@ bool Replica::overdue() const {
 }
 
 // A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
-// are closed, but not because log time has leapt.
-void Replica::propose_housekeeping() {
-  if (!proposing()) return;
-  const Now now = world_.now();
+// are closed, but not because log time has leapt. REQUIRES: proposing()
+void Replica::propose_housekeeping(Now now) {
   const int64_t due_ms = state_.next_deadline_ms();
   const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
   if ((falls_due || overdue()) && !COTERIE_MUTANT("deadline-waits-for-a-write")) {
@@ -46,8 +44,7 @@ void Replica::propose_housekeeping() {
   }
 }
 
-std::optional<int64_t> Replica::leader_time_ms() const {
-  const Now now = world_.now();
+std::optional<int64_t> Replica::leader_time_ms(Now now) const {
   if (leads_) return log_time_.reading_ms(now);
   return leader_clock_.reading_ms(raft_.term(), now.monotonic);
 }

@@ -8,8 +8,6 @@ namespace coterie::node {
 
 namespace {
 
-constexpr uint64_t shortest_round_ms = 1'000;
-
 // Each pass visits all parts, since their number is a prime. The order differs from pass to pass,
 // so that a part which takes long to read does not always crowd out the same others.
 unsigned part_of(uint64_t round) {
@@ -19,14 +17,12 @@ unsigned part_of(uint64_t round) {
 
 }  // namespace
 
-void StateChecks::applied(const state::State& state, int64_t before_ms) {
-  const auto before = static_cast<uint64_t>(before_ms), now = static_cast<uint64_t>(state.now_ms());
-  if (before / shortest_round_ms >= now / shortest_round_ms || pending_.size() >= pending_max)
-    return;
+void StateChecks::begin_rounds(const state::State& state, uint64_t before_ms, uint64_t now_ms) {
+  if (pending_.size() >= pending_max) return;
   const uint64_t round_ms =
       shortest_round_ms * std::bit_ceil(state.memory_bytes() / data_bytes_at_fastest + 1);
-  const uint64_t last = now / round_ms;
-  const uint64_t rounds = std::min<uint64_t>(last - before / round_ms, state::state_parts);
+  const uint64_t last = now_ms / round_ms;
+  const uint64_t rounds = std::min<uint64_t>(last - before_ms / round_ms, state::state_parts);
   if (rounds == 0) return;
   std::vector<unsigned> parts;
   Digest which;

@@ -28,12 +28,21 @@ class StateChecks {
   static constexpr size_t pending_max = 2;
 
   // After each applied entry. `before_ms`: the log time of the state before that entry.
-  void applied(const state::State& state, int64_t before_ms);
+  void applied(const state::State& state, int64_t before_ms) {
+    const auto before = static_cast<uint64_t>(before_ms),
+               now = static_cast<uint64_t>(state.now_ms());
+    if (before / shortest_round_ms < now / shortest_round_ms) begin_rounds(state, before, now);
+  }
   // Does a step if one is due. Returns the digests that it has completed.
   std::vector<StateDigest> work(Instant now);
-  Instant next_deadline() const { return pending_.empty() ? Instant::never() : next_step_; }
+  bool idle() const { return pending_.empty(); }
+  Instant next_deadline() const { return idle() ? Instant::never() : next_step_; }
 
  private:
+  static constexpr uint64_t shortest_round_ms = 1'000;
+
+  void begin_rounds(const state::State& state, uint64_t before_ms, uint64_t now_ms);
+
   struct Pending {
     StateDigest result;
     state::PartialDigest digest;

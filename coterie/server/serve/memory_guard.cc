@@ -64,9 +64,9 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory) 
     world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
 }
 
-void MemoryGuard::watch(world::World& world, const node::Node& node, Instant now) {
+void MemoryGuard::look(world::World& world, const node::Node& node, Instant now) {
   const state::State* state = node.local_state();
-  if (now < next_look_ || state == nullptr) return;
+  if (state == nullptr) return;
   next_look_ = now + look_interval;
   if (const std::string line = warnings_.observe(*state); !line.empty())
     world.log(world::LogLevel::warning, line);

@@ -29,9 +29,13 @@ class MemoryGuard {
   // When the node has accepted its data directory, before its first turn. At every start.
   void start(world::World& world, const std::string& data_directory);
   // Between turns.
-  void watch(world::World& world, const node::Node& node, Instant now);
+  void watch(world::World& world, const node::Node& node, Instant now) {
+    if (now >= next_look_) look(world, node, now);
+  }
 
  private:
+  void look(world::World& world, const node::Node& node, Instant now);
+
   const MemoryLimit limit_;
   const node::MemoryPlan plan_;
   CrashRecord crash_record_;
