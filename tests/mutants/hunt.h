@@ -41,8 +41,9 @@ std::optional<Found> hunt_in_test_run(const std::string& mutant);
 // What the table of planted bugs says of each: the seed that found it, and the number of nodes.
 inline constexpr std::string_view table_path = "docs/testing/planted-bugs.md";
 std::map<std::string, Found> documented_seeds();
-// The documented seed first. Every change in the code shifts what a seed does, so the test run
-// follows, and then some thousand seeds that are not in it.
+// The runs of the test run and no others, beginning with the documented one.
+std::optional<Found> hunt_documented_first(const std::string& mutant);
+// Then 2,000 seeds that are not in the test run: for renewing the table and the list of seeds.
 std::optional<Found> hunt_anywhere(const std::string& mutant);
 
 }  // namespace coterie::trial

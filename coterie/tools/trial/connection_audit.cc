@@ -31,10 +31,16 @@ bool has_free_reply(const std::vector<std::string>& words) {
 
 // An error that the connection or the node gives, without the command having been executed.
 bool may_come_from_node(std::string_view error) {
-  constexpr std::string_view starts[] = {"CLUSTERDOWN", "UNKNOWN",  "UNBLOCKED", "DISKFULL",
-                                         "LOADING",     "TRYAGAIN", "EXECABORT"};
-  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "cannot ",
-                                        "ONERROR"};
+  constexpr std::string_view starts[] = {"CLUSTERDOWN",
+                                         "UNKNOWN",
+                                         "UNBLOCKED",
+                                         "DISKFULL",
+                                         "LOADING",
+                                         "TRYAGAIN",
+                                         "EXECABORT",
+                                         "ERR 'once' cannot hold '",
+                                         "ERR 'fence' cannot hold '"};
+  constexpr std::string_view parts[] = {"this version", "wrong number of arguments", "ONERROR"};
   return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); }) ||
          std::ranges::any_of(parts, [&](auto part) { return error.find(part) != error.npos; });
 }

@@ -171,7 +171,7 @@ bool LongWorkChecks::write_under_load(uint64_t bytes, Duration within,
     // The oldest entry may reach across the bound, and each writer's newest is not applied yet.
     const Entry* oldest = raft.entry_at(raft.first_index());
     const uint64_t beyond_bytes = (oldest == nullptr ? 0 : oldest->bytes.size()) + bound_bytes / 2;
-    if (raft.log_bytes() > bound_bytes + beyond_bytes && answered_ >= wanted) {
+    if (raft.log_bytes() > bound_bytes + beyond_bytes) {
       broken(fmt::format("the leader keeps {} bytes of log {}; its bound is {}", raft.log_bytes(),
                          situation, bound_bytes));
     }
