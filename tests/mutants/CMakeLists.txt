@@ -32,6 +32,7 @@ add_executable(mutants_table mutants_table.cc)
 target_link_libraries(mutants_table PRIVATE ${all_bugs})
 coterie_test(sim_mutants_test SOURCES sim_mutants_test.cc USES ${all_bugs} TIMEOUT 900)
 coterie_test(restore_mutants_test SOURCES restore_mutants_test.cc USES ${all_bugs})
+coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 
 # The labs run the production code: a bug planted there makes them fail.
 if(COTERIE_LABS)

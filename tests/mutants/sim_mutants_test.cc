@@ -57,11 +57,13 @@ TEST(ProductionRaft, VoteNotPersistedMakesTheSimulatorFail) {
   EXPECT_TRUE(is_found("vote-not-persisted"));
 }
 
-// No drawn plan restores a directory: restore_mutants_test.cc finds those two bugs.
+// No drawn plan restores a directory or changes the data of a replica: restore_mutants_test.cc and
+// divergence_mutants_test.cc find those bugs.
 std::vector<std::string> within_reach() {
   std::vector<std::string> names = all_mutants();
   std::erase(names, "restored-directory-votes");
   std::erase(names, "committed-entries-discarded");
+  std::erase(names, "digest-left-empty");
   return names;
 }
 

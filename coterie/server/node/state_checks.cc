@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::node {
 
 namespace {
@@ -43,7 +45,7 @@ std::vector<StateDigest> StateChecks::work(Instant now) {
       break;
     }
     done.push_back(pending_.front().result);
-    done.back().value = *value;
+    if (!COTERIE_MUTANT("digest-left-empty")) done.back().value = *value;
     pending_.pop_front();
   }
   return done;
