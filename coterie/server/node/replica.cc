@@ -4,6 +4,7 @@
 #include "coterie/server/node/replica.h"
 
 #include <algorithm>
+#include <set>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
@@ -149,13 +150,13 @@ void Replica::on_refused(const ForwardRefused& refused) {
 }
 
 void Replica::on_hello(const Hello& hello) {
-  peer_levels_[hello.node] = hello.feature_level;
+  const bool newly_outdated = levels_.heard(hello.node, hello.feature_level);
   copies_.on_hello(hello);
   long_work_.on_hello(hello);
   ceiling_.heard(hello.node, hello.memory_ceiling);
   if (hello.feature_level < state_.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
-    if (outdated_.insert(hello.node).second) {
+    if (newly_outdated) {
       callbacks_.note(world::LogLevel::error,
                       "node " + std::to_string(hello.node.value) +
                           " runs an older version that cannot read this cluster's log any more: "
@@ -163,7 +164,6 @@ void Replica::on_hello(const Hello& hello) {
     }
     return;
   }
-  outdated_.erase(hello.node);
   log_time_.heard(hello.node, hello.wall, world_.now());
   step(raft::PeerReplica{hello.node, hello.replica});
 }
@@ -208,7 +208,7 @@ void Replica::lead_or_follow() {
     ceiling_.reset();
     if (leads) {
       newest_stamp_ms_ = newest_stamp(raft_, state_);
-      feature_level_ = 1;  // until raise_feature_level() knows
+      levels_.begin_to_lead();
       log_time_.lead(newest_stamp_ms_, raft_.membership().majority(), world_.now());
     }
   }
@@ -270,7 +270,7 @@ void Replica::propose(EntryKind kind, PayloadBuilder& body) {
   newest_stamp_ms_ = std::max(newest_stamp_ms_, log_time_.stamp_ms(world_.now()));
   const Entry header{.group = options_.raft.group,
                      .kind = kind,
-                     .feature_level = feature_level_,
+                     .feature_level = levels_.of_proposals(),
                      .term = raft_.term(),
                      .index = raft_.last_index().next(),
                      .stamp_ms = newest_stamp_ms_,
@@ -284,34 +284,13 @@ Copies::Committed Replica::last_applied() const {
           std::min(applied_membership_.majority(), raft_.membership().majority())};
 }
 
-uint16_t Replica::level_of_next_write() const {
-  if (state_.feature_level() >= options_.founding_level) return state_.feature_level();
-  return std::max(state_.feature_level(), std::min(options_.founding_level, level_of_all()));
-}
-
-// The founder of a cluster has heard all members; its first leader need not have.
-uint16_t Replica::level_of_all() const {
-  const uint16_t unheard = std::max<uint16_t>(options_.founding_level, 1);
-  uint16_t level = options_.feature_level;
-  for (const raft::Member& member : raft_.membership().members) {
-    if (member.node == options_.raft.node) continue;
-    const auto known = peer_levels_.find(member.node);
-    level = std::min<uint16_t>(level, known == peer_levels_.end() ? unheard : known->second);
-  }
-  return level;
-}
-
-// A higher level is written once all members have said that they know it, and never a lower one
-// after it. It begins with an entry of a kind of its own, which programs that knew no levels
-// refuse. REQUIRES: proposing(); so the state has seen the level of all earlier entries.
+// A new level begins with an entry of its own kind, which versions without feature levels refuse.
+// REQUIRES: proposing()
 void Replica::raise_feature_level() {
-  feature_level_ = std::max(feature_level_, state_.feature_level());
-  const uint16_t level = level_of_all();
-  if (level <= feature_level_) return;
+  if (!levels_.raise()) return;
   COTERIE_COVERAGE_MARK("replica: the feature level is raised");
-  feature_level_ = level;
   callbacks_.note(world::LogLevel::info,
-                  "all members know feature level " + std::to_string(level) +
+                  "all members know feature level " + std::to_string(levels_.of_proposals()) +
                       ": the log goes on at it, and older versions cannot join any more");
   PayloadBuilder body;
   reserve_entry_header(body);
@@ -319,7 +298,7 @@ void Replica::raise_feature_level() {
 }
 
 void Replica::propose_memory_ceiling() {
-  if (feature_level_ < state::feature_level_of_memory_limits) return;
+  if (levels_.of_proposals() < state::feature_level_of_memory_limits) return;
   const auto ceiling = ceiling_.due(raft_, state_);
   if (!ceiling) return;
   PayloadBuilder body;
@@ -415,7 +394,7 @@ void Replica::end_turn() {
                              now.monotonic))
     world_.want_turn();
   key_reports_.before_reads(state_, now.monotonic, leader_time_ms(now));
-  if (!evictor_.holds_reads(state_)) reads_.serve(state_, level_of_all(), now);
+  if (!evictor_.holds_reads(state_)) reads_.serve(state_, levels_.known_to_all(), now);
   copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
   saves_.answer_up_to(raft_.snapshot().index, now);
   key_reports_.after_reads(applied_membership_, options_.raft.node);

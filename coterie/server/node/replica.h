@@ -8,10 +8,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +20,7 @@
 #include "coterie/server/node/catch_up.h"
 #include "coterie/server/node/compaction.h"
 #include "coterie/server/node/copies.h"
+#include "coterie/server/node/feature_levels.h"
 #include "coterie/server/node/gateway.h"
 #include "coterie/server/node/group_commit.h"
 #include "coterie/server/node/key_reports.h"
@@ -124,8 +123,7 @@ class Replica {
   StateChecks& state_checks() { return state_checks_; }
   Copies& copies() { return copies_; }
   Copies::Committed last_applied() const;
-  // At least. In a new cluster it is higher than that of the state for a moment.
-  uint16_t level_of_next_write() const;
+  uint16_t level_of_next_write() const { return levels_.of_next_write(); }
 
   const raft::Raft& raft() const { return raft_; }
   const state::State& state() const { return state_; }
@@ -153,7 +151,6 @@ class Replica {
   void notify_followers();
   bool overdue() const;
   void propose_housekeeping(Now now);
-  uint16_t level_of_all() const;
   void raise_feature_level();
   void propose_revision_skip();
   std::optional<int64_t> leader_time_ms(Now now) const;
@@ -184,6 +181,8 @@ class Replica {
   raft::Membership applied_membership_;
   state::ApplyEffects applied_;
   std::deque<Entry> to_apply_;
+  FeatureLevels levels_{raft_, state_, options_.raft.node, options_.feature_level,
+                        options_.founding_level};
   Session session_;
   Reads reads_;
   Copies copies_{world_, log_};
@@ -213,12 +212,9 @@ class Replica {
   std::vector<std::pair<NodeId, Forward>> forwards_;  // arrived in this turn
   NodeId last_leader_;
   Term last_term_;
-  bool leads_ = false;                      // as of the last turn
-  bool link_is_full_ = false;               // writes wait for the link to the leader
-  int64_t newest_stamp_ms_ = 0;             // in the log, as far as this leader has proposed
-  uint16_t feature_level_ = 1;              // of the entries that this leader proposes
-  std::map<NodeId, uint16_t> peer_levels_;  // the highest that each peer has said it knows
-  std::set<NodeId> outdated_;  // peers that do not know this cluster's level, and were named
+  bool leads_ = false;           // as of the last turn
+  bool link_is_full_ = false;    // writes wait for the link to the leader
+  int64_t newest_stamp_ms_ = 0;  // in the log, as far as this leader has proposed
   Instant housekeeping_at_{0};
   Instant probe_at_{0};
   bool own_disk_full_ = false;

@@ -54,7 +54,8 @@ std::optional<int64_t> Replica::leader_time_ms(Now now) const {
 // its first command moves the revision past all that a lost end can have used.
 // REQUIRES: proposing()
 void Replica::propose_revision_skip() {
-  if (!cold_ || skipped_in_ == raft_.term() || feature_level_ < state::skip_revisions_level) return;
+  if (!cold_ || skipped_in_ == raft_.term() || levels_.of_proposals() < state::skip_revisions_level)
+    return;
   skipped_in_ = raft_.term();
   const auto floor = state::revision_floor_at(log_time_.stamp_ms(world_.now()));
   if (!floor) {

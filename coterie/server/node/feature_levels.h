@@ -1,0 +1,50 @@
+// Which feature level a leader writes its entries at (base/entry.h). Each node announces the highest
+// level that it knows. The leader goes up to a level once all members know it, and never goes down.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "coterie/base/ids.h"
+#include "coterie/server/raft/raft.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::node {
+
+class FeatureLevels {
+ public:
+  // `own`: the highest level that this node announces. `bootstrap_level`: that of the
+  // BootstrapRecord. `raft` and `state` outlive this object.
+  FeatureLevels(const raft::Raft& raft, const state::State& state, NodeId self, uint16_t own,
+                uint16_t bootstrap_level)
+      : raft_(raft), state_(state), self_(self), own_(own), bootstrap_level_(bootstrap_level) {}
+
+  // Notes the level that a peer has announced. Returns true if the peer is too old for this
+  // cluster's log and that was not known before.
+  bool heard(NodeId peer, uint16_t level);
+  // The highest level that all members know.
+  uint16_t known_to_all() const;
+  // A lower bound. In a new cluster it is briefly higher than the level of the state.
+  uint16_t of_next_write() const;
+
+  // The level of the entries that this node proposes as the leader.
+  uint16_t of_proposals() const { return of_proposals_; }
+  // This node has become the leader, and does not know the level of the log until raise().
+  void begin_to_lead() { of_proposals_ = 1; }
+  // Returns true if of_proposals() has gone above the level of all earlier entries.
+  // REQUIRES: the state has applied the entries of all earlier leaders
+  bool raise();
+
+ private:
+  const raft::Raft& raft_;
+  const state::State& state_;
+  const NodeId self_;
+  const uint16_t own_;
+  const uint16_t bootstrap_level_;
+  uint16_t of_proposals_ = 1;
+  std::map<NodeId, uint16_t> announced_;
+  std::set<NodeId> outdated_;
+};
+
+}  // namespace coterie::node
