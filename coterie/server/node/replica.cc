@@ -1,6 +1,5 @@
-// See replica.h. The order within a turn: inputs step the machine as they come; end_turn() gathers
-// the writes into entries, asks for read indexes, flushes the machine, sends, writes, applies, and
-// serves what can be served.
+// See replica.h. Inputs are given to Raft as they arrive. replica_turn.cc explains the order of what
+// happens when the turn ends.
 #include "coterie/server/node/replica.h"
 
 #include <algorithm>
@@ -186,7 +185,7 @@ void Replica::on_durable(uint64_t number) { step(raft::Durable{number}); }
 void Replica::transfer_leadership(NodeId to) { step(raft::TransferLeadership{to}); }
 
 void Replica::disks_full(bool own, bool majority) {
-  // Another shall lead, if there is one.
+  // A leader that cannot write hands over, if there is another node.
   if (own && !own_disk_full_ && raft_.role() == raft::Role::leader)
     step(raft::TransferLeadership{});
   own_disk_full_ = own;
@@ -363,91 +362,6 @@ void Replica::ask_for_reads(Now now) {
     probe_at_ = now.monotonic + probe_interval;
     if (auto round = reads_.begin_probe(now)) step(raft::ReadIndex{*round});
   }
-}
-
-void Replica::end_turn() {
-  const Now now = world_.now();
-  if (chunk_waits()) {
-    step(raft::ReceivedMessage{std::move(chunks_.front())});
-    chunks_.pop_front();
-  }
-  if (raft_.next_deadline() <= now.monotonic) step(raft::Tick{});
-  if (link_is_full_) session_.link_is_busy(now);
-  session_.tick(now);
-  reads_.tick(now);
-  lead_or_follow();
-  gather_writes();
-  if (catch_up_.has_work()) watch_followers(now);
-  group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
-  if (proposing()) {
-    propose_batches(now);
-    propose_housekeeping(now);
-  }
-  ask_for_reads(now);
-  if (copies_.take_asked()) notify_followers();
-  raft_.flush(now, effects_);
-  long_work_.prepare_signs();
-  const bool deferred = defers_applying();
-  carry_out();
-  if (!deferred) apply_committed();
-  if (group_commit_.advanced(raft_.durable_index(), state_.applied(), proposals_.requests(),
-                             now.monotonic))
-    world_.want_turn();
-  key_reports_.before_reads(state_, now.monotonic, leader_time_ms(now));
-  if (!evictor_.holds_reads(state_)) reads_.serve(state_, levels_.known_to_all(), now);
-  copies_.end_turn(std::min(raft_.commit(), raft_.durable_index()));
-  saves_.answer_up_to(raft_.snapshot().index, now);
-  key_reports_.after_reads(applied_membership_, options_.raft.node);
-  if (proposing() && !evictor_.holds_writes(state_) && evictor_.due(state_)) world_.want_turn();
-  const bool more = compact(now);
-  if (more || chunk_waits() || !to_apply_.empty() || !effects_.empty() || reads_.wants_turn() ||
-      (last_leader_ && !link_is_full_ && session_.wants_turn())) {
-    world_.want_turn();
-  }
-}
-
-// Frames leave before the disk works: the world sees to that.
-void Replica::carry_out() {
-  const Now now = world_.now();
-  if (effects_.empty()) return log_.flush(now);
-  raft::Effects effects = std::exchange(effects_, {});
-  for (raft::Message& message : effects.messages) {
-    if (auto* reply = std::get_if<raft::ReadIndexReply>(&message.body); reply && reply->granted)
-      reply->log_time_ms = log_time_.reading_ms(now);
-    world_.network().send(message.to_node, encode_frame(message));
-  }
-  for (raft::Write& write : effects.writes)
-    log_.write(write.number, write.hard_state, write.entries);
-  log_.flush(now);
-  for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
-  for (const raft::ReadGrant& grant : effects.reads) {
-    // Before its level is raised a new cluster would answer as an old version does.
-    if (grant.granted && state_.feature_level() >= level_of_next_write()) {
-      reads_.granted(grant.number, grant.index, now);
-    } else {
-      reads_.refused(grant.number, now);
-    }
-  }
-  if (distrusted_) effects.snapshot_reads.clear();
-  for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
-  for (raft::SnapshotWrite& chunk : effects.snapshot_writes) snapshots_.write(std::move(chunk));
-  for (raft::Note& note : effects.notes) {
-    callbacks_.note(note.warning ? world::LogLevel::warning : world::LogLevel::info,
-                    std::move(note.text));
-  }
-  if (!effects_.empty()) return;
-  effects.clear();
-  effects_ = std::move(effects);  // its room serves the next turn
-}
-
-// Writes and messages leave when the turn ends. The leader waits for a follower's, and nobody for
-// its state unless it has clients: it applies after the turns that write and that acknowledge.
-bool Replica::defers_applying() {
-  const bool leader_waits = !leads_ && (!effects_.writes.empty() || !effects_.messages.empty());
-  const bool backlog = turns_deferred_ == 0 && !to_apply_.empty();
-  const bool defers = leader_waits && idle() && !backlog && turns_deferred_ < 2;
-  turns_deferred_ = defers ? turns_deferred_ + 1 : 0;
-  return defers;
 }
 
 void Replica::apply_committed() {

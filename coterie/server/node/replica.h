@@ -1,8 +1,8 @@
-// A Replica is one group's share of a node: its Raft machine, its durable log, its copy of
-// the state, and the session by which this node's clients write. It carries out the
-// machine's effects through the world, and a write passes it twice: from the session into
-// an entry, into the log and to the followers; and, when a majority has it, through apply
-// back to the client's ticket.
+// A Replica is a node's member of one Raft group: the Raft state machine, the durable log, a copy of
+// the data, and the session through which this node's clients write. It carries out Raft's effects
+// in the world. A write passes through it twice. First it goes from the session into an entry, which
+// is stored and sent to the followers. Once a majority has that entry, it is applied, and the reply
+// goes to the client's ticket.
 #pragma once
 
 #include <cstdint>
@@ -107,6 +107,7 @@ class Replica {
   bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
   void on_durable(uint64_t number);
+  // After the last input of a turn: proposes, sends, persists, applies and answers.
   void end_turn();
   Instant next_deadline() const;
 
@@ -114,7 +115,8 @@ class Replica {
   void transfer_leadership(NodeId to);
   // The log is being closed: what its disk completes from now on changes nothing here.
   void retire() { retired_ = true; }
-  // The disk of this node, or of a majority, has no room: see the rule "Log".
+  // Whether the disk of this node is full, and whether those of a majority are. A leader with a full
+  // disk hands over. While a majority is full, new writes are refused with DISKFULL.
   void disks_full(bool own, bool majority);
 
   // Its state is wrong (divergence.h): it sends no snapshots from now on.
@@ -139,6 +141,16 @@ class Replica {
           std::optional<store::SnapshotFile> snapshot, const ReplicaOptions& options,
           Callbacks callbacks);
 
+  // The phases of end_turn(), in their order (replica_turn.cc).
+  void run_timers(Now now);
+  void propose_entries(Now now);
+  void ask_for_reads(Now now);
+  bool send_and_persist(Now now);
+  void apply_committed();
+  void answer_clients(Now now);
+  bool compact(Now now);
+
+  bool has_work_left() const;
   void step(raft::Input&& input);
   void lead_or_follow();
   void give_writes_to_leader();
@@ -155,12 +167,9 @@ class Replica {
   void propose_revision_skip();
   std::optional<int64_t> leader_time_ms(Now now) const;
   void propose(EntryKind kind, PayloadBuilder& body);
-  void ask_for_reads(Now now);
   void carry_out();
   bool defers_applying();
-  void apply_committed();
   void apply(const Entry& entry);
-  bool compact(Now now);
   void snapshot_if_due(Now now);
   void on_chunk(raft::Message&& message);
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
