@@ -14,6 +14,6 @@ coterie_module(plot DIR tools/picture/plot USES coterie_base TEST_USES rapidchec
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)
 coterie_module(workload DIR tools/workload RARE_PATHS USES coterie_resp coterie_checker)
-coterie_module(trial DIR tools/trial RARE_PATHS USES coterie_connection coterie_node coterie_sim coterie_checker coterie_recorder coterie_workload
+coterie_module(trial DIR tools/trial RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_sim coterie_checker coterie_recorder coterie_workload
                Boost::json)
 add_subdirectory(torture)

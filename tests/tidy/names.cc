@@ -17,7 +17,7 @@ constexpr std::string_view machines =
 // What runs in both worlds: it sees the surroundings through server/world/world.h.
 constexpr std::string_view both_worlds =
     "coterie/base/ coterie/server/raft/ coterie/server/log_time/ coterie/server/log/ "
-    "coterie/server/script/ coterie/server/state/ coterie/server/world/ "
+    "coterie/server/script/ coterie/server/state/ coterie/server/world/ coterie/server/turn/ "
     "coterie/server/node/ coterie/server/resp/ coterie/server/connection/ coterie/client/guard/ "
     "coterie/tools/sim/ coterie/tools/raft_cluster/ coterie/tools/encoding/ coterie/tools/trial/ "
     "coterie/course/algorithms/";

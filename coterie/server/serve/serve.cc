@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -23,8 +24,8 @@
 #include "coterie/server/serve/memory_guard.h"
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/serve/this_process.h"
-#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/fingerprint.h"
+#include "coterie/server/turn/turn_runner.h"
 
 namespace coterie::server {
 
@@ -36,7 +37,6 @@ constexpr int exit_software = 70;      // EX_SOFTWARE: this build would compute 
 constexpr int exit_input_output = 74;  // EX_IOERR
 constexpr int exit_try_later = 75;     // EX_TEMPFAIL: an address or a name is not there yet
 constexpr int exit_config = 78;  // EX_CONFIG: the process has too few files or too little memory
-constexpr Duration announce_interval = seconds(1);
 constexpr Duration end_patience = milliseconds(500);  // for the last replies to leave
 
 int exit_code_of(Fault fault) {
@@ -122,6 +122,7 @@ class Server {
     COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
     node_ = std::move(node);
     hub_->attach(*node_);
+    turns_.emplace(*world_, *hub_, *node_, options_.node, options_.cluster_parameters);
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
                                                {.clients_max = shares_.clients,
                                                 .draining_max = shares_.clients_leaving,
@@ -139,19 +140,10 @@ class Server {
   }
 
   int run() {
-    world_->add_hooks({.before_process =
-                           [this] {
-                             const Now now = world_->now();
-                             hub_->turn(now);
-                             count_refused();
-                             announce_parameters(now.monotonic);
-                             memory_.sample(now.monotonic);
-                             guard_.watch(*world_, *node_, now.monotonic);
-                             if (hub_->has_work()) world_->want_turn();
-                           },
-                       .after_process = {}});
+    // The listener's hook, which sends the replies, was added earlier and runs first.
+    world_->add_hooks({.before_process = {}, .after_process = [this] { after_replies(); }});
     world_->on_signal([this](int) { begin_end(); });
-    const world::End end = world_->run(*node_);
+    const world::End end = world_->run(*turns_);
     if (!end.reason.empty()) std::fprintf(stderr, "coterie serve: %s\n", end.reason.c_str());
     return node_->misplaced() ? exit_data : end.exit_code;
   }
@@ -197,27 +189,17 @@ class Server {
                                  .status_json = [this] { return status_json(node_->status()); }});
   }
 
+  void after_replies() {
+    turns_->after_replies();
+    count_refused();
+    memory_.sample(turns_->turn_time());
+    guard_.watch(*world_, *node_, turns_->turn_time());
+  }
+
   // Those that were refused before they had a connection of the hub.
   void count_refused() {
     const uint64_t refused = listener_->counts().refused;
     hub_->counters().connections_rejected += refused - std::exchange(refused_counted_, refused);
-  }
-
-  // Until the state has recorded what this node was started with (ClusterSettings::set_at_start).
-  void announce_parameters(Instant now) {
-    const state::State* state = node_->local_state();
-    const auto& command = *state::command_by_number(state::number::configure_at_start);
-    if (now < announce_at_ || ending_ || state == nullptr ||
-        !state::is_known_at(command, state->feature_level()) || !node_->not_ready_reason().empty())
-      return;
-    announce_at_ = now + announce_interval;
-    auto recorded = state->settings().started_with;
-    if (recorded[options_.node] == options_.cluster_parameters) return;
-    const std::string node = std::to_string(options_.node.value);
-    std::vector<std::string_view> args{node};
-    for (const auto& [name, text] : options_.cluster_parameters)
-      args.insert(args.end(), {name, text});
-    node_->write(command, 0, args);
   }
 
   // Others are told the ports that were really taken.
@@ -238,6 +220,7 @@ class Server {
       return node_->hurry();
     }
     world_->log(world::LogLevel::info, "stopping: handing over and draining");
+    turns_->stop_announcing();
     listener_->stop_accepting();
     await_moving_clients(world_->now().monotonic + seconds(moving_seconds));
   }
@@ -269,12 +252,12 @@ class Server {
   const world::DescriptorShares shares_;
   MemoryGuard& guard_;
   uint64_t refused_counted_ = 0;
-  Instant announce_at_{0};
   ProcessMemory memory_;
   std::unique_ptr<world::NetWorld> world_;
   std::unique_ptr<ThisProcess> process_;
   std::unique_ptr<Hub> hub_;
   std::unique_ptr<node::Node> node_;
+  std::optional<TurnRunner> turns_;
   std::unique_ptr<ClientListener> listener_;
   std::unique_ptr<http::HttpServer> http_;
   bool ending_ = false;   // it was asked for

@@ -71,7 +71,7 @@ bool counts_in_campaigns(const CoverageMark& site) {
       "coterie/server/raft/",   "coterie/server/log_time/",   "coterie/server/log/",
       "coterie/server/script/", "coterie/server/state/",      "coterie/tools/raft_cluster/",
       "coterie/server/node/",   "coterie/server/connection/", "coterie/tools/sim/",
-      "coterie/tools/trial/",   "coterie/tools/workload/"};
+      "coterie/tools/trial/",   "coterie/tools/workload/",    "coterie/server/turn/"};
   const std::string_view file = site.file;
   const bool inside =
       std::any_of(std::begin(modules), std::end(modules),

@@ -19,7 +19,7 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 
 ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
                        const server::ConnectionLimits& limits)
-    : world_(world), hub_(settings(world, limits)) {
+    : hub_(settings(world, limits)) {
   auto started = node::Node::start(world, options, hub_);
   if (!started) {
     world.stop(started.error().message);
@@ -27,6 +27,7 @@ ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
   }
   node_ = *std::move(started);
   hub_.attach(*node_);
+  turns_.emplace(world, hub_, *node_, options.node, state::SettingValues());
 }
 
 ServedNode::~ServedNode() {
@@ -61,21 +62,20 @@ void ServedNode::disconnect(ConnectionNumber number) {
 }
 
 void ServedNode::on_frame(NodeId from, Payload frame) {
-  if (node_) node_->on_frame(from, std::move(frame));
+  if (turns_) turns_->on_frame(from, std::move(frame));
 }
 void ServedNode::on_link(NodeId peer, world::LinkChange change) {
-  if (node_) node_->on_link(peer, change);
+  if (turns_) turns_->on_link(peer, change);
 }
 void ServedNode::on_wake() {
-  if (node_) node_->on_wake();
+  if (turns_) turns_->on_wake();
 }
 
 void ServedNode::end_turn() {
-  if (!node_) return;
-  hub_.turn(world_.now());
-  node_->end_turn();
+  if (!turns_) return;
+  turns_->end_turn();
   hand_out();
-  if (hub_.has_work()) world_.want_turn();
+  turns_->after_replies();
 }
 
 void ServedNode::hand_out() {

@@ -1,17 +1,18 @@
-// A ServedNode is a whole node as clients meet it, in a simulated world: the node, its hub of
-// client connections, and the order of a turn that the server gives them (clients' bytes, then the
-// node, then the replies). Only sockets are missing.
+// A ServedNode is a whole node as clients meet it, in a simulated world: the node and its client
+// connections, whose turns run as they do in the server. Only the sockets are missing.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/node/node.h"
+#include "coterie/server/turn/turn_runner.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::trial {
@@ -51,9 +52,9 @@ class ServedNode final : public world::Process {
 
   void hand_out();
 
-  world::World& world_;
   server::Hub hub_;
   std::unique_ptr<node::Node> node_;
+  std::optional<server::TurnRunner> turns_;  // none: the node could not start
   std::map<ConnectionNumber, std::unique_ptr<Client>> clients_;
   ConnectionNumber last_ = 0;
 };

@@ -1,0 +1,45 @@
+// See turn_runner.h.
+#include "coterie/server/turn/turn_runner.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/state/all_commands.h"
+
+namespace coterie::server {
+
+namespace {
+constexpr Duration announce_interval = seconds(1);
+}  // namespace
+
+void TurnRunner::end_turn() {
+  const Now now = world_.now();
+  turn_time_ = now.monotonic;
+  hub_.turn(now);
+  if (turn_time_ >= announce_at_) announce_parameters();
+  node_.end_turn();
+}
+
+void TurnRunner::after_replies() {
+  if (hub_.has_work()) world_.want_turn();
+}
+
+void TurnRunner::announce_parameters() {
+  const state::State* state = node_.local_state();
+  const auto& command = *state::command_by_number(state::number::configure_at_start);
+  if (state == nullptr || !state::is_known_at(command, state->feature_level()) ||
+      !node_.not_ready_reason().empty())
+    return;
+  announce_at_ = turn_time_ + announce_interval;
+  const auto& started_with = state->settings().started_with;
+  const auto recorded = started_with.find(self_);
+  if (recorded == started_with.end() ? parameters_.empty() : recorded->second == parameters_)
+    return;
+  const std::string node = std::to_string(self_.value);
+  std::vector<std::string_view> args{node};
+  for (const auto& [name, text] : parameters_) args.insert(args.end(), {name, text});
+  node_.write(command, 0, args);
+}
+
+}  // namespace coterie::server
