@@ -18,7 +18,7 @@ namespace coterie::node {
 namespace {
 
 constexpr Duration progress_interval = milliseconds(100);
-constexpr Duration retry_interval = seconds(1);
+constexpr Duration full_disk_pause = seconds(1);
 constexpr std::string_view what_to_do =
     "A node has lost data, perhaps because a backup was put into its directory. The entries are "
     "kept here: stop all nodes, and use `coterie recover` on the log to go on with";
@@ -270,7 +270,7 @@ bool DirectoryHistory::succeeded(const Result<void>& result) {
   if (result) return true;
   if (result.error().fault != Fault::no_space)
     world_.stop("the history file cannot be written: " + result.error().message);
-  retry_at_ = world_.now().monotonic + retry_interval;
+  retry_at_ = world_.now().monotonic + full_disk_pause;
   return false;
 }
 

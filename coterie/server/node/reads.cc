@@ -19,7 +19,7 @@ constexpr size_t long_read_slice = 20'000;  // elements a turn
 constexpr size_t long_reads_at_once = 4;    // each builds its reply in memory; the others wait
 constexpr size_t reply_bytes_a_turn = 2u << 20;
 constexpr size_t arguments_kept = 1'024;  // a read of a million keys leaves no room behind
-constexpr std::string_view not_executed = "CLUSTERDOWN not executed: no majority";
+constexpr std::string_view read_timed_out = "CLUSTERDOWN not executed: no majority";
 }  // namespace
 
 void Reads::submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
@@ -185,11 +185,11 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
     retry_at_ = now.monotonic + retry_interval;
   }
   // The long reads take turns, so that a second one does not wait for all of the first.
-  size_t at_once = std::min(long_reads_.size(), long_reads_at_once);
-  const size_t share = long_read_slice / std::max<size_t>(at_once, 1);
+  size_t running = std::min(long_reads_.size(), long_reads_at_once);
+  const size_t share = long_read_slice / std::max<size_t>(running, 1);
   std::erase_if(long_reads_, [&](auto& read) {
-    if (at_once == 0) return false;
-    --at_once;
+    if (running == 0) return false;
+    --running;
     auto reply = read.second.advance(share);
     if (!reply) return false;
     answers_.emplace_back(read.first, *std::move(reply));
@@ -204,7 +204,7 @@ void Reads::tick(Now now) {
       if (read.deadline > now.monotonic) return false;
       if (!read.wanted) return true;
       pending_bytes_ -= bytes_of(read);
-      answers_.emplace_back(read.ticket, reply_error(not_executed));
+      answers_.emplace_back(read.ticket, reply_error(read_timed_out));
       return true;
     });
   };
