@@ -2,6 +2,8 @@
 #include "tests/tidy/course_map.h"
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <map>
 #include <set>
 #include <sstream>
@@ -15,9 +17,20 @@ namespace {
 struct Row {
   size_t line = 0;
   std::string heading;  // not a row, if there is one
-  std::string id, text, what, lacks;
+  std::string id, text, what, status, lacks;
   std::vector<std::string> where;
 };
+
+struct Status {
+  std::string_view name, meaning;
+};
+constexpr std::array<Status, 4> statuses{{
+    {"usable", "You can use it with real data: in the server, its client, a tool or a recipe."},
+    {"lesson", "The subject is something to understand, and a lab or a page teaches it."},
+    {"model only",
+     "The subject is something to use, but it exists only as a simulation or a toy example."},
+    {"missing", "Nothing covers the subject itself, though a related feature may be listed."},
+}};
 
 std::vector<std::string> split(const std::string& line, char by) {
   std::vector<std::string> parts;
@@ -91,15 +104,87 @@ std::vector<Row> rows_in(const std::vector<SourceFile>& tree) {
         continue;
       }
       std::vector<std::string> columns = split(file.lines[line], '\t');
-      columns.resize(5);
+      columns.resize(6);
       row.id = columns[0], row.text = columns[1], row.what = columns[2];
-      row.where = split(columns[3], ' '), row.lacks = columns[4];
+      row.status = columns[3], row.where = split(columns[4], ' '), row.lacks = columns[5];
     }
   }
   return rows;
 }
 
+// What is outside the course can be used: the server, its client, the tools, and recipes for them.
+bool is_product(std::string_view reference) {
+  if (reference.starts_with("examples/")) return reference.ends_with(".py");
+  return !reference.starts_with("lab:") && !reference.starts_with("coterie/course/");
+}
+
+// Why the row cannot have its status; empty: it can.
+std::string_view status_fault(const Row& row) {
+  if (std::none_of(statuses.begin(), statuses.end(),
+                   [&](const Status& one) { return one.name == row.status; }))
+    return "has no status: write usable, lesson, model only or missing";
+  if (row.where.empty() && row.status != "missing") return "is covered nowhere, so it is missing";
+  if (row.status == "usable" && std::none_of(row.where.begin(), row.where.end(), is_product))
+    return "is called usable, but refers only to the course";
+  if (row.status == "lesson" && !row.lacks.empty()) return "lacks a feature, so it is no lesson";
+  if (row.lacks.empty() && (row.status == "usable" || row.status == "lesson")) return "";
+  for (const char* part : {"server: ", "client: ", "database: "})
+    if (row.lacks.starts_with(part)) return "";
+  return "has a gap: close it, or name it after 'server: ', 'client: ' or 'database: '";
+}
+
+std::string reference_markdown(const Targets& targets, const std::string& reference) {
+  const std::string name = reference.substr(reference.find(':') + 1);
+  if (reference.starts_with("command:")) return fmt::format("`{}`", name);
+  if (reference.starts_with("cli:")) return fmt::format("`coterie {}`", name);
+  const auto lab = targets.labs.find(name);
+  if (!reference.starts_with("lab:") || lab == targets.labs.end())
+    return fmt::format("`{}`", reference);
+  return fmt::format("[{}]({}/README.md)", name,
+                     std::filesystem::path(lab->second.folder).filename().string());
+}
+
+std::string summary_markdown(const std::vector<Row>& rows) {
+  std::string out = "| status | subjects | of these, with a gap | meaning |\n|---|---|---|---|\n";
+  for (const Status& status : statuses) {
+    size_t all = 0, with_gap = 0;
+    for (const Row& row : rows) {
+      if (row.status != status.name) continue;
+      all += 1;
+      with_gap += row.lacks.empty() ? 0 : 1;
+    }
+    out += fmt::format("| {} | {} | {} | {} |\n", status.name, all, with_gap, status.meaning);
+  }
+  return out;
+}
+
 }  // namespace
+
+std::string draw_course_map(const std::vector<SourceFile>& tree) {
+  const Targets targets = targets_in(tree);
+  const std::vector<Row> rows = rows_in(tree);
+  std::string out =
+      "# Course map\n\nEach subject of [the course texts](README.md#the-course-texts), with what "
+      "covers it in this "
+      "project and what is still missing. `tidy_test`\ngenerates this page from "
+      "[course-map.tsv](course-map.tsv), which also names the texts and sections of each "
+      "subject.\n\n" +
+      summary_markdown(rows);
+  for (const Row& row : rows) {
+    if (!row.heading.empty()) {
+      out += fmt::format(
+          "\n## {}\n\n| row | subject | status | where | gap |\n|---|---|---|---|---|\n",
+          row.heading);
+      continue;
+    }
+    std::string where;
+    for (const std::string& reference : row.where)
+      where += (where.empty() ? "" : ", ") + reference_markdown(targets, reference);
+    out +=
+        fmt::format("| {} | {} | {} | {} | {} |\n", row.id, row.what, row.status, where, row.lacks);
+  }
+  return out;
+}
 
 std::vector<Finding> check_course_map(const std::vector<SourceFile>& tree, size_t rows) {
   Targets targets = targets_in(tree);
@@ -113,9 +198,8 @@ std::vector<Finding> check_course_map(const std::vector<SourceFile>& tree, size_
     const std::string expected = fmt::format("R{}", ++count);
     if (row.id != expected) find(row.line, fmt::format("{} where {} belongs", row.id, expected));
     if (row.text.empty() || row.what.empty()) find(row.line, "a row without its text or subject");
-    const bool gap = row.where.empty() || !row.lacks.empty();
-    if (gap && !row.lacks.starts_with("server: ") && !row.lacks.starts_with("database: "))
-      find(row.line, row.id + " has a gap: close it, or name it after 'server: ' or 'database: '");
+    if (const std::string_view fault = status_fault(row); !fault.empty())
+      find(row.line, fmt::format("{} {}", row.id, fault));
     for (const std::string& reference : row.where) {
       if (!leads_somewhere(targets, reference)) {
         find(row.line, "there is no " + reference);

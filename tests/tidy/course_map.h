@@ -1,14 +1,12 @@
-// The map of the course: where in this project each row of the course texts lives, or that it is
-// not there yet. Its data are a table, a line for each row:
+// The map of the course: where in this project each subject of the course texts is covered, and how
+// far. Its data are a table with a line for each subject; `#` begins a heading. The columns are:
 //
-//   R36 <tab> Smith <tab> a store whose ... <tab> lab:cap coterie/course/algorithms/replicate <tab>
-//
-// with what is still missing, if anything, in the last column. Where a row lives is a lab
-// (lab:NAME), a command (command:NAME), a subcommand of the program (cli:NAME) or a path. `#`
-// begins a heading.
-//
-// All that a lab or a small program can show is there. So a gap is a feature of the server or of a
-// database, and begins with "server: " or "database: ".
+//   row     R36
+//   text    the course texts that have the subject
+//   what    the subject
+//   status  usable, lesson, model only or missing; the generated page defines them
+//   where   labs (lab:NAME), commands (command:NAME), subcommands (cli:NAME) and paths
+//   lacks   what is still missing, after "server: ", "client: " or "database: "
 #pragma once
 
 #include <string>
@@ -20,11 +18,15 @@
 namespace coterie::tidy {
 
 inline constexpr std::string_view course_data = "coterie/course/labs/course-map.tsv";
+inline constexpr std::string_view course_page = "coterie/course/labs/course-map.md";
 inline constexpr size_t course_rows = 153;
 
-// Rows that are left out or not in order, other gaps, references that lead nowhere, and labs and map that do
-// not agree on which rows a lab shows (`lab.rows = {...}` in its source).
+// Finds rows that are left out or out of order, a status that contradicts its row, references that
+// lead nowhere, and labs that disagree with the map about their rows (`lab.rows = {...}`).
 std::vector<Finding> check_course_map(const std::vector<SourceFile>& tree,
                                       size_t rows = course_rows);
+
+// The map as Markdown, with the number of rows of each status.
+std::string draw_course_map(const std::vector<SourceFile>& tree);
 
 }  // namespace coterie::tidy

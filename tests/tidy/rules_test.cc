@@ -324,25 +324,54 @@ Tree small_course(const std::string& first, const std::string& second, const std
 }
 
 TEST(CourseMap, LeadsToWhatIsThere) {
-  const Tree course = small_course("R1\tS0 1\tskew\tlab:clocks coterie/course/labs/09-clocks",
-                                   "R2\tS1\torder\tcommand:SET cli:sim\tserver: proof",
-                                   "R3\tS1\tleap\t\tdatabase: all");
+  const Tree course =
+      small_course("R1\tS0 1\tskew\tlesson\tlab:clocks coterie/course/labs/09-clocks",
+                   "R2\tS1\torder\tusable\tcommand:SET cli:sim\tserver: proof",
+                   "R3\tS1\tleap\tmissing\t\tdatabase: all");
   EXPECT_THAT(texts(check_course_map(course, 3)),
               ElementsAre(HasSubstr(
                   "coterie/course/labs/09-clocks names R9, where there is no lab:clocks")));
 }
 
 TEST(CourseMap, AGapIsTheServersOrADatabases) {
-  const Tree course = small_course("R1\tSmith\tskew\tlab:clocks\ta picture", "R2\tSmith\torder",
-                                   "R3\tSmith\tleap\t\tserver: all");
+  const Tree course =
+      small_course("R1\tSmith\tskew\tmodel only\tlab:clocks\ta picture",
+                   "R2\tSmith\torder\tmissing", "R3\tSmith\tleap\tmissing\t\tserver: all");
   EXPECT_THAT(
       texts(check_course_map(course, 3)),
       ElementsAre(HasSubstr("R1 has a gap"), HasSubstr("R2 has a gap"), HasSubstr("names R9")));
 }
 
+TEST(CourseMap, AStatusMustFitItsRow) {
+  const std::pair<const char*, const char*> wrong[] = {
+      {"done\tcommand:SET", "R2 has no status"},
+      {"lesson", "R2 is covered nowhere"},
+      {"usable\tcoterie/course/labs/09-clocks", "R2 is called usable"},
+      {"lesson\tcommand:SET\tserver: proof", "R2 lacks a feature"},
+      {"model only\tcli:sim", "R2 has a gap"}};
+  for (const auto& [columns, told] : wrong) {
+    const Tree course =
+        small_course("R1\tS0\tskew\tlesson\tlab:clocks", std::string("R2\tS1\torder\t") + columns,
+                     "R3\tS1\tleap\tmissing\t\tclient: all");
+    EXPECT_THAT(texts(check_course_map(course, 3)),
+                ElementsAre(HasSubstr(told), HasSubstr("names R9")));
+  }
+}
+
+TEST(CourseMap, ItsPageCountsEachStatus) {
+  const std::string page = draw_course_map(small_course(
+      "R1\tS0\tskew\tmodel only\tlab:clocks\tserver: all",
+      "R2\tS1\torder\tusable\tcommand:SET\tserver: proof", "R3\tS1\tleap\tusable\tcli:sim"));
+  for (const char* line :
+       {"| usable | 2 | 1 |", "| lesson | 0 | 0 |", "| model only | 1 | 1 |",
+        "| R1 | skew | model only | [clocks](09-clocks/README.md) | server: all |"})
+    EXPECT_THAT(page, HasSubstr(line));
+}
+
 TEST(CourseMap, WhatLeadsNowhereIsFound) {
-  const Tree course = small_course("R1\tS0\tskew\tlab:locks cli:simulate command:SE docs/ref",
-                                   "R3\tS1\torder\tlab:clocks", "R3\t\tleap\t\ta second");
+  const Tree course =
+      small_course("R1\tS0\tskew\tusable\tlab:locks cli:simulate command:SE docs/ref",
+                   "R3\tS1\torder\tlesson\tlab:clocks", "R3\t\tleap\tmissing\t\ta second");
   EXPECT_THAT(
       texts(check_course_map(course, 4)),
       ElementsAre(HasSubstr(":3: there is no lab:locks"), HasSubstr(":3: there is no cli:simulate"),

@@ -67,6 +67,10 @@ TEST(Tidy, ThePictureOfTheModulesIsFresh) {
 
 TEST(Tidy, TheMapOfTheCourseIsTrue) { expect_none(check_course_map(tree())); }
 
+TEST(Tidy, ThePageOfTheCourseMapIsFresh) {
+  expect_fresh(root / course_page, draw_course_map(tree()), "course-map.tsv");
+}
+
 TEST(Tidy, LinksLeadSomewhere) {
   expect_none(check_links(
       tree(), [](const std::string& path) { return std::filesystem::exists(root / path); }));
