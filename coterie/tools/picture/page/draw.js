@@ -56,8 +56,8 @@ function tellNotice({ messages, disk, commits, operations, marks }) {
   if (operations.heat) said.push(`${countText(operations.all)} operations are drawn as strips`);
   if (marks.drawn < marks.all) said.push("plain log lines are not drawn");
   part("notice").textContent = said.length > 0 ? said.join("; ") + ". Zoom in to see each."
-    : run.nodes.length > 0 ? "All that is in view is drawn. Click an event to see what it can have known of: its causal past."
-    : "All that is in view is drawn. Click an operation to see what had returned before it was called.";
+    : run.nodes.length > 0 ? "Nothing in this range is hidden. Click an event to see its causal past: what could have influenced it."
+    : "Nothing in this range is hidden. Click an operation to see which others returned before it was called.";
 }
 
 function drawFold() {

@@ -42,7 +42,7 @@ function tellNow() {
   // What is said of a chosen event is enough.
   now.hidden = player.time === null && choice.event !== null;
   if (player.time === null) {
-    now.textContent = frame.narrow ? "Play it, or go step by step." : "Play it, or go step by step: what is later fades.";
+    now.textContent = frame.narrow ? "Play the run or step through it." : "Play the run or step through it. Later events are dimmed.";
     return;
   }
   const last = stepFrom(player.time + 1, -1);

@@ -245,20 +245,28 @@ void part_from_theory(PlotContent& content) {
 // which is which.
 void explain_roles(PlotContent& content) {
   bool theory = false, course = false;
+  std::string with_theory;
   for (const Entry& entry : content.entries) {
     const auto has = [&](Curve::Role role) {
       return std::any_of(entry.traces.begin(), entry.traces.end(),
                          [&](size_t i) { return content.traces[i].role == role; });
     };
+    if (has(Curve::Role::theory)) with_theory += (with_theory.empty() ? "" : " and ") + entry.name;
     if (!has(Curve::Role::measured)) continue;
     theory = theory || has(Curve::Role::theory);
     course = course || has(Curve::Role::course);
   }
   if (!theory && !course) return;
-  content.notes.push_back(std::string("Marks are measured, ") +
-                          (!course   ? "lines are theory."
-                           : !theory ? "dashed lines are the course's."
-                                     : "lines are theory, dashed ones the course's."));
+  // Measurements without a theory of their own have a line too, which only joins them.
+  const bool joined =
+      std::any_of(content.traces.begin(), content.traces.end(), [](const Trace& one) {
+        return one.role == Curve::Role::measured && one.stroke != Trace::Stroke::none;
+      });
+  std::string note = "Marks are measured";
+  if (theory) note += joined ? "; lines are theory only for " + with_theory : ", lines are theory";
+  if (course)
+    note += theory && !joined ? ", dashed ones the course's" : ", dashed lines are the course's";
+  content.notes.push_back(note + ".");
 }
 
 }  // namespace
