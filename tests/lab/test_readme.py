@@ -1,10 +1,13 @@
 """The commands on a lab's page do what the page shows. In a block marked `console` a line `$ coterie ...` is run, and what follows
 it, up to the next such line, is what it prints; a line `...` stands for any lines. Exit codes other than 0 are told as
-`(exit code 1)`. With COTERIE_REWRITE=1 blocks without `...` are written anew.
+`(exit code 1)`. With COTERIE_REWRITE=1 blocks without `...` are written anew, and in the others each stale line is replaced by the most
+similar printed one: read the diff.
 
     test_readme.py COTERIE PAGE.md...
 """
 
+import difflib
+import itertools
 import os
 import re
 import shlex
@@ -43,6 +46,25 @@ def matches(expected, printed):
     return bool(printed) and expected[0].rstrip() == printed[0].rstrip() and matches(expected[1:], printed[1:])
 
 
+def refreshed(expected, printed):
+    """The excerpt `expected`, with each run of lines between two `...` replaced by the most similar run of `printed`."""
+    lines, start = [], 0
+    for gap, group in itertools.groupby(expected, key=lambda line: line.strip() == "..."):
+        part = list(group)
+        if not gap:
+            similar = difflib.SequenceMatcher(None, b=" ".join(part).split(), autojunk=False)
+            best = (0.5, 0, 0)  # what is less alike is left for the author
+            for at in range(start, len(printed)):
+                for end in range(at + 1, min(at + len(part) + 1, len(printed)) + 1):
+                    similar.set_seq1(" ".join(printed[at:end]).split())
+                    if printed[at].strip() and similar.ratio() > best[0]:
+                        best = (similar.ratio(), at, end)
+            if best[2]:
+                part, start = printed[best[1]:best[2]], best[2]
+        lines += part
+    return lines
+
+
 def check(program, path):
     with open(path, encoding="utf-8") as file:
         page = file.read()
@@ -58,6 +80,8 @@ def check(program, path):
                 if not matches(expected, printed):
                     wrong.append(f"{path}: $ {command}\n--- expected\n" + "\n".join(expected) + "\n--- printed\n" + "\n".join(printed))
                 free = any(line.strip() == "..." for line in expected)
+                if free and os.environ.get("COTERIE_REWRITE") and not matches(expected, printed):
+                    expected = refreshed(expected, printed)
                 shown += ["$ " + command] + (expected if free else printed)
         return "```console\n" + "".join(line.rstrip() + "\n" for line in shown) + "```"
 
