@@ -17,6 +17,7 @@
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/lab_runner/report.h"
 #include "coterie/course/lab_runner/texts.h"
+#include "coterie/course/lab_runner/verdict.h"
 #include "coterie/course/labs/all.h"
 #include "coterie/course/labs/documents.h"
 
@@ -25,12 +26,11 @@ namespace coterie::cli {
 namespace {
 
 constexpr const char* usage =
-    "Usage: coterie lab list                the labs, in the order to read them in\n"
-    "       coterie lab show NAME           what can be varied, and broken\n"
-    "       coterie lab run NAME [FLAGS]    the experiment: a picture, and a verdict on each "
-    "number\n"
-    "       coterie lab all [--html DIR]    all of them; as linked pages\n\n"
-    "coterie lab run NAME --help tells the flags.\n";
+    "Usage: coterie lab list                list the labs in reading order\n"
+    "       coterie lab show NAME           show a lab's parameters and mistakes\n"
+    "       coterie lab run NAME [FLAGS]    run a lab: plots, and a verdict on each number\n"
+    "       coterie lab all [--html DIR]    run all labs; --html writes linked pages\n\n"
+    "coterie lab run NAME --help lists the flags.\n";
 
 int refuse(const std::string& why, int code = exit_usage) {
   fmt::print(stderr, "coterie lab: {}\n", why);
@@ -66,7 +66,7 @@ int list() {
     if (!effort.empty()) lines.push_back({"", effort});
   }
   std::fputs(lab::columns_text(lines).c_str(), stdout);
-  fmt::print("\nThe texts are introductions for beginners, which the labs call the course.\n{}",
+  fmt::print("\nThe labs follow five introductory texts, which they call the course.\n{}",
              lab::wrapped(lab::all_texts()));
   return exit_done;
 }
@@ -78,20 +78,23 @@ struct RunFlags {
   bool json = false, csv = false, predict = false, real = false;
 
   void declare(Flags& flags) {
-    flags.texts("--set", "NAME=VALUE", settings, "a parameter; may be given several times");
-    flags.number("--seed", "N", seed, "of all chance: the same seed gives the same result");
+    flags.texts("--set", "NAME=VALUE", settings, "set a parameter; may be repeated");
+    flags.number("--seed", "N", seed, "the random seed; the same seed gives the same result");
     flags.number("--runs", "N", runs,
-                 "independent repetitions; four times as many halve the errors; 0: the lab's own "
-                 "number");
+                 "the number of independent repetitions; four times as many halve the standard "
+                 "errors; 0 uses the lab's default");
     flags.texts("--compare", "NAME=VALUE...", compared,
-                "the same seed under two or more settings, side by side");
-    flags.text("--break", "NAME", broken, "make a known mistake, and see the lab fail");
+                "run two or more settings with the same seed, and show them side by side");
+    flags.text("--break", "NAME", broken,
+               "make a known mistake on purpose, and see which checks fail");
     flags.on("--predict", predict, "ask for a prediction before showing results");
-    flags.on("--real", real, "measure on this machine too, if the lab can; see show");
+    flags.on("--real", real,
+             "also measure on this machine, if the lab supports it (see coterie lab show)");
     flags.on("--json", json,
              "print one JSON object: parameters, rows, claims; for scripts and graders");
-    flags.on("--csv", csv, "the rows alone");
-    flags.text("--html", "FILE", html, "write the lab's page, with a slider over its parameter");
+    flags.on("--csv", csv, "print only the result rows, as CSV");
+    flags.text("--html", "FILE", html,
+               "write the lab's page, with a slider for its main parameter");
   }
 };
 
@@ -123,7 +126,7 @@ int compare(const lab::Lab& lab, const RunFlags& flags, const lab::Request& requ
 int run(Arguments arguments) {
   if (arguments.empty()) return refuse("run which lab? See coterie lab list");
   RunFlags given;
-  Flags flags("coterie lab run NAME", "Run an experiment and hold what comes out against theory.");
+  Flags flags("coterie lab run NAME", "Run an experiment and compare its results with theory.");
   given.declare(flags);
   const bool named = !arguments[0].starts_with("-");
   if (const auto code = flags.parse(named ? arguments.subspan(1) : arguments)) return *code;
@@ -149,15 +152,17 @@ int run(Arguments arguments) {
                            : given.csv ? report_csv(outcome)
                                        : report_text(*lab, *setup, outcome, options);
   std::fputs(text.c_str(), stdout);
+  if (given.csv && is_break_unnoticed(*setup, outcome))
+    fmt::print(stderr, "coterie lab: {}\n", verdict_text(*lab, *setup, outcome));
   return outcome.ok() ? exit_done : exit_no;
 }
 
 int all(Arguments arguments) {
   std::string html;
   uint64_t seed = 1;
-  Flags flags("coterie lab all", "Run every lab as it is by default.");
+  Flags flags("coterie lab all", "Run every lab with its default settings.");
   flags.text("--html", "DIR", html, "write the course as linked pages into this folder");
-  flags.number("--seed", "N", seed, "of all chance");
+  flags.number("--seed", "N", seed, "the random seed");
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<lab::Syllabus> syllabus = labs::syllabus();
   if (!syllabus) return refuse(syllabus.error().message, exit_no);

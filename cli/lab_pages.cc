@@ -13,6 +13,7 @@
 #include "cli/lab_progress.h"
 #include "coterie/course/lab_runner/page/course.h"
 #include "coterie/course/lab_runner/page/own_values.h"
+#include "coterie/course/lab_runner/verdict.h"
 #include "coterie/course/labs/all.h"
 #include "coterie/course/labs/documents.h"
 #include "coterie/tools/process/own_files.h"
@@ -39,7 +40,8 @@ bool copy_wasm(const std::filesystem::path& folder) {
   const Result<std::string> script = read_bytes(process::find_own_file(name), bytes_max);
   if (script) return write_file(who, (folder / name).string(), *script);
   fmt::print(stderr,
-             "{}: {} was not built, so the pages have prepared values only; `./dev lab all --html "
+             "{}: {} was not built, so the pages cannot run a lab with your own values; `./dev lab "
+             "all --html "
              "FOLDER` builds it\n",
              who, name);
   return false;
@@ -51,7 +53,10 @@ int write_lab_page(const lab::Lab& lab, const lab::Setup& setup, const std::stri
   const lab::PageInput input = run_told(lab, setup);
   if (!write_file(who, path, lab_page(input))) return exit_cannot_create;
   fmt::print("Open {}\n", path);
-  return input.runs[input.standard].outcome.ok() ? exit_done : exit_no;
+  const lab::Outcome& outcome = input.runs[input.standard].outcome;
+  if (is_break_unnoticed(setup, outcome))
+    fmt::print(stderr, "{}: {}\n", who, verdict_text(lab, setup, outcome));
+  return outcome.ok() ? exit_done : exit_no;
 }
 
 int write_course(const lab::Syllabus& syllabus, uint64_t seed, const std::string& folder) {
@@ -68,7 +73,7 @@ int write_course(const lab::Syllabus& syllabus, uint64_t seed, const std::string
   }
   const std::vector<lab::Lesson> order = syllabus.lessons();
   std::map<std::string, lab::CourseEntry> entries;
-  size_t broken = 0;
+  bool ok = true;
   const bool own_values = copy_wasm(folder);
   for (const lab::Chapter& chapter : syllabus.chapters) {
     for (const lab::Lesson& lesson : chapter.lessons) {
@@ -82,7 +87,7 @@ int write_course(const lab::Syllabus& syllabus, uint64_t seed, const std::string
         input.next = {order[next].lab + ".html", order[next].question};
       if (!write_file(who, file(lab.name + ".html"), lab_page(input))) return exit_cannot_create;
       entries[lab.name] = course_entry(input);
-      broken += entries[lab.name].claims.broken;
+      ok &= entries[lab.name].failures.empty();
       fmt::print("{:<20} {}\n", lab.name, input.runs[input.standard].outcome.finding);
       std::fflush(stdout);
     }
@@ -90,7 +95,7 @@ int write_course(const lab::Syllabus& syllabus, uint64_t seed, const std::string
   if (!write_file(who, file("index.html"), start_page(syllabus, entries, documents)))
     return exit_cannot_create;
   fmt::print("\nOpen {}\n", file("index.html"));
-  return broken == 0 ? exit_done : exit_no;
+  return ok ? exit_done : exit_no;
 }
 
 }  // namespace coterie::cli

@@ -65,8 +65,8 @@ Result<double> amount_in(std::string_view typed, const std::string& unit) {
   const bool has_unit = percent ? take_unit(text, {"%", "percent"}) : take_unit(text, {unit});
   COTERIE_TRY(number, read_number(text));
   if (percent && !has_unit && number > 0 && number < 1) {
-    return fail(Fault::invalid, fmt::format("'{}' may be {} % or {:.6g} %: write it with the sign",
-                                            typed, number, 100 * number));
+    return fail(Fault::invalid, fmt::format("'{}' may be {} % or {:.6g} %: add the % sign", typed,
+                                            number, 100 * number));
   }
   return number;
 }
@@ -78,7 +78,7 @@ std::string estimate(const std::string& unit, std::istream& in, std::ostream& ou
     if (guess.empty()) return passed;
     const auto amount = amount_in(guess, unit);
     if (amount) return lab::amount_text(*amount, unit);
-    out << amount.error().message << " (Enter passes)\n";
+    out << amount.error().message << " (press Enter to skip)\n";
   }
 }
 
@@ -87,7 +87,7 @@ std::string estimate(const std::string& unit, std::istream& in, std::ostream& ou
 std::vector<std::string> ask(const lab::Lab& lab, std::istream& in, std::ostream& out) {
   std::vector<std::string> guesses;
   guesses.reserve(lab.questions.size());
-  out << lab.question << "\n\nBefore you see it (Enter passes):\n";
+  out << lab.question << "\n\nPredict the result (press Enter to skip a question):\n";
   for (const lab::Question& question : lab.questions) {
     out << "\n" << lab::wrapped(question.text);
     guesses.push_back(question.choices.empty() ? estimate(question.unit, in, out)

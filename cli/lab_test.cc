@@ -105,6 +105,29 @@ TEST(Lab, ABreakEndsWithOneAndIsNamed) {
   EXPECT_THAT(typed.out, AllOf(HasSubstr("BROKEN ON PURPOSE"), HasSubstr("  NO  ")));
 }
 
+TEST(Lab, ABreakThatBreaksNothingIsNeverReportedAsASuccess) {
+  const std::vector<std::vector<std::string>> hidden{
+      {"run", "mapreduce", "--set", "slowdown=2", "--runs", "50", "--break", "no-backup"},
+      {"run", "architectures", "--set", "upload=200", "--set", "users=8", "--set", "pieces=8",
+       "--break", "in-order"}};
+  for (std::vector<std::string> words : hidden) {
+    const std::string advice = "coterie lab run " + words[1] + " --break " + words.back();
+    const Typed text = lab(words);
+    EXPECT_EQ(text.code, exit_done);
+    EXPECT_THAT(text.out, AllOf(HasSubstr("The mistake went unnoticed"),
+                                testing::Not(HasSubstr("claims hold"))));
+    words.emplace_back("--json");
+    const boost::json::value json = boost::json::parse(lab(words).out);
+    EXPECT_EQ(json.at("ok"), true);
+    EXPECT_EQ(json.at("break_unnoticed"), true);
+    EXPECT_THAT(json.at("verdict").as_string().c_str(), HasSubstr(advice));
+    words.back() = "--csv";
+    EXPECT_THAT(lab(words).error, HasSubstr(advice));
+  }
+  const Typed noticed = lab({"run", "locks", "--runs", "1000", "--break", "no-fence", "--json"});
+  EXPECT_EQ(boost::json::parse(noticed.out).at("break_unnoticed"), false);
+}
+
 TEST(Lab, TwoSettingsSideBySide) {
   const Typed typed = lab({"run", "locks", "--runs", "1000", "--compare", "lease=5s", "lease=60s"});
   EXPECT_EQ(typed.code, exit_done);
@@ -156,7 +179,7 @@ TEST(Predict, ReadsNumbersHoweverTheyAreTyped) {
 TEST(Predict, AsksAgainWithTheReason) {
   const std::pair<const char*, const char*> refused[] = {
       {"many", "'many' is no number"},
-      {"0,33", "'0,33' may be 0.33 % or 33 %: write it with the sign"},
+      {"0,33", "'0,33' may be 0.33 % or 33 %: add the % sign"},
       {"1,500 %", "'1,500' may be 1.500 or 1500: write it without the comma"},
       {"a third", "'a third' is no number"}};
   for (const auto& [text, reason] : refused) {

@@ -1,4 +1,4 @@
-"""What `coterie lab run --json` prints is what docs/formats/lab.schema.json says, for every lab, whole or broken.
+"""What `coterie lab run --json` prints is what docs/formats/lab.schema.json says, for every lab.
 
     test_json.py COTERIE SCHEMA
 """
@@ -29,6 +29,7 @@ for name in names:
     result = json.loads(text)
     jsonschema.validate(result, schema)
     assert (code == 0) == result["ok"] == all(row["ok"] for row in result["rows"]), name
+    assert not result["break_unnoticed"], name
     assert result["lab"] == name and result["seed"] == 7
     rows = list(csv.DictReader(io.StringIO(run("run", name, "--seed", "7", "--csv")[1])))
     assert [row["name"] for row in rows] == [row["name"] for row in result["rows"]], name

@@ -20,7 +20,7 @@ WIDE, NARROW, PAPER = (1280, 800), (390, 844), (718, 1047)  # A4 within margins 
 # Texts of plots and tables that leave their picture or the screen. What scrolls inside its box may be wider.
 CLIPPED = """(() => {
   const found = [];
-  for (const svg of document.querySelectorAll('.plot:not(.thumbnail *), .diagram')) {
+  for (const svg of document.querySelectorAll('.plot, .diagram')) {
     const around = svg.getBoundingClientRect();
     if (around.width === 0) continue;
     for (const text of svg.querySelectorAll('text')) {
@@ -37,7 +37,7 @@ CLIPPED = """(() => {
 })()"""
 
 # Texts of a plot that cover each other.
-COVERED = """[...document.querySelectorAll('.plot:not(.thumbnail *), .diagram')]
+COVERED = """[...document.querySelectorAll('.plot, .diagram')]
   .filter(svg => svg.checkVisibility()).flatMap(svg => %s('text', svg))""" % OVERLAPS
 
 # Contrast of all text with its ground, as WCAG 2.1 has it. The diagram's own test looks at the diagram.

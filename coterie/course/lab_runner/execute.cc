@@ -21,8 +21,8 @@ Result<std::string> break_named(const Lab& lab, const std::string& name) {
     if (one.name == wanted) return one.name;
     names += (names.empty() ? "" : ", ") + one.name;
   }
-  return fail(Fault::invalid,
-              fmt::format("{} cannot be broken by '{}'; there are: {}", lab.name, name, names));
+  return fail(Fault::invalid, fmt::format("{} has no mistake named '{}'; its mistakes are: {}",
+                                          lab.name, name, names));
 }
 
 }  // namespace
@@ -44,9 +44,8 @@ Result<Setup> make_setup(const Lab& lab, const Request& request) {
   }
   COTERIE_TRY(broken, break_named(lab, request.broken));
   if (request.real && !lab.real) {
-    return fail(
-        Fault::invalid,
-        fmt::format("{} has nothing to measure on this machine: leave --real out", lab.name));
+    return fail(Fault::invalid,
+                fmt::format("{} has nothing to measure on this machine: omit --real", lab.name));
   }
   setup.broken = std::move(broken);
   setup.seed = request.seed;

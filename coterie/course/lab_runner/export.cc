@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/course/lab_runner/number_text.h"
+#include "coterie/course/lab_runner/verdict.h"
 
 namespace coterie::lab {
 
@@ -35,7 +36,8 @@ json::object row_json(const Row& row) {
           {"ok", row.ok()},
           {"claim", claim_sign(row.claim)},
           {"course", number(row.course)},
-          {"example", row.example}};
+          {"example", row.example},
+          {"fitted", row.fitted}};
 }
 
 json::object parameters_json(const Settings& settings) {
@@ -126,6 +128,8 @@ std::string report_json(const Lab& lab, const Setup& setup, const Outcome& outco
                          {"break", setup.broken},
                          {"parameters", parameters_json(setup.settings)},
                          {"ok", outcome.ok()},
+                         {"break_unnoticed", is_break_unnoticed(setup, outcome)},
+                         {"verdict", verdict_text(lab, setup, outcome)},
                          {"finding", outcome.finding},
                          {"rows", std::move(rows)},
                          {"series", series_json(outcome.plots)},

@@ -85,7 +85,8 @@ struct Question {
   std::string course = {};                // what the course text would answer; may be empty
 };
 
-// A mistake that can be made on purpose: at least one row is not ok then.
+// A mistake that can be made on purpose. At the default settings at least one row then fails;
+// other settings may hide it (verdict.h).
 struct Break {
   std::string name;     // "naive-retry"
   std::string mistake;  // what is then done wrong, and who does it so

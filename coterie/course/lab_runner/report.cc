@@ -8,6 +8,7 @@
 #include "coterie/course/lab_runner/execute.h"
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/lab_runner/texts.h"
+#include "coterie/course/lab_runner/verdict.h"
 #include "coterie/tools/picture/plot/text.h"
 
 namespace coterie::lab {
@@ -48,39 +49,46 @@ std::string without_empty(std::vector<std::vector<std::string>> lines, size_t co
   return columns_text(lines);
 }
 
-std::string claims_table(const Outcome& outcome) {
+// `against` heads the column of the predictions. Empty: the group has no rows.
+std::string rows_table(const Outcome& outcome, Row::Group group, const char* against) {
   std::vector<std::vector<std::string>> lines = {
-      {"", "", "measured", "theory", "error", "course", "by"}};
-  for (const Row& row : rows_apart(outcome.rows, false)) {
+      {"", "", "measured", against, "error", "course", "basis"}};
+  for (const Row& row : rows_apart(outcome.rows, group)) {
     std::string theory = predicted_text(row);
     if (row.kind == Row::Kind::closed_form)
       theory = fmt::format("{}, known {}", measured_text(row), theory);
-    else if (row.is_claim() && row.claim != Row::Claim::equal)
+    else if (row.claim != Row::Claim::none && row.claim != Row::Claim::equal)
       theory = fmt::format("{} {}", claim_sign(row.claim), theory);
     lines.push_back(
         {verdict_word(row), row.name, row.kind == Row::Kind::closed_form ? "" : measured_text(row),
          theory, row.standard_error > 0 ? number_text(row.standard_error, row.standard_error) : "",
          course_text(row), row.reference});
   }
-  return without_empty(std::move(lines), 5);
+  return lines.size() == 1 ? "" : without_empty(std::move(lines), 5);
+}
+
+std::string fitted_table(const Outcome& outcome) {
+  const std::string table = rows_table(outcome, Row::Group::fitted, "expected");
+  return table.empty() ? "" : fmt::format("\n{}\n{}", fitted_heading, table);
 }
 
 // Some of them are computed, so that nothing here is called measured.
 std::string examples_table(const Outcome& outcome) {
-  std::vector<std::vector<std::string>> lines = {{"", "", "here", "expected", "course", "by"}};
-  for (const Row& row : rows_apart(outcome.rows, true)) {
+  std::vector<std::vector<std::string>> lines = {{"", "", "here", "expected", "course", "basis"}};
+  for (const Row& row : rows_apart(outcome.rows, Row::Group::examples)) {
     lines.push_back({row.ok() ? "" : "NO", row.name, measured_text(row), predicted_text(row),
                      course_text(row), row.reference});
   }
   if (lines.size() == 1) return "";
-  return "\nExamples, which no mistake of this lab changes\n" + without_empty(std::move(lines), 4);
+  return fmt::format("\n{}\n{}", examples_heading, without_empty(std::move(lines), 4));
 }
 
-std::string verdict_text(const Outcome& outcome) {
-  const Claims claims = claims_of(outcome.rows);
-  if (claims.broken == 0) return fmt::format("All {} claims hold.\n", claims.made);
-  return fmt::format("{} of {} claims {} not hold.\n", claims.broken, claims.made,
-                     claims.broken == 1 ? "does" : "do");
+// A command at the end of the verdict gets a line of its own, so that it can be copied.
+std::string verdict_lines(std::string_view verdict, size_t width) {
+  const size_t command = verdict.find(" coterie lab run ");
+  if (command == std::string_view::npos) return wrapped(verdict, width);
+  return fmt::format("{} {}\n", wrapped(verdict.substr(0, command), width),
+                     verdict.substr(command));
 }
 
 std::string guesses_text(const Lab& lab, const Outcome& outcome, const ReportOptions& options) {
@@ -113,7 +121,8 @@ std::string events_text(const Outcome& outcome) {
   }
   std::string out = "\nWhat happened\n" + columns_text(lines);
   if (outcome.events.size() > events_told)
-    out += fmt::format("  ... and {} more (--json has all)\n", outcome.events.size() - events_told);
+    out += fmt::format("  ... and {} more (--json prints all of them)\n",
+                       outcome.events.size() - events_told);
   return out;
 }
 
@@ -159,12 +168,14 @@ std::string report_text(const Lab& lab, const Setup& setup, const Outcome& outco
     out += fmt::format("\n{}\n{}", table.title, columns_text(lines, true));
   }
   out += events_text(outcome);
-  out += "\n" + claims_table(outcome) + "\n" + verdict_text(outcome) + examples_table(outcome);
+  out += "\n" + rows_table(outcome, Row::Group::claims, "theory") + fitted_table(outcome);
+  out += "\n" + verdict_lines(verdict_text(lab, setup, outcome), options.width) +
+         examples_table(outcome);
   const bool course = std::any_of(outcome.rows.begin(), outcome.rows.end(),
                                   [](const Row& row) { return row.course.has_value(); });
   if (course)
-    out += "\n" + wrapped("The course is what introductions for beginners say, here " + lab.texts +
-                              ": coterie lab list names them.",
+    out += "\n" + wrapped("The column \"course\" gives the figure of the course texts (" +
+                              lab.texts + "). For their full titles, run coterie lab list.",
                           options.width);
   return out + guesses_text(lab, outcome, options);
 }
@@ -302,7 +313,7 @@ std::string comparison_text(const Lab& lab, const Setup& setup, const std::vecto
   for (const Compared& one : all) {
     out += fmt::format("{}:\n{}", one.name, wrapped(one.outcome.finding, options.width, "  "));
     lines[0].push_back(one.name);
-    lines[0].emplace_back("theory");
+    lines[0].emplace_back("expected");
   }
   for (const ComparedRow& compared : rows_beside(all)) {
     lines.push_back({compared.name});
@@ -312,7 +323,13 @@ std::string comparison_text(const Lab& lab, const Setup& setup, const std::vecto
       lines.back().push_back(row == nullptr ? "" : predicted_text(*row));
     }
   }
-  return out + pictures_text(all, options.width) + "\n" + columns_text(lines, true);
+  out += pictures_text(all, options.width) + "\n" + columns_text(lines, true);
+  for (const Compared& one : all) {
+    if (!is_break_unnoticed(setup, one.outcome)) continue;
+    out += "\n" +
+           verdict_lines(one.name + ": " + verdict_text(lab, setup, one.outcome), options.width);
+  }
+  return out;
 }
 
 std::string description_text(const Lab& lab) {
@@ -329,9 +346,9 @@ std::string description_text(const Lab& lab) {
   lines.clear();
   for (const Break& one : lab.breaks) lines.push_back({one.name, one.mistake});
   out += columns_text(lines);
-  out += fmt::format("\n{} runs by default; four times as many halve the errors.\n",
+  out += fmt::format("\n{} runs by default; four times as many runs halve the standard errors.\n",
                      number_text(static_cast<double>(lab.runs)));
-  return lab.real ? out + "--real measures on this machine too.\n" : out;
+  return lab.real ? out + "--real also takes measurements on this machine.\n" : out;
 }
 
 }  // namespace coterie::lab

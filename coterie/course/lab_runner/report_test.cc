@@ -27,7 +27,7 @@ std::string compared(const std::vector<const char*>& losses) {
 TEST(Comparison, OfTwoHasTheirPicturesBesideEachOther) {
   const std::string text = compared({"0.1", "0.5"});
   EXPECT_THAT(text, ContainsRegex("\nIt rises +It rises\n"));
-  EXPECT_THAT(text, ContainsRegex("loss=0.1 +theory +loss=0.5 +theory"));
+  EXPECT_THAT(text, ContainsRegex("loss=0.1 +expected +loss=0.5 +expected"));
   for (size_t from = 0; from < text.size();) {
     const size_t end = text.find('\n', from);
     EXPECT_LE(end - from, ReportOptions{}.width);
@@ -90,6 +90,40 @@ TEST(Report, ExamplesAreNoClaims) {
   EXPECT_GT(text.find("always"), text.find("Examples, which no mistake of this lab changes"));
   // What is computed is not called measured.
   EXPECT_THAT(line_of(text, "ok  a formula"), HasSubstr("1.5 s, known 1.5 s"));
+}
+
+TEST(Report, AFittedCheckIsNeitherAClaimNorTheory) {
+  const Lab lab = test_lab();
+  const auto report = [&](double measured) {
+    return report_text(
+        lab, standard_setup(lab),
+        with_rows({counted("messages", 3, 3, "", ""), counted("votes", 2, 2, "", ""),
+                   fitted(bounded("the wait", Row::Claim::at_most, measured, 5, "s", ""))}));
+  };
+  EXPECT_THAT(report(4), HasSubstr("All 2 claims hold."));
+  EXPECT_THAT(report(4),
+              ContainsRegex("fitted to measurements.*\n +measured +expected.*\n +ok +the wait"));
+  EXPECT_THAT(report(6), HasSubstr("\n1 of 1 fitted check fails.\n"));
+  EXPECT_THAT(report(6), Not(HasSubstr("claims hold")));
+}
+
+TEST(Report, AWrongExampleIsNoSuccess) {
+  const Lab lab = test_lab();
+  const Outcome outcome =
+      with_rows({counted("messages", 3, 3, "", ""), example(counted("always", 4, 5, "", ""))});
+  EXPECT_THAT(report_text(lab, standard_setup(lab), outcome),
+              HasSubstr("\n1 of 1 example is wrong.\n"));
+}
+
+TEST(Comparison, NamesTheRunsInWhichAMistakeWentUnnoticed) {
+  auto setup = standard_setup(test_lab());
+  setup.broken = "haste";
+  const std::string text =
+      comparison_text(test_lab(), setup,
+                      {{"nodes=1", with_rows({counted("messages", 3, 3, "", "")})},
+                       {"nodes=2", with_rows({counted("messages", 2, 3, "", "")})}});
+  EXPECT_THAT(text, HasSubstr("nodes=1: The mistake went unnoticed"));
+  EXPECT_THAT(text, Not(HasSubstr("nodes=2: The mistake went unnoticed")));
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ Claims claims_of(const std::vector<Row>& rows) {
   return claims;
 }
 
-std::vector<Row> rows_apart(const std::vector<Row>& rows, bool examples) {
+std::vector<Row> rows_apart(const std::vector<Row>& rows, Row::Group group) {
   constexpr std::string_view dots = "... ";
   std::vector<Row> apart;
   size_t subject = 0;          // the row from which this one goes on
@@ -64,7 +64,7 @@ std::vector<Row> rows_apart(const std::vector<Row>& rows, bool examples) {
     const bool dotted = name.starts_with(dots);
     const bool goes_on = dotted || name.starts_with("the same") || name.starts_with("and ");
     if (!goes_on) subject = i;
-    if (rows[i].example != examples) continue;
+    if (rows[i].group() != group) continue;
     apart.push_back(rows[i]);
     if (goes_on && shown != subject) {
       const std::string& before = rows[subject].name;
@@ -156,6 +156,11 @@ Row told(std::string name, double measured, double standard_error, std::string u
 
 Row example(Row row) {
   row.example = true;
+  return row;
+}
+
+Row fitted(Row row) {
+  row.fitted = true;
   return row;
 }
 

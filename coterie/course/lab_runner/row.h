@@ -3,7 +3,8 @@
 //
 // A row is a claim when some mistake of Lab::breaks makes it fail. One that comes out the same
 // whatever is set or broken is an example: it must be right too, but proves nothing, and is not
-// counted among the claims.
+// counted among the claims. Nor is a row that rests on a number that was fitted to measurements: it
+// still fails when the result moves, but its passing confirms no theory.
 #pragma once
 
 #include <cstddef>
@@ -30,6 +31,9 @@ struct Row {
     none,      // told for its own sake
   };
 
+  // The table in which it is shown.
+  enum class Group : uint8_t { claims, fitted, examples };
+
   std::string name;
   Kind kind = Kind::simulated;
   Claim claim = Claim::equal;
@@ -41,9 +45,11 @@ struct Row {
   std::string reference;         // svg, section, equation
   std::optional<double> course;  // what the course text says, where it says something else
   bool example = false;          // no mistake of the lab can make it fail
+  bool fitted = false;           // its bound, tolerance or input was fitted to measurements
 
   bool ok() const;
-  bool is_claim() const { return claim != Claim::none && !example; }
+  Group group() const { return example ? Group::examples : fitted ? Group::fitted : Group::claims; }
+  bool is_claim() const { return claim != Claim::none && group() == Group::claims; }
   // The difference in standard errors, of `equal` where there are some: from many seeds these have
   // a mean of 0 and a standard deviation of 1.
   std::optional<double> z() const;
@@ -55,10 +61,10 @@ struct Claims {
 };
 Claims claims_of(const std::vector<Row>& rows);
 
-// The examples among the rows, or all others: they are shown apart. "... and then", "the same" or
-// "and then" goes on from the row before it, and names its subject where that row is not shown:
-// "a node dies: noticed after", "... by all" becomes "a node dies ... by all".
-std::vector<Row> rows_apart(const std::vector<Row>& rows, bool examples);
+// The rows of one group, which is shown apart. "... and then", "the same" or "and then" goes on
+// from the row before it, and names its subject where that row is not shown: "a node dies: noticed
+// after", "... by all" becomes "a node dies ... by all".
+std::vector<Row> rows_apart(const std::vector<Row>& rows, Row::Group group);
 
 // The usual rows. `reference` says where the prediction comes from.
 Row simulated(std::string name, const Sample& sample, double predicted, std::string unit,
@@ -78,5 +84,7 @@ Row told(std::string name, double measured, double standard_error, std::string u
          std::string remark);
 // The same row, as an example.
 Row example(Row row);
+// The same row, as a fitted check. Its reference says what was fitted.
+Row fitted(Row row);
 
 }  // namespace coterie::lab

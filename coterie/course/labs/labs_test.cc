@@ -54,7 +54,7 @@ TEST_P(EachLab, HoldsWhatItClaims) {
 }
 
 // A claim that nothing can make fail proves nothing: some mistake of the lab breaks it. What none
-// of them changes is an example, and says so.
+// of them changes is an example, and says so. Fitted checks are held to the same rule as claims.
 TEST_P(EachLab, EachBreakBreaksAClaimAndEachClaimIsBroken) {
   ASSERT_FALSE(lab().breaks.empty());
   std::map<std::string, std::string> broken_by;  // a row, and the first mistake that makes it fail
@@ -63,7 +63,9 @@ TEST_P(EachLab, EachBreakBreaksAClaimAndEachClaimIsBroken) {
     setup.story = false;
     setup.broken = one.name;
     const lab::Outcome outcome = execute(lab(), setup);
-    EXPECT_GT(claims_of(outcome.rows).broken, 0u) << one.name << " changes nothing that is seen";
+    const auto fails = [](const lab::Row& row) { return !row.example && !row.ok(); };
+    EXPECT_TRUE(std::any_of(outcome.rows.begin(), outcome.rows.end(), fails))
+        << one.name << " changes nothing that is seen";
     for (const lab::Row& row : outcome.rows)
       if (!row.ok()) broken_by.emplace(row.name, one.name);
   }
@@ -74,7 +76,7 @@ TEST_P(EachLab, EachBreakBreaksAClaimAndEachClaimIsBroken) {
     const auto found = broken_by.find(row.name);
     const bool can_fail = found != broken_by.end();
     table += fmt::format("  {:<60} {}\n", row.name, can_fail ? found->second : "-");
-    if (row.is_claim()) {
+    if (row.claim != lab::Row::Claim::none && !row.example) {
       EXPECT_TRUE(can_fail) << row.name << ": no break makes it fail";
     } else if (row.example) {
       EXPECT_FALSE(can_fail) << row.name << " is a claim: " << found->second << " makes it fail";

@@ -8,38 +8,22 @@
 #include "coterie/base/assert.h"
 #include "coterie/course/lab_runner/page/frame.h"
 #include "coterie/course/lab_runner/page/rows.h"
-#include "coterie/tools/picture/plot/svg.h"
+#include "coterie/course/lab_runner/page/run.h"
+#include "coterie/course/lab_runner/verdict.h"
 
 namespace coterie::lab {
 
 namespace {
 
-constexpr picture::PlotSize thumbnail_size{400, 200};
-
-// The curves alone: what they mean is the lab's to tell, after it has asked.
-std::string thumbnail_of(picture::Plot plot) {
-  plot.title.clear();
-  plot.marks.clear();
-  plot.x.label = plot.y.label = "";
-  plot.x.unit = plot.y.unit = "";
-  std::map<std::string, std::string> names;
-  for (picture::Curve& curve : plot.curves) {
-    // Names group curves, and take room: short ones do.
-    const char letter = static_cast<char>('a' + names.size() % 26);
-    curve.name = names.emplace(curve.name, std::string(1, letter)).first->second;
-    for (picture::PlotPoint& point : curve.points) point.standard_error = 0;
-  }
-  return picture::plot_svg(plot, thumbnail_size);
-}
-
+// No plot: the lab asks the reader to guess its curve.
 std::string card_html(const Lesson& lesson, const CourseEntry& entry) {
   return fmt::format(
-      "<li><div class=\"thumbnail\" aria-hidden=\"true\">{0}</div>\n"
-      "<h4><a href=\"{1}.html\">{2}</a></h4>\n<p><b>{1}</b>: {3}</p>\n"
+      "<li><p class=\"name\">Lab {0} \u00b7 <b>{1}</b></p>\n"
+      "<h4><a href=\"{1}.html\">{2}</a></h4>\n<p class=\"topics\">{3}</p>\n"
       "<p class=\"effort\">{4}</p>{5}</li>\n",
-      entry.thumbnail, html_text(lesson.lab), html_text(lesson.question), html_text(entry.summary),
-      lesson_html(lesson),
-      entry.claims.broken == 0 ? "" : "<p class=\"bad\">" + claims_text(entry.claims) + "</p>");
+      html_text(entry.number), html_text(lesson.lab), html_text(lesson.question),
+      html_text(entry.summary), lesson_html(lesson),
+      entry.failures.empty() ? "" : "<p class=\"bad\">" + entry.failures + "</p>");
 }
 
 // "4 labs, 3 h 30 min"
@@ -93,7 +77,7 @@ std::string course_links(const Documents& documents) {
 CourseEntry course_entry(const PageInput& input) {
   COTERIE_ASSERT(input.standard < input.runs.size());
   const Outcome& outcome = input.runs[input.standard].outcome;
-  return {input.lab.summary, thumbnail_of(outcome.plots.front()), claims_of(outcome.rows)};
+  return {input.lab.summary, number_of(input.lab), failures_text(outcome.rows)};
 }
 
 std::string start_page(const Syllabus& syllabus, const std::map<std::string, CourseEntry>& entries,

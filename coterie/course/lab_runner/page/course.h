@@ -15,8 +15,8 @@ namespace coterie::lab {
 // What the start page shows of a lab's run. It keeps nothing of the input.
 struct CourseEntry {
   std::string summary;
-  std::string thumbnail;  // a small SVG of the first plot
-  Claims claims;
+  std::string number;    // of its folder
+  std::string failures;  // empty: every row is ok
 };
 CourseEntry course_entry(const PageInput& input);
 

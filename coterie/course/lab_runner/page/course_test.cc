@@ -60,11 +60,18 @@ TEST(Syllabus, IsFittedToTheLabsThatWereBuilt) {
 TEST(StartPage, HasChaptersMinutesPrerequisitesAndWhatFails) {
   Syllabus syllabus = *parse_syllabus(readme);
   syllabus.chapters[0].lessons[0].question = "<img>";
-  const std::string page =
-      start_page(syllabus, {{"first", {"<img>", "", {3, 0}}}, {"sample", {"", "", {2, 1}}}}, {});
+  const std::string page = start_page(
+      syllabus,
+      {{"first", {"<img>", "1", ""}}, {"sample", {"", "7", "1 of 2 claims does not hold"}}}, {});
   EXPECT_THAT(page, AllOf(HasSubstr("About <em>one</em>"), HasSubstr("href=\"sample.html\">How?"),
                           HasSubstr("90 minutes, hard; after <a href=\"first.html\">first</a>"),
                           HasSubstr("1 of 2 claims does not hold"), Not(HasSubstr("<img"))));
+}
+
+TEST(StartPage, ShowsTheNumberOfALabButNotTheCurveToBeGuessed) {
+  const CourseEntry entry = course_entry(run_for_page(test_lab(), standard_setup(test_lab())));
+  EXPECT_THAT(start_page(*parse_syllabus(readme), {{"first", entry}, {"sample", entry}}, {}),
+              AllOf(HasSubstr("Lab 7 \u00b7 <b>sample</b>"), Not(HasSubstr("<svg"))));
 }
 
 TEST(Documents, HaveTheirAddressesInOneFolder) {

@@ -73,7 +73,8 @@ std::string guess_html(const std::vector<Question>& questions, const std::vector
   return out +
          "<p class=\"send\"><button id=\"show\" class=\"before\">Just show me</button>\n"
          "<button type=\"button\" id=\"again\" class=\"after\">Ask me again</button>\n"
-         "<button type=\"button\" id=\"link\" title=\"Leads to this page as it is now\">Copy "
+         "<button type=\"button\" id=\"link\" title=\"A link to this page in its current "
+         "state\">Copy "
          "link</button></p>\n"
          "</form>\n";
 }

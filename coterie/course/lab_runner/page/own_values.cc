@@ -43,7 +43,7 @@ std::string breaks_html(const Lab& lab, const Setup& setup) {
     select += fmt::format("<option data-mistake=\"{}\"{}>{}</option>", html_text(one.mistake),
                           setup.breaks(one.name) ? " selected" : "", html_text(one.name));
   }
-  return field_html("break", select + "</select>", "a mistake, made on purpose");
+  return field_html("break", select + "</select>", "a mistake to make on purpose");
 }
 
 Result<uint64_t> whole_field(std::string_view name, std::string_view text) {

@@ -2,7 +2,7 @@
 #include "coterie/course/lab_runner/page/page.h"
 
 #include <algorithm>
-#include <cmath>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -25,7 +25,7 @@ namespace coterie::lab {
 namespace {
 
 // Of the places below the slider; they are as wide as the narrowest column that it stands in.
-constexpr double stop_text_px = 12, stop_gap_px = 8, stops_px = 300;
+constexpr double stop_text_px = 12, stop_gap_px = 6, stops_px = 244, stops_inset_px = 10;
 
 std::string place(const RunParts& parts, std::string_view name, std::string_view tag = "div") {
   const auto found = std::find_if(part_places.begin(), part_places.end(),
@@ -78,16 +78,16 @@ std::string view_html(const PageInput& input, const RunParts& parts) {
   if (input.lab.questions.empty()) return place(parts, "lead");
   const Sketch sketch = sketch_of(input.runs[input.standard].outcome.plots.front());
   std::string hint = "What do you expect?";
-  if (sketch.begins) hint = "How does it go on?";
+  if (sketch.begins) hint = "How does this curve continue?";
   if (!sketch.curve.empty()) {
-    hint = "<b>" + html_text(sketch.curve) + "</b><span>: how does it go on?</span>";
+    hint = "<b>" + html_text(sketch.curve) + "</b><span>: how does it continue?</span>";
   }
   std::string out =
       sketch.possible ? "<div class=\"view\" data-sketch>\n" : "<div class=\"view\">\n";
   out += "<p class=\"hint\">" + hint;
-  if (sketch.possible) out += "<span class=\"how\"> Draw it here, or answer.</span>";
+  if (sketch.possible) out += "<span class=\"how\"> Draw your guess below.</span>";
   out += "</p>\n" + place(parts, "lead");
-  if (sketch.possible) out += "<p class=\"sketch-note note\">Dotted: what you drew.</p>\n";
+  if (sketch.possible) out += "<p class=\"sketch-note note\">The dotted line is your guess.</p>\n";
   return out + "</div>\n";
 }
 
@@ -98,21 +98,37 @@ std::string mark_text(const Parameter& key, const std::string& stop) {
   return spoken(bare, stop);
 }
 
+// Every how many stops a label is shown, so that none touches the next. A label is centred on its
+// stop, except that the first and the last are flush with the ends of the slider (style.css).
+size_t label_stride(const PageInput& input) {
+  const size_t last = input.runs.size() - 1;
+  const auto edges = [&](size_t i) -> std::pair<double, double> {
+    const double width =
+        picture::width_of(mark_text(key_of(input.lab), input.runs[i].stop), {stop_text_px});
+    if (i == 0) return {0, width};
+    if (i == last) return {stops_px - width, stops_px};
+    const double middle = stops_inset_px + (stops_px - 2 * stops_inset_px) *
+                                               static_cast<double>(i) / static_cast<double>(last);
+    return {middle - width / 2, middle + width / 2};
+  };
+  for (size_t stride = 1;; ++stride) {
+    bool apart = true;
+    for (size_t i = stride; i <= last; i += stride)
+      apart = apart && edges(i - stride).second + stop_gap_px <= edges(i).first;
+    if (apart) return stride;
+  }
+}
+
 std::string dial_html(const PageInput& input) {
   const Parameter& key = key_of(input.lab);
   if (input.runs.size() < 2) {
     return fmt::format(
-        "<p class=\"note\">This page has no room for other values of {}; the command has them: "
+        "<p class=\"note\">This page has no room for other values of {}. Use the command line for "
+        "them: "
         "<code>{}</code></p>\n",
         html_text(key.name), html_text(command_at(input, input.lab.stops.back())));
   }
-  double widest = 0;
-  for (const PageRun& run : input.runs) {
-    widest = std::max(widest, picture::width_of(mark_text(key, run.stop), {stop_text_px}));
-  }
-  const auto count = static_cast<double>(input.runs.size());
-  const auto every =
-      static_cast<size_t>(std::ceil((widest + stop_gap_px) * (count - 1) / stops_px));
+  const size_t every = label_stride(input);
   std::string stops;
   for (size_t i = 0; i < input.runs.size(); ++i) {
     const std::string& stop = input.runs[i].stop;
@@ -180,15 +196,15 @@ ReadmeHtml words_html(const PageInput& input) {
 std::string course_note(const PageInput& input) {
   const std::string named = texts_named(input.lab.texts);
   if (named.empty()) return "";
-  return "<p class=\"note\">The course, or course text, is what introductions for beginners say, "
-         "here " +
+  return "<p class=\"note\">\"Course text\" refers to the introductory texts that this lab "
+         "follows: " +
          html_text(input.lab.texts) + ". " + html_text(named) + "</p>\n";
 }
 
 // The claims are folded behind their count, unless one fails. The slider leaves the fold as it is.
 std::string found_html(const PageInput& input, const RunParts& parts) {
   return fmt::format(
-      "<section class=\"found\">\n<h2>Measured, and held against theory</h2>\n{}"
+      "<section class=\"found\">\n<h2>Measurements compared with theory</h2>\n{}"
       "<details class=\"claims\" data-part=\"rows\"{}>{}</details>\n{}{}</section>\n",
       course_note(input), input.runs[input.standard].outcome.ok() ? "" : " open", parts.rows,
       place(parts, "more"), every_html(input));
@@ -239,8 +255,7 @@ constexpr size_t story_frame_bytes = 1'000;  // around a story, at most
 
 std::string left_out(const RunParts& parts) {
   return "<p class=\"note\">This page has no room for the further plots and tables of this run. "
-         "The command has "
-         "them: <code>" +
+         "This command prints them: <code>" +
          parts.command + "</code></p>\n";
 }
 

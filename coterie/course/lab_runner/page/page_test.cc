@@ -169,6 +169,26 @@ TEST_F(PageTest, AllScenesAreThereAndTheSliderChangesNone) {
   EXPECT_TRUE(run_for_page(lab_, broken).scenes.empty()) << "what was broken is what is shown";
 }
 
+TEST_F(PageTest, AMistakeThatBreaksNothingIsNoSuccess) {
+  EXPECT_TRUE(says(lab_page(input()), "claim holds"));
+  auto setup = standard_setup(lab_);
+  setup.broken = "haste";
+  const std::string page = lab_page(run_for_page(lab_, setup));
+  EXPECT_FALSE(says(page, "claim holds"));
+  EXPECT_EQ(times(page, "number of runs: coterie lab run sample --break haste<"),
+            lab_.stops.size());
+}
+
+TEST_F(PageTest, SliderLabelsThatWouldTouchAreThinnedOut) {
+  EXPECT_FALSE(says(lab_page(input()), "class=\"between\""));
+  lab_.parameters.push_back(duration("repair", "how long it lasts", "1m", "10s", "10m"));
+  lab_.key = "repair";
+  lab_.stops = {"10s", "20s", "30s", "1m", "2m", "5m", "10m"};
+  const std::string page = lab_page(input());
+  EXPECT_TRUE(says(page, "class=\"between\">5 min<"));
+  EXPECT_FALSE(says(page, "class=\"between\">10 min<"));
+}
+
 TEST_F(PageTest, WhatDoesNotFitIsLeftOutAndSaid) {
   PageInput input = this->input();
   for (PageRun& run : input.runs) run.outcome.tables = {table_of(200'000)};

@@ -42,11 +42,17 @@ TEST(Readme, LinksLeadSomewhereOrAreNone) {
   // Alone, a page has no other labs beside it.
   EXPECT_TRUE(says(words("[x](../02-scaling/README.md)", false),
                    "<p>x (<code>coterie/course/labs/02-scaling/README.md</code>)</p>"));
-  EXPECT_TRUE(
-      says(words("see [x](../../docs/a.md#part)."), "<p>see x (<code>docs/a.md</code>).</p>"));
+  EXPECT_TRUE(says(words("see [x](../../../../docs/a.md#part)."),
+                   "<p>see x (<code>docs/a.md</code>).</p>"));
   EXPECT_TRUE(says(words("[solutions.md](./solutions.md)"), "<p>solutions.md</p>"));
   EXPECT_TRUE(
       says(words("[x](#why) [y](javascript:alert(1)) ![picture](a.png)"), "<p>x y picture</p>"));
+}
+
+std::string summary_of(const std::vector<Row>& rows) {
+  Outcome outcome;
+  outcome.rows = rows;
+  return claims_html({}, outcome);
 }
 
 TEST(Rows, TellVerdictAndTheory) {
@@ -60,8 +66,8 @@ TEST(Rows, TellVerdictAndTheory) {
   const std::vector<Row> rows = {row, counted("messages", 3, 4, "messages", ""),
                                  told("nodes", 3, 0, "", "")};
   EXPECT_TRUE(says(rows_html(rows), ">fails<"));
-  EXPECT_EQ(claims_text(claims_of(rows)), "1 of 2 claims does not hold");
-  EXPECT_EQ(claims_text(claims_of({rows[2]})), "");
+  EXPECT_TRUE(says(summary_of(rows), ">1 of 2 claims does not hold<"));
+  EXPECT_FALSE(says(summary_of({rows[2]}), "claim"));
   EXPECT_EQ(rows_html({}), "");
 }
 
@@ -69,12 +75,19 @@ TEST(Rows, ExamplesStandApartAndClaimNothing) {
   const std::vector<Row> rows = {counted("messages", 3, 3, "", ""),
                                  example(closed_form("by formula", 1.5, 1.5, 0.1, "s", "")),
                                  closed_form("another", 2.5, 2.5, 0.1, "s", "")};
-  EXPECT_EQ(claims_text(claims_of(rows)), "2 claims checked, all hold");
+  EXPECT_TRUE(says(summary_of(rows), ">2 claims checked, all hold<"));
   const std::string html = rows_html(rows);
   EXPECT_FALSE(says(html, "by formula"));
   EXPECT_TRUE(says(html, "<td class=\"none\" data-head=\"Measured\"></td>")) << "it was computed";
   EXPECT_TRUE(says(examples_html(rows), "by formula"));
   EXPECT_EQ(examples_html({rows[0]}), "");
+}
+
+TEST(Rows, AFittedCheckIsNeitherAClaimNorTheory) {
+  const std::vector<Row> rows = {fitted(bounded("the wait", Row::Claim::at_most, 4, 5, "s", ""))};
+  EXPECT_FALSE(says(summary_of(rows), "claim"));
+  EXPECT_TRUE(says(rows_html(rows), "<caption>Checks fitted to measurements"));
+  EXPECT_FALSE(says(rows_html(rows), "Theory") || says(rows_html(rows), "holds"));
 }
 
 TEST(Rows, WhatGoesOnFromARowElsewhereNamesItsSubject) {
@@ -86,7 +99,8 @@ TEST(Rows, WhatGoesOnFromARowElsewhereNamesItsSubject) {
                                  counted("... and again", 3, 3, "", "")};
   const auto names = [&](bool examples) {
     std::vector<std::string> found;
-    for (const Row& row : rows_apart(rows, examples)) found.push_back(row.name);
+    for (const Row& row : rows_apart(rows, examples ? Row::Group::examples : Row::Group::claims))
+      found.push_back(row.name);
     return found;
   };
   EXPECT_EQ(names(false),

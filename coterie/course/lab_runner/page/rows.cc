@@ -9,6 +9,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/course/lab_runner/number_text.h"
+#include "coterie/course/lab_runner/verdict.h"
 
 namespace coterie::lab {
 
@@ -55,14 +56,15 @@ std::string predicted_html(const Row& row) {
   return text;
 }
 
-std::string verdict_text(const Row& row) {
+std::string verdict_html(const Row& row) {
   if (row.claim == Row::Claim::none) return "";
   std::string apart;
   if (const auto z = row.z(); z && std::isfinite(*z)) {
-    apart = fmt::format(" title=\"{:.1f} standard errors from theory\"", std::fabs(*z));
+    apart = fmt::format(" title=\"{:.1f} standard errors from the prediction\"", std::fabs(*z));
   }
-  return row.ok() ? "<span class=\"good\"" + apart + ">holds</span>"
-                  : "<span class=\"bad\"" + apart + ">fails</span>";
+  return row.ok()
+             ? "<span class=\"good\"" + apart + (row.fitted ? ">passes</span>" : ">holds</span>")
+             : "<span class=\"bad\"" + apart + ">fails</span>";
 }
 
 std::string_view kind_text(Row::Kind kind) {
@@ -82,17 +84,33 @@ std::string cell(std::string_view head, const std::string& content) {
                      head, content);
 }
 
-std::string row_html(const Row& row, bool course) {
+std::string row_html(const Row& row, std::string_view against, bool course) {
   std::string out = "<tr><th scope=\"row\">" + html_text(row.name);
   std::string source(kind_text(row.kind));
   if (!source.empty() && !row.reference.empty()) source += ": ";
   source += html_text(row.reference);
   if (!source.empty()) out += "<small>" + source + "</small>";
-  out += "</th>" + cell("Measured", measured_html(row)) + cell("Theory", predicted_html(row));
+  out += "</th>" + cell("Measured", measured_html(row)) + cell(against, predicted_html(row));
   if (course) {
     out += cell("Course text", row.course ? whole(amount_text(*row.course, row.unit)) : "");
   }
-  return out + cell("Verdict", verdict_text(row)) + "</tr>\n";
+  return out + cell("Verdict", verdict_html(row)) + "</tr>\n";
+}
+
+// `against` heads the column of the predictions.
+std::string group_html(const std::vector<Row>& rows, std::string_view caption,
+                       std::string_view against) {
+  if (rows.empty()) return "";
+  const bool course =
+      std::any_of(rows.begin(), rows.end(), [](const Row& row) { return row.course.has_value(); });
+  std::string out = "<table class=\"rows\">\n";
+  if (!caption.empty()) out += fmt::format("<caption>{}</caption>\n", caption);
+  out += fmt::format("<thead><tr><td></td><th scope=\"col\">Measured</th><th scope=\"col\">{}</th>",
+                     against);
+  if (course) out += "<th scope=\"col\">Course text</th>";
+  out += "<th scope=\"col\">Verdict</th></tr></thead>\n<tbody>\n";
+  for (const Row& row : rows) out += row_html(row, against, course);
+  return out + "</tbody></table>\n";
 }
 
 // Columns of numbers are set flush right.
@@ -119,44 +137,30 @@ std::string html_text(std::string_view text) {
   return html_escaped(readable(text, text_bytes_max));
 }
 
-std::string claims_text(const Claims& claims) {
-  if (claims.made == 0) return "";
-  if (claims.broken > 0) {
-    return fmt::format("{} of {} claims {} not hold", claims.broken, claims.made,
-                       claims.broken == 1 ? "does" : "do");
-  }
-  return claims.made == 1 ? "The one claim holds"
-                          : fmt::format("{} claims checked, all hold", claims.made);
-}
-
-std::string claims_html(const std::vector<Row>& rows) {
-  const Claims claims = claims_of(rows);
-  if (claims.made == 0) return "<summary>The numbers</summary>\n";
-  return fmt::format("<summary><span class=\"{}\">{}</span></summary>\n",
-                     claims.broken > 0 ? "bad" : "good", claims_text(claims));
+std::string claims_html(const Setup& setup, const Outcome& outcome) {
+  const auto summary = [](std::string_view look, const std::string& text) {
+    return fmt::format("<summary><span class=\"{}\">{}</span></summary>\n", look, text);
+  };
+  if (!outcome.ok()) return summary("bad", failures_text(outcome.rows));
+  if (is_break_unnoticed(setup, outcome)) return summary("bad", "The mistake went unnoticed");
+  const size_t claims = claims_of(outcome.rows).made;
+  if (claims == 0) return "<summary>The numbers</summary>\n";
+  return summary("good", claims == 1 ? "The one claim holds"
+                                     : fmt::format("{} claims checked, all hold", claims));
 }
 
 std::string rows_html(const std::vector<Row>& rows) {
-  const std::vector<Row> claimed = rows_apart(rows, false);
-  if (claimed.empty()) return "";
-  const bool course = std::any_of(claimed.begin(), claimed.end(),
-                                  [](const Row& row) { return row.course.has_value(); });
-  std::string out =
-      "<table class=\"rows\">\n<thead><tr><td></td><th scope=\"col\">Measured</th>"
-      "<th scope=\"col\">Theory</th>";
-  if (course) out += "<th scope=\"col\">Course text</th>";
-  out += "<th scope=\"col\">Verdict</th></tr></thead>\n<tbody>\n";
-  for (const Row& row : claimed) out += row_html(row, course);
-  return out + "</tbody></table>\n";
+  return group_html(rows_apart(rows, Row::Group::claims), "", "Theory") +
+         group_html(rows_apart(rows, Row::Group::fitted), fitted_heading, "Expected");
 }
 
 std::string examples_html(const std::vector<Row>& rows) {
-  Table table{"Examples, which no mistake of this lab changes", {"", "here", "expected"}, {}};
-  const std::vector<Row> examples = rows_apart(rows, true);
+  Table table{examples_heading, {"", "here", "expected"}, {}};
+  const std::vector<Row> examples = rows_apart(rows, Row::Group::examples);
   const bool course = std::any_of(examples.begin(), examples.end(),
                                   [](const Row& row) { return row.course.has_value(); });
   if (course) table.head.emplace_back("course text");
-  table.head.emplace_back("by");
+  table.head.emplace_back("basis");
   for (const Row& row : examples) {
     table.lines.push_back(
         {row.name, measured_text(row) + (row.ok() ? "" : " (wrong)"), predicted_text(row)});

@@ -13,13 +13,13 @@ namespace coterie::lab {
 
 inline constexpr size_t table_lines_max = 200;  // more are counted below the table
 
-std::string rows_html(const std::vector<Row>& rows);      // but for the examples
+std::string rows_html(const std::vector<Row>& rows);      // the claims, then the fitted checks
 std::string examples_html(const std::vector<Row>& rows);  // empty: there are none
 std::string table_html(const Table& table);
 
-// "5 claims checked, all hold", "2 of 5 claims do not hold"; empty: nothing is claimed.
-std::string claims_text(const Claims& claims);
-std::string claims_html(const std::vector<Row>& rows);  // the <summary> of the folded rows
+// The <summary> of the folded rows: "5 claims checked, all hold", what fails, or that a mistake went
+// unnoticed.
+std::string claims_html(const Setup& setup, const Outcome& outcome);
 
 // Text that may hold any bytes, for HTML and its attributes.
 std::string html_text(std::string_view text);

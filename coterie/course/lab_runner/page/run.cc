@@ -10,6 +10,7 @@
 #include "coterie/course/lab_runner/number_text.h"
 #include "coterie/course/lab_runner/page/axes.h"
 #include "coterie/course/lab_runner/page/rows.h"
+#include "coterie/course/lab_runner/verdict.h"
 #include "coterie/tools/picture/plot/content.h"
 #include "coterie/tools/picture/plot/svg.h"
 #include "coterie/tools/picture/space_time_part.h"
@@ -41,7 +42,7 @@ std::string events_html(const std::vector<Event>& events) {
   }
   out += "</ol>\n";
   if (events.size() > events_shown) {
-    out += fmt::format("<p class=\"note\">{} later moments are not listed.</p>\n",
+    out += fmt::format("<p class=\"note\">{} later events are not listed.</p>\n",
                        events.size() - events_shown);
   }
   return out;
@@ -84,8 +85,12 @@ RunParts parts_of_run(const PageInput& input, const PageRun& run, const std::vec
   const Outcome& outcome = run.outcome;
   RunParts parts;
   parts.finding = finding_html(outcome.finding);
+  if (is_break_unnoticed(input.setup, outcome)) {
+    parts.finding += " <span class=\"broken\">" +
+                     html_text(verdict_text(input.lab, input.setup, outcome)) + "</span>";
+  }
   parts.command = html_text(command_at(input, run.stop));
-  parts.rows = claims_html(outcome.rows) + rows_html(outcome.rows);
+  parts.rows = claims_html(input.setup, outcome) + rows_html(outcome.rows);
   if (!plots.empty()) parts.lead = picture::plot_figure(plots.front());
   for (size_t i = 1; i < plots.size(); ++i) {
     if (!beside_story(plots[i], outcome)) parts.more += picture::plot_figure(plots[i]);

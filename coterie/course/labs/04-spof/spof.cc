@@ -98,6 +98,8 @@ void add_deaths(const Given& given, const Deaths& deaths, std::vector<Row>& rows
   const double noticed_ms = 1e3 * theory.noticed_s, elected_ms = 1e3 * theory.elected_s;
   rows.push_back(simulated("until a replica notices the death", deaths.noticed_ms, noticed_ms, "ms",
                            "T + T/n - h/2 + d: the first to lose patience"));
+  // The 5 % that the next three rows allow for a slower election was chosen by experiment.
+  const size_t first_fitted = rows.size();
   rows.push_back(near("from then until another leads", deaths.elected_ms, elected_ms,
                       0.05 * elected_ms, "ms", "three times there and back, Raft 5.2"));
   rows.push_back(near("nobody answers after the death", deaths.lasted_ms, noticed_ms + elected_ms,
@@ -109,6 +111,7 @@ void add_deaths(const Given& given, const Deaths& deaths, std::vector<Row>& rows
   rows.push_back(near("of 10,000 requests, answered", deaths.answered, requests - refused - unheard,
                       2 + 0.05 * elected_ms, "", "one a millisecond; the others found no leader"));
   rows.back().course = requests;
+  for (size_t i = first_fitted; i < rows.size(); ++i) rows[i].fitted = true;
   rows.push_back(near("requests done, but nobody was told", deaths.done_unheard, unheard, 2, "",
                       "what was on its way: rate x 2d, Little 1961"));
 }

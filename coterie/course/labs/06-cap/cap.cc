@@ -184,6 +184,8 @@ Apartness drift_apart(const lab::Setup& setup) {
 // what differs from the most likely count are few coincidences, and these have no bell shape.
 Row expected_row(std::string name, uint64_t total, uint64_t cuts, const Expected& one, double scale,
                  std::string unit, std::string reference) {
+  // Bernstein's inequality allows 4 deviations + 16/3 at the same odds as 4 deviations alone do in
+  // a large count; few_more is that term, rounded down.
   constexpr double few = 25, few_more = 5;
   const auto n = static_cast<double>(cuts);
   const double variance = std::max(one.variance, 0.0) * n;

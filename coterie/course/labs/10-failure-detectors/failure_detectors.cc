@@ -111,6 +111,7 @@ void add_promises(const Heartbeats& heavy, std::vector<Row>& rows) {
   Row row = bounded("phi 8, delays with a heavy tail", Row::Claim::at_least, 100 * broken.share(),
                     0.1, "%", "100,000 times what it promises");
   row.standard_error = 100 * broken.standard_error(broken.share());
+  row.fitted = true;  // 0.1 % is a round number below what is measured
   rows.push_back(std::move(row));
 }
 

@@ -183,6 +183,7 @@ void add_splits(const lab::Setup& setup, size_t nodes, Duration spread, std::vec
 void add_outages(const Figure16& figure, const Outages& outages, std::vector<Row>& rows) {
   // The svg does not say how its messages and disks varied, and a median of few wanders.
   const double within = 15 + std::round(1'000 / std::sqrt(static_cast<double>(figure.five.size())));
+  const size_t first_fitted = rows.size();
   rows.push_back(lab::bounded("all wait the same: no leader after 9.9 s", Row::Claim::at_least,
                               100 - share_within(figure.same, 9'900), 90, "%",
                               "the paper's figure 16: always"));
@@ -192,6 +193,8 @@ void add_outages(const Figure16& figure, const Outages& outages, std::vector<Row
   rows.back().kind = Row::Kind::simulated;
   rows.push_back(lab::bounded("waits differ by up to 50 ms: the longest", Row::Claim::at_most,
                               std::round(figure.fifty.back()), 1'000, "ms", "figure 16: 513 ms"));
+  // How far these three may be from the paper's measurements was chosen by experiment.
+  for (size_t i = first_fitted; i < rows.size(); ++i) rows[i].fitted = true;
   rows.push_back(
       example(lab::bounded("this server, all wait the same: the longest", Row::Claim::at_most,
                            std::round(outages.server_same.back()), 1'000, "ms",

@@ -157,6 +157,7 @@ void add_replies(int64_t lease_ms, const lab::Setup& setup, std::vector<Row>& ro
                    static_cast<double>(lease_ms) / 1e3, "s", "until its own lease is over")));
   rows.push_back(lab::bounded("... when the value names the owner", Row::Claim::at_most,
                               wait_s(!setup.breaks("nameless")), 0.1, "s", "one look at the lock"));
+  rows.back().fitted = true;  // 0.1 s is a round number above what is measured
 }
 
 Given given_by(const lab::Setup& setup) {

@@ -57,13 +57,13 @@ std::string longest_wait(const Design& design) {
 
 picture::Plot waits_plot(const Given& given, const std::vector<Design>& designs) {
   picture::Plot plot;
-  plot.title =
-      fmt::format("A dead coordinator keeps accounts locked for up to {}; a replicated one for {}",
-                  longest_wait(designs.front()), longest_wait(designs.back()));
+  plot.title = fmt::format(
+      "A coordinator crash keeps accounts locked for up to {}, or {} if it is replicated",
+      longest_wait(designs.front()), longest_wait(designs.back()));
   const double from_s = given.timeout.seconds() / 3;
   plot.x = {"time since the crash", "s", true, from_s, 1'000};
-  plot.y = {"transfers that still wait", "%", false, 0, 100};
-  plot.marks = {{given.repair.seconds(), "it is back"}};
+  plot.y = {"transfers still waiting", "%", false, 0, 100};
+  plot.marks = {{given.repair.seconds(), "restart"}};
   for (const Design& design : designs) {
     Curve curve{design.name, Curve::Role::measured, {{from_s, 100}}, Curve::Shape::steps};
     uint64_t waiting = design.steps;
@@ -79,7 +79,7 @@ picture::Plot waits_plot(const Given& given, const std::vector<Design>& designs)
 
 lab::Table failures_table(const std::vector<Design>& designs) {
   lab::Table table{
-      "A failure at each step in turn: at how many does it block, or split the decision?",
+      "Steps at which a failure blocks the transfer or splits the decision",
       {"", "steps", "crash blocks", "crash splits", "partition blocks", "partition splits"},
       {}};
   for (const Design& design : designs) {
@@ -117,12 +117,12 @@ void add_failures(const Given& given, lab::Outcome& outcome) {
                   counted("replicated: a failure blocks or splits it at",
                           groups.crash.blocked + groups.crash.split + groups.partition.blocked +
                               groups.partition.split,
-                          0, "steps", "a majority goes on")};
+                          0, "steps", "a majority continues")};
   outcome.finding = fmt::format(
-      "At {} of its {} steps a crash of the coordinator blocks two-phase commit until the machine "
-      "is back. Three-phase commit "
-      "decides within {}, but at {} of {} steps a partition makes one side commit and the other "
-      "abort. Between Raft groups the longest wait after a crash is {}.",
+      "At {} of its {} steps, a crash of the coordinator blocks two-phase commit until the machine "
+      "restarts. Three-phase commit decides within {}, but at {} of its {} steps a partition makes "
+      "one side commit and the other abort. If each machine is replaced by a Raft group, the "
+      "longest wait after a crash is {}.",
       two.crash.blocked, two.steps, longest_wait(three), three.partition.split, three.steps,
       longest_wait(groups));
   outcome.answers = {
@@ -132,7 +132,7 @@ void add_failures(const Given& given, lab::Outcome& outcome) {
                          two.crash.split, two.steps),
        "either guess may be wrong", 2},
       {fmt::format("a partition splits it at {} of {} steps", three.partition.split, three.steps),
-       "cut off looks the same as dead", 1}};
+       "an unreachable node looks the same as a dead one", 1}};
 }
 
 void add_money(const Given& given, const lab::Setup& setup, lab::Outcome& outcome) {
@@ -171,8 +171,8 @@ picture::Plot clocks_plot(const Given& given, const Reads& trusting, const Reads
       "With clocks up to {} ms off, {} of the reads miss a confirmed deposit; with commit wait {}",
       given.uncertainty_ms, lab::spoken(100 * trusting.stale.share(), "%"),
       lab::spoken(100 * waiting.stale.share(), "%"));
-  plot.x = {"clocks are off by up to", "ms"};
-  plot.y = {"reads that miss it", "%", false, 0};
+  plot.x = {"maximum clock error", "ms"};
+  plot.y = {"reads that miss the deposit", "%", false, 0};
   Curve theory{"no commit wait", Curve::Role::theory}, without{theory.name}, with{"commit wait"};
   const int64_t unit_ms = std::max(given.delay.ms(), (given.uncertainty_ms + 19) / 20);
   for (int64_t units = 0; units <= 20; ++units) {
@@ -188,7 +188,7 @@ picture::Plot clocks_plot(const Given& given, const Reads& trusting, const Reads
     const lab::Share stale = read_after_commit(other, count).stale;
     without.points.push_back({x, 100 * stale.share(), 100 * stale.standard_error(expected)});
   }
-  plot.marks = {{static_cast<double>(given.uncertainty_ms), "as set"}};
+  plot.marks = {{static_cast<double>(given.uncertainty_ms), "this run"}};
   plot.curves = {std::move(theory), std::move(without), std::move(with)};
   return plot;
 }
@@ -262,26 +262,30 @@ lab::Lab two_phase_commit() {
   lab.key = "repair";
   lab.stops = {"10s", "20s", "30s", "1m", "2m", "5m", "10m"};
   lab.scene = "story";
-  lab.questions = {{"Ann pays Ben 100. Both banks have told the coordinator yes, and then it falls "
-                    "silent. They can talk to each other. What may they do?",
-                    "",
-                    {"commit, since both have said yes", "roll back after a timeout",
-                     "nothing: wait, with both accounts locked"},
-                    "roll back after a timeout"},
-                   {"With a third phase the survivors can decide alone. What does that cost?",
-                    "",
-                    {"only more messages", "in a partition one may commit and the other abort",
-                     "in a partition both wait"}},
-                   {"Commits get timestamps from clocks that are up to 7 ms off. The messages of a "
-                    "commit take 6 ms. How long must it take, so that every later read sees it?",
-                    "ms"}};
+  lab.questions = {
+      {"Ann pays Ben 100. A third machine, the coordinator, first asks both banks whether they can "
+       "make the transfer, and then tells them to commit or roll back. Both banks have said yes "
+       "when the coordinator falls silent. They can talk to each other. What may they do?",
+       "",
+       {"commit, since both have said yes", "roll back after a timeout",
+        "nothing: wait, with both accounts locked"},
+       "roll back after a timeout"},
+      {"Three-phase commit adds a round between the votes and the commit: the coordinator "
+       "announces that everyone voted yes. The banks can then decide without it. What does that "
+       "cost?",
+       "",
+       {"only more messages", "in a partition one may commit and the other abort",
+        "in a partition both wait"}},
+      {"Commits get timestamps from clocks that are up to 7 ms off. The messages of a commit take "
+       "6 ms in total. How long must the commit take so that every later read sees it?",
+       "ms"}};
   lab.breaks = {
       {"rollback",
        "a participant rolls back on a timeout after voting yes: the course's except NetworkError"},
-      {"no-transaction", "the network is taken to be reliable: deduct(), then add()"},
+      {"no-transaction", "the network is assumed to be reliable: deduct(), then add()"},
       {"no-log", "votes and decisions are kept in memory only"},
       {"one-replica", "each Raft group is a single machine"},
-      {"no-wait", "every node takes its clock for exact, and confirms a commit at once"}};
+      {"no-wait", "every node assumes that its clock is exact, and confirms a commit immediately"}};
   lab.runs = 4'000;
   lab.runs_least = 50;
   lab.runs_most = 50'000;

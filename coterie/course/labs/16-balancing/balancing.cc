@@ -55,9 +55,9 @@ picture::Plot loads_plot(const lab::Setup& setup, const ByPolicy& seen) {
       "connections",
       spoken(100 * set.load, "%"), seen.at(Policy::round_robin).p99_ms(),
       seen.at(Policy::least_connections).p99_ms());
-  plot.x = {"load of all servers together", "%"};
+  plot.x = {"load, as a share of total capacity", "%"};
   plot.y = {.label = "99th percentile of response time", .unit = "ms", .low = 0};
-  plot.marks = {{100 * set.load, "as set"}};
+  plot.marks = {{100 * set.load, "this run"}};
   plot.curves = {{policy_name(Policy::round_robin), Curve::Role::theory}};
   for (int percent = 10; percent <= 90; percent += 2) {
     const auto theory =
@@ -80,7 +80,7 @@ picture::Plot loads_plot(const lab::Setup& setup, const ByPolicy& seen) {
 // With equal servers, a high load and unlimited room, so that only the age of the counts matters.
 picture::Plot staleness_plot(const lab::Setup& setup) {
   picture::Plot plot;
-  plot.x = {"loads are reported every", "ms", true};
+  plot.x = {"interval between load reports", "ms", true};
   plot.y = {.label = "mean response time, equal servers at 90 % load", .unit = "ms", .low = 0};
   for (const Policy policy :
        {Policy::weighted_random, Policy::random_two, Policy::least_connections}) {
@@ -110,7 +110,8 @@ picture::Plot staleness_plot(const lab::Setup& setup) {
 picture::Plot downtime_plot(const Downtime& weighted, const Downtime& least) {
   picture::Plot plot;
   plot.title = fmt::format(
-      "Until it is noticed, least connections sends a dead server {:.0f} % of all requests",
+      "Until the failure is detected, least connections sends a dead server {:.0f} % of all "
+      "requests",
       100 * least.unnoticed.share());
   plot.x = {.label = "time", .unit = "s", .high = episode_length.seconds()};
   plot.y = {.label = "requests sent to that server", .unit = "%", .low = 0};
@@ -126,7 +127,7 @@ lab::Table policies_table(const lab::Setup& setup, const ByPolicy& seen) {
   lab::Table table{setup.breaks("homogeneous")
                        ? "No policy is told which server is slow"
                        : "Only the weighted policies are told which server is slow",
-                   {"", "mean", "99th percentile", "refused", "to the slow one"},
+                   {"", "mean", "99th percentile", "refused", "sent to the slow server"},
                    {}};
   for (const auto& [policy, one] : seen) {
     table.lines.push_back({policy_name(policy), spoken(one.response_ms.mean(), "ms"),
@@ -143,12 +144,14 @@ Row within(Row row, double tolerance) {
   return row;
 }
 
-// Taking turns is not random: a share is off by two requests at most, and by rounded weights.
-Row share_in_turn(std::string name, const lab::Share& share, double expected, std::string formula) {
+// Taking turns is not random: a share is off by at most one request at each end of the count, plus
+// `points` percentage points for inexact weights.
+Row share_in_turn(std::string name, const lab::Share& share, double expected, double points,
+                  std::string formula) {
   Row row = simulated(std::move(name), share, expected, std::move(formula));
   row.standard_error = 0;
   return within(std::move(row),
-                share.count == 0 ? 0 : 200 / static_cast<double>(share.count) + 0.15);
+                share.count == 0 ? 0 : 200 / static_cast<double>(share.count) + points);
 }
 
 void add_static_rows(const lab::Setup& setup, const ByPolicy& seen, std::vector<Row>& rows) {
@@ -158,19 +161,26 @@ void add_static_rows(const lab::Setup& setup, const ByPolicy& seen, std::vector<
   const auto in_turn = StaticTheory::round_robin(set.servers, set.slowdown, set.load, set.room);
   const auto by_chance =
       StaticTheory::weighted_random(set.servers, set.slowdown, set.load, set.room);
+  // The tolerances of the first two rows were chosen by experiment.
   // Refusals come in bursts, and a run may see none of a rare kind: its error then says too little.
   const double bursts = 100.0 * 4 * set.room / static_cast<double>(setup.runs);
   rows.push_back(within(simulated("round robin: refused", plain.refused_percent,
                                   100 * in_turn.refused(), "%", "E_n/M/1/K queues"),
                         5 * plain.refused_percent.standard_error() + bursts));
+  rows.back().fitted = true;
   // Batches of a short run are not quite independent, since a long queue changes slowly.
   const double mean_ms = work_ms * in_turn.mean();
   const double memory = 1.0 * set.servers * set.room * set.room / static_cast<double>(setup.runs);
-  rows.push_back(
-      within(simulated("... mean response time", plain.response_ms, mean_ms, "ms", "the same"),
-             5 * plain.response_ms.standard_error() + mean_ms * std::min(memory / 2, 0.5)));
+  rows.push_back(within(
+      simulated("... mean response time", plain.response_ms, mean_ms, "ms", "E_n/M/1/K queues"),
+      5 * plain.response_ms.standard_error() + mean_ms * std::min(memory / 2, 0.5)));
+  rows.back().fitted = true;
+  // Weights of 1,000 or more are rounded to integers, a relative error e <= 1/2000. That moves a
+  // share p by p (1 - p) e, which is at most e / 4.
+  constexpr double rounding_points = 100.0 / 2000 / 4;
   rows.push_back(share_in_turn("weighted round robin: to the slow one", weighted.to_slow_server,
-                               1 / (1 + (set.servers - 1) * set.slowdown), "1/(1+(n-1)s)"));
+                               1 / (1 + (set.servers - 1) * set.slowdown), rounding_points,
+                               "1/(1+(n-1)s)"));
   rows.push_back(simulated("... mean response time, against random", weighted.response_ms,
                            work_ms * by_chance.mean(), "ms", "M/M/1/K queues"));
   rows.back().claim = Row::Claim::at_most;
@@ -179,7 +189,7 @@ void add_static_rows(const lab::Setup& setup, const ByPolicy& seen, std::vector<
 void add_dynamic_rows(const lab::Setup& setup, const ByPolicy& seen, std::vector<Row>& rows) {
   rows.push_back(lab::counted("least connections: sent past an idle server",
                               seen.at(Policy::least_connections).waited_beside_idle, 0, "",
-                              "idle is least"));
+                              "an idle server has the fewest"));
   Options many = options_of(setup, Policy::random_two);
   many.servers = 50;
   many.slowdown = 1;
@@ -189,7 +199,8 @@ void add_dynamic_rows(const lab::Setup& setup, const ByPolicy& seen, std::vector
   const double limit_ms = work_ms * supermarket_response(many.load);
   rows.push_back(within(simulated("random two, 50 equal servers at 70 %: mean", response, limit_ms,
                                   "ms", "Mitzenmacher 2001"),
-                        5 * response.standard_error() + 0.03 * limit_ms));  // 50 are not infinite
+                        5 * response.standard_error() + 0.03 * limit_ms));
+  rows.back().fitted = true;  // the formula is for infinitely many servers; 3 % for 50 is a guess
   rows.push_back(lab::counted("bounded hashing: sent above the bound",
                               seen.at(Policy::bounded_hash).above_bound, 0, "",
                               "125 % of the mean"));
@@ -207,9 +218,11 @@ lab::Answer add_downtime(const lab::Setup& setup, lab::Outcome& outcome) {
       lab::bounded("a dead server: gets requests for", Row::Claim::at_most,
                    static_cast<double>(least.chosen_for.ms()),
                    static_cast<double>((probe_interval * failed_probes + probe_timeout).ms()), "ms",
-                   "3 probes, a timeout"));
+                   "3 probes and a timeout"));
   outcome.rows.push_back(share_in_turn("... its share in the first second back", weighted.starting,
-                                       slow_start_share(set.servers), "weight from 0.1 to 1"));
+                                       slow_start_share(set.servers), 0.15,
+                                       "weight from 0.1 to 1"));
+  outcome.rows.back().fitted = true;  // the 0.15 points were chosen by experiment
   const size_t choice = least.unnoticed.hits == 0                      ? 0
                         : least.unnoticed.hits > least.most_to_another ? 2
                                                                        : 1;
@@ -240,9 +253,9 @@ lab::Outcome run(const lab::Setup& setup) {
   if (setup.real) measure_processes(set, seconds(2), setup.seed, outcome);
   const Observed &plain = seen.at(Policy::round_robin), &least = seen.at(Policy::least_connections);
   outcome.finding = fmt::format(
-      "With {} of the capacity to spare, round robin has {:.1f} % of the requests refused, and one "
-      "answer in a hundred takes over {:.0f} ms; with least connections it is {:.1f} % and {:.0f} "
-      "ms.",
+      "Although {} of the capacity is unused, {:.1f} % of the requests are refused with round "
+      "robin, and one response in a hundred takes over {:.0f} ms. With least connections the "
+      "figures are {:.1f} % and {:.0f} ms.",
       spoken(100 - 100 * set.load, "%"), plain.refused_percent.mean(), plain.p99_ms(),
       least.refused_percent.mean(), least.p99_ms());
   return outcome;
@@ -265,7 +278,7 @@ lab::Lab balancing() {
                  "how many servers are behind the balancer; a request takes 10 ms on average", 10,
                  2, 32),
       lab::real("slowdown", "how many times as long the slow server takes", "3", 1, 10),
-      lab::real("load", "the load, as a share of what all servers together could do", "50", 10, 90,
+      lab::real("load", "the load, as a share of the total capacity of the servers", "50", 10, 90,
                 "%"),
       lab::whole("room", "how many requests a server holds before it refuses more", 10, 2, 50),
       lab::choice("diagram", "the policy in the space-time diagram",
@@ -273,22 +286,24 @@ lab::Lab balancing() {
   lab.key = "slowdown";
   lab.stops = {"1", "1.25", "1.5", "2", "2.5", "3", "4"};
   lab.scene = "diagram";
-  lab.questions = {{"Ten servers get requests in turn. One takes three times as long as the "
-                    "others; together they could do twice the work. A server that holds 10 "
-                    "requests refuses more. How many of all requests are refused?",
-                    "%"},
-                   {"The balancer now chooses the server with the fewest open requests. One server "
-                    "dies, and its connections are refused at once. How many requests does it get?",
-                    "",
-                    {"none", "its usual share", "more than any other"}}};
+  lab.questions = {
+      {"A load balancer sends 467 requests a second to ten servers in turn (round robin). Nine "
+       "servers can handle 100 requests a second each, and the tenth only 33. A server that "
+       "already holds 10 requests refuses new ones. What share of all requests is refused?",
+       "%"},
+      {"The balancer now chooses the server with the fewest open requests (least connections). One "
+       "server dies, and connections to it are refused immediately. How many requests is it sent?",
+       "",
+       {"none", "its usual share", "more than any other"}}};
   lab.breaks = {
       {"homogeneous", "all servers get the same weight: fallacy 8, \"the network is homogeneous\""},
       {"no-health-checks", "the list of servers never changes, as in the course's LoadBalancer"},
       {"per-connection",
-       "a server is chosen once for each connection, and a few clients keep theirs open"},
-      {"stale-counts", "the balancer goes by loads that the servers report every 200 ms"},
+       "a server is chosen once for each connection, and a few clients keep their connections "
+       "open"},
+      {"stale-counts", "the balancer relies on loads that the servers report every 200 ms"},
       {"unbounded", "a key always goes to its own server, however popular it is"},
-      {"no-slow-start", "a server that is back gets its whole share at once"}};
+      {"no-slow-start", "a recovered server gets its full share immediately"}};
   lab.real = true;
   lab.runs = 60'000;
   lab.runs_least = fleet::runs_least;

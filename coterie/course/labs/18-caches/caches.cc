@@ -196,6 +196,7 @@ void add_eviction(const lab::Setup& setup, lab::Outcome& outcome) {
   // Half a point for the approximation, and five errors since successive hits are not independent.
   row.claim = Row::Claim::near;
   row.tolerance = 0.5 + 5 * row.standard_error;
+  row.fitted = true;  // neither allowance is derived
   outcome.answers.push_back(answer_from(row));
   outcome.rows.push_back(std::move(row));
 }

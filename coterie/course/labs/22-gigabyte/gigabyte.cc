@@ -127,6 +127,7 @@ void add_choice(const lab::Setup& setup, lab::Outcome& outcome) {
   outcome.rows.push_back(lab::approximated(
       "next rack, 10 Gbit/s: the better way", compresses ? packed_s : raw_s, best_s,
       0.02 * best_s + tolerance_s(packed), "s", "compress only if C > B"));
+  outcome.rows.back().fitted = true;  // the 2 % is not derived
   outcome.answers.push_back(
       {fmt::format("{} in place of {}", rounded_time(packed_s), rounded_time(raw_s)), "",
        packed_s < raw_s ? 0u : 1u});
@@ -145,6 +146,7 @@ void add_loss(const lab::Setup& setup, const Transfer& given, lab::Outcome& outc
       fmt::format("the limit at {} loss", lab::spoken(100 * loss, "%")),
       mbit(packets_per_round_trip(loss, window_max, setup.runs, mix_seed(setup.seed, 1))), expected,
       tolerance, "Mbit/s", "Mathis et al. 1997"));
+  outcome.rows.back().fitted = true;  // the two packets and the factor 2.5 are not derived
 }
 
 constexpr size_t file_bytes = 100'000;

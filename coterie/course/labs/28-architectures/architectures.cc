@@ -66,21 +66,22 @@ void add_downloads(const lab::Setup& setup, lab::Outcome& outcome) {
   const auto users = static_cast<double>(given.users),
              pieces = static_cast<double>(setup.settings.whole("pieces"));
   Curve central{architecture_names[client_server], Curve::Role::theory},
-      least{"the least for peers", Curve::Role::theory};
+      least{"lower bound for peers", Curve::Role::theory};
   for (int n = 1; n <= users; ++n) {
     central.points.push_back({1.0 * n, client_server_time(n, origin)});
     least.points.push_back({1.0 * n, swarm_time_least(n, origin, user)});
   }
   picture::Plot plot{
-      "", {"users"}, {"until all have the file", "min", false, 0}, {central, least}, {}};
-  lab::Table table{"The work of the centre", {"", "copies sent", "tracker's answers"}, {}};
+      "", {"users"}, {"time until all users have the file", "min", false, 0}, {central, least}, {}};
+  lab::Table table{
+      "Work done by the origin and the tracker", {"", "copies sent", "tracker's answers"}, {}};
   for (const Architecture architecture : all_three) {
     Downloaded last;
     const Curve& curve =
         plot.curves.emplace_back(download_curve(download_of(setup, architecture), setup, last));
-    Row row = lab::bounded(curve.name + ": all have the file after", Row::Claim::at_most,
-                           curve.points.back().y, swarm_time_allowed(users, origin, user, pieces),
-                           "min", "the least, and a margin");
+    Row row = fitted(lab::bounded(
+        curve.name + ": all have the file after", Row::Claim::at_most, curve.points.back().y,
+        swarm_time_allowed(users, origin, user, pieces), "min", "the lower bound plus a margin"));
     row.standard_error = curve.points.back().standard_error;
     if (architecture == client_server) {
       row = example(lab::bounded(row.name, Row::Claim::near, row.measured,
@@ -94,25 +95,35 @@ void add_downloads(const lab::Setup& setup, lab::Outcome& outcome) {
   const auto time = [&](Architecture one) {
     return lab::spoken(outcome.rows[one].measured, "min");
   };
-  plot.title = fmt::format("{} users wait {} for a server, and {} among peers", users,
+  plot.title = fmt::format("{} users wait {} with a server, and {} with peer-to-peer", users,
                            time(client_server), time(peer_to_peer));
   const std::string peers = given.users_upload
-                                ? fmt::format("If they pass {} on, at {} each,",
+                                ? fmt::format("If the users share {}, uploading at {} each,",
                                               given.pieces > 1 ? "pieces" : "the whole file",
                                               lab::spoken(setup.settings.real("upload"), "Mbit/s"))
-                                : "Among peers that upload nothing";
+                                : "If the peers upload nothing,";
   outcome.finding = fmt::format(
-      "A server with 100 Mbit/s sends 1 GB to {} users in {}. {} it takes {}; with a tracker {}.",
+      "A server with 100 Mbit/s sends 1 GB to {} users in {}. {} it takes {}, or {} with a "
+      "tracker.",
       users, time(client_server), peers, time(peer_to_peer), time(hybrid));
   outcome.answers = {
       {time(peer_to_peer), "at least " + lab::spoken(least.points.back().y, "min"), {}}};
+  // The theorem holds for any swarm, so no mistake can break it. The row comes first, because later
+  // rows continue the name of the last one.
+  const double faster =
+      std::min(outcome.rows[peer_to_peer].measured, outcome.rows[hybrid].measured);
+  outcome.rows.insert(
+      outcome.rows.begin(),
+      example(lab::bounded("the faster swarm, against the lower bound", Row::Claim::at_least,
+                           faster, swarm_time_least(users, origin, user), "min",
+                           "at least max(F/s, NF/(s + Nu))")));
   outcome.plots = {plot};
   outcome.tables = {table};
 }
 
 void add_dying_centre(const lab::Setup& setup, lab::Outcome& outcome) {
   lab::Table table{"Origin and tracker die once each piece has reached one of 8 users",
-                   {"", "copies sent", "finish", "a later user"},
+                   {"", "copies sent", "users who finish", "a user who joins later"},
                    {}};
   for (const Architecture architecture : all_three) {
     Download download = download_of(setup, architecture);
@@ -126,14 +137,14 @@ void add_dying_centre(const lab::Setup& setup, lab::Outcome& outcome) {
     if (architecture != hybrid) continue;
     outcome.rows.push_back(lab::counted("... origin and tracker die: users who finish",
                                         got.finished, download.users, "",
-                                        "together they have it all"));
-    outcome.rows.push_back(lab::bounded("... copies sent until every piece is out",
-                                        Row::Claim::at_most, got.origin_copies, 2.5, "",
-                                        "1, and a margin"));
+                                        "together they have every piece"));
+    outcome.rows.push_back(
+        fitted(lab::bounded("... copies sent until every piece is out", Row::Claim::at_most,
+                            got.origin_copies, 2.5, "", "one copy plus a margin")));
     const size_t choice = got.late_user_finished ? 2 : got.finished > 0 ? 1 : 0;
-    outcome.answers.push_back(
-        {fmt::format("{} of 8 finish; a later one {}", got.finished, table.lines.back().back()),
-         "the tracker is needed only to join", choice});
+    outcome.answers.push_back({fmt::format("{} of 8 finish; a user who joins later {}",
+                                           got.finished, table.lines.back().back()),
+                               "the tracker is needed only to join", choice});
   }
   outcome.tables.push_back(table);
 }
@@ -222,23 +233,25 @@ lab::Lab architectures() {
   lab.stops = {"2", "3", "5", "10", "20", "50", "100"};
   lab.scene = "scene";
   lab.questions = {
-      {"A server with 100 Mbit/s needs 32 minutes to send 1 GB to 24 users. Now they pass on what "
-       "they have, each at 20 Mbit/s. How long does it take?",
+      {"A server with 100 Mbit/s needs 32 minutes to send 1 GB to 24 users. Now the users also "
+       "send each other the pieces they have, each uploading at 20 Mbit/s. How long does it take "
+       "until all have the file?",
        "min"},
-      {"The users find each other through a tracker. Server and tracker die when each piece has "
-       "reached some user. Who gets the whole file?",
+      {"The users find each other through a tracker, a server that hands out their addresses. The "
+       "file server and the tracker both die as soon as every piece has reached some user. Who "
+       "gets the whole file?",
        "",
-       {"nobody", "those who are there already", "later ones too"}},
+       {"nobody", "the users who have already joined", "those users, and any who join later"}},
       {"A process is slow for 1 % of the requests. A shop is split into ten services, and each "
-       "page calls them all. How many pages are slow?",
+       "page calls them all. What share of the pages is slow?",
        "%"}};
-  lab.breaks = {
-      {"free-riders", "users download, but upload nothing"},
-      {"one-piece", "a user passes the file on only when it has all of it"},
-      {"in-order", "users ask for their first missing piece, not for the rarest"},
-      {"one-machine", "the services are tried on one machine, where all fail and pause together"},
-      {"no-timeout", "the gateway waits for an optional service as long as it takes"},
-      {"new-connections", "each gRPC call opens a connection of its own"}};
+  lab.breaks = {{"free-riders", "users download, but upload nothing"},
+                {"one-piece", "a user passes the file on only when it has all of it"},
+                {"in-order", "users ask for their first missing piece, not for the rarest"},
+                {"one-machine",
+                 "the services are tested on one machine, where they all fail and pause together"},
+                {"no-timeout", "the gateway waits for an optional service without a timeout"},
+                {"new-connections", "each gRPC call opens a connection of its own"}};
   lab.real = true;
   lab.runs = 5000;
   lab.runs_least = 100;

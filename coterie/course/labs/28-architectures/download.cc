@@ -150,10 +150,10 @@ picture::Run tell(const Download& download, uint64_t seed) {
   picture::Run run = story.finish(Instant{} + took + took / 6);
   if (download.architecture != hybrid)
     std::erase_if(run.nodes, [](const picture::Node& node) { return node.id == tracker.value; });
-  run.title =
-      fmt::format("{} users with links like the origin's, {}: all have the file after {:.0f} s",
-                  download.users, architecture_names[download.architecture], took.seconds());
-  run.omissions.push_back({"offers, requests and signs of life"});
+  run.title = fmt::format(
+      "{} users with links as fast as the origin's, {}: all have the file after {:.0f} s",
+      download.users, architecture_names[download.architecture], took.seconds());
+  run.omissions.push_back({"offers, requests and heartbeats"});
   return run;
 }
 
@@ -167,7 +167,7 @@ std::vector<picture::Network> architecture_diagrams() {
           {"Peer-to-peer: the origin is one peer among others",
            {{"O", 0, 0}, {"1", 1, 0}, {"2", 2, 0}, {"3", 0, 1}, {"4", 1, 1}, {"5", 2, 1}},
            {{0, 1}, {1, 2}, {3, 4}, {4, 5}, {0, 3}, {1, 4}, {2, 5}},
-           {"Pieces and addresses go along the same lines."}},
+           {"Pieces and addresses travel over the same links."}},
           {"Hybrid: a tracker introduces the peers, and they send the pieces",
            {{"T", 1, 1, weak}, {"O", 0, 1}, {"1", 0, 0}, {"2", 1, 0}, {"3", 2, 0}, {"4", 2, 1}},
            {{1, 2},
@@ -179,7 +179,7 @@ std::vector<picture::Network> architecture_diagrams() {
             {0, 3, weak},
             {0, 4, weak},
             {0, 5, weak}},
-           {"Everybody asks the tracker T. Its lines carry only addresses."}}};
+           {"Everybody asks the tracker T. Its links carry only addresses."}}};
 }
 
 }  // namespace coterie::labs::structure

@@ -16,7 +16,8 @@ inline double swarm_time_least(double users, double origin, double user) {
   return std::max(origin, users / (1 / origin + users / user));
 }
 
-// What the lab allows a swarm; a margin, not a theorem. The bound needs endlessly small pieces and
+// The limit of the fitted checks: its factors were chosen by experiment, and it is no theorem.
+// The bound needs endlessly small pieces and
 // a perfect plan. Whole pieces take log2(users) hops to reach everybody, and peers that choose on
 // their own waste some of the origin's uploads on pieces that others have.
 inline double swarm_time_allowed(double users, double origin, double user, double pieces) {

@@ -84,11 +84,11 @@ picture::Plot divergence_plot(const Designs& designs, Duration partition) {
   plot.title =
       asynchronous.missing.most() > 0
           ? fmt::format(
-                "After the failover {} writes are at East alone, and all new ones at West alone",
+                "After the failover, {} writes exist only at East, and all new writes only at West",
                 writes_text(asynchronous.missing))
           : fmt::format("After this partition of {} no write is left behind", spoken(partition));
   plot.x = {"time since East was cut off", "s"};
-  plot.y = {"confirmed writes that one site alone has", "", false, 0};
+  plot.y = {"confirmed writes that only one site has", "", false, 0};
   plot.marks = {{partition.seconds(), "network is back"}};
   const auto add = [&](const char* name, const std::vector<picture::PlotPoint>& points) {
     plot.curves.push_back({name, Curve::Role::measured, points, Curve::Shape::line});
@@ -102,7 +102,7 @@ picture::Plot divergence_plot(const Designs& designs, Duration partition) {
 lab::Table designs_table(const Designs& designs, int64_t calls) {
   lab::Table table{
       fmt::format("The same partition in four designs; a page makes {} writes in a row", calls),
-      {"", "confirmed, then missing", "down for", "a page before", "a page afterwards"},
+      {"", "confirmed, then missing", "down for", "page time before", "page time after"},
       {}};
   const auto page = [&](double write_ms) {
     return spoken(Duration{std::llround(write_ms * 1e6) * calls});
@@ -140,28 +140,32 @@ std::vector<lab::Row> rows_of(const Designs& designs, const lab::Setup& setup) {
     return lab::counted(name, static_cast<uint64_t>(std::ceil(design.missing.mean())), 0, "", why);
   };
   std::vector<lab::Row> rows = {
-      simulated("asynchronous: confirmed writes missing", asynchronous.missing, missing, "",
-                moved ? "rate x writes-on" : "no failover"),
-      simulated("... a write afterwards", asynchronous.after_ms,
+      simulated(
+          "asynchronous: confirmed writes missing", asynchronous.missing, missing, "",
+          moved ? "rate x writes-on; the default rate is fitted to GitHub's 954" : "no failover"),
+      simulated("... a write afterwards takes", asynchronous.after_ms,
                 in_ms(write_time(moved ? far : within_site)), "ms", "to the primary and back"),
       example(away_row("... down for", asynchronous, std::min(partition, timeout),
                        failover_margin(timeout),
                        moved ? "about one timeout" : "about the partition")),
       none_missing("no failover: confirmed writes missing", no_failover, "West catches up"),
-      away_row("... but down for", no_failover, partition,
+      away_row("... but it is down for", no_failover, partition,
                probe_interval(timeout) + write_time(far), "the whole partition"),
-      none_missing("synchronous: confirmed writes missing", synchronous, "the successor has each"),
+      none_missing("synchronous: confirmed writes missing", synchronous,
+                   "the new primary has them all"),
       simulated("... but every write takes", synchronous.before_ms,
                 in_ms(write_time(within_site, far)), "ms", "waits for West"),
-      none_missing("Raft: confirmed writes missing", raft_group, "a majority has each"),
+      none_missing("Raft: confirmed writes missing", raft_group, "a majority has each write"),
       simulated("... and a write takes", raft_group.before_ms,
                 in_ms(write_time(within_site, along_coast)), "ms", "waits for the nearer site")};
   if (failover) {
     rows[0].standard_error = std::sqrt(missing / static_cast<double>(setup.runs));
+    // The default rate was chosen so that this comes out near the 954 writes of GitHub's report.
+    rows[0].fitted = true;
   } else {
     for (lab::Row* row : {&rows[0], &rows[1]})
       *row = lab::told(row->name, row->measured, row->standard_error, row->unit,
-                       "chance decides on a failover");
+                       "a failover may or may not happen");
   }
   return rows;
 }
@@ -201,20 +205,21 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.finding =
       asynchronous.missing.most() == 0
           ? fmt::format(
-                "This partition of {} leaves no write behind. Writes stay behind only if there is "
-                "a failover while the old primary alone has them.",
+                "This partition of {} leaves no write behind. Writes are left behind only if a "
+                "failover happens while only the old primary has them.",
                 spoken(partition))
           : fmt::format(
-                "The failover works, and does the damage: {} confirmed writes stay behind at East, "
-                "the primary cannot move back, and a write takes {} "
-                "in place of {}. {} the database is {}.",
+                "The failover works, and it is what causes the damage: {} confirmed writes are "
+                "left behind at East, the primary cannot move back, and a write takes {} instead "
+                "of {}. {} the database is {}.",
                 writes_text(asynchronous.missing), spoken(asynchronous.after_ms.mean(), "ms"),
                 spoken(asynchronous.before_ms.mean(), "ms"),
-                no_failover.missing.most() == 0 ? "Without a failover" : "In the second design too",
+                no_failover.missing.most() == 0 ? "Without a failover,"
+                                                : "In the second design, too,",
                 waiting);
   outcome.answers = {answer_from(outcome.rows[0]),
                      {fmt::format("West lacks {} writes", writes_text(asynchronous.missing)),
-                      "after a failover each has writes of its own", 2},
+                      "after a failover each site has writes that the other lacks", 2},
                      {waiting, "one primary, one history", 0}};
   // The questions take for granted that the first design fails over, and that the second does not.
   if (asynchronous.missing.most() == 0) outcome.answers[1].choice.reset();
@@ -238,9 +243,11 @@ lab::Lab incident() {
       lab::duration("partition", "how long East is cut off (reported)", "43s", "1s", "3m"),
       lab::duration("timeout", "how long until a silent primary is replaced (assumed)", "10s", "2s",
                     "1m"),
-      lab::whole("rate", "how many writes a second the application makes (assumed)", 190, 20,
-                 2'000),
-      lab::duration("writes-on", "how long East's application writes when cut off (assumed)", "5s",
+      lab::whole("rate",
+                 "how many writes a second the application makes (default fitted to the report)",
+                 190, 20, 2'000),
+      lab::duration("writes-on",
+                    "how long East's application keeps writing once it is cut off (assumed)", "5s",
                     "1s", "1m"),
       lab::duration("delay", "how long a message takes from coast to coast (assumed)", "30ms",
                     "2ms", "40ms"),
@@ -251,28 +258,28 @@ lab::Lab incident() {
   lab.stops = {"2s", "4s", "7s", "15s", "30s", "43s", "1m", "2m"};
   lab.scene = "story";
   lab.questions = {
-      {"A primary at East confirms 190 writes a second, and copies them to West afterwards. East "
-       "is cut off, and its application writes on for 5 s. "
-       "A majority of voters, by Raft, makes West the primary. How many confirmed writes does West "
-       "lack?",
+      {"The primary database, at the site East, confirms 190 writes a second and copies them to a "
+       "backup at West afterwards. East is cut off, and its application keeps writing for 5 s. An "
+       "automatic failover makes West the primary. How many confirmed writes does West lack?",
        "writes"},
       {"After 43 s the network is back, and the application writes to West. What becomes of East?",
        "",
        {"it catches up, and is the primary again", "it sends West what is missing",
-        "it can neither lead nor follow"}},
+        "it can be neither the primary nor a backup"}},
       {"What if there had been no automatic failover?",
        "",
        {"43 s of outage, and nothing is missing", "the same writes are missing",
         "more writes are missing"}}};
   lab.breaks = {
       {"promote-anywhere",
-       "any backup may be promoted, in whatever region: the course's \"redirects requests to a "
+       "any backup may be promoted, in any region: the course's \"redirects requests to a "
        "backup\""},
-      {"fall-back", "the synchronous primary waits for half a second, and then goes on alone"},
+      {"fall-back",
+       "the synchronous primary waits for half a second, and then continues without its backup"},
       {"no-quorum", "East's voter needs no majority to drop the synchronous backup"},
       {"early-answer", "Raft's leader confirms a write when it is in its own log"},
-      {"one-room", "latency is taken to be zero: the failover was tried with West next door"},
-      {"quiet-drill", "the failover was tried while nobody was writing"}};
+      {"one-room", "latency is assumed to be zero: the failover was tested with West next door"},
+      {"quiet-drill", "the failover was tested while nobody was writing"}};
   lab.runs = 50;
   lab.runs_least = 1;
   lab.runs_most = 400;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -91,7 +92,10 @@ class Cluster {
     std::map<NodeId, mr::Disk> disks;
     for (uint32_t number = 0; number < plan_.blocks; ++number) {
       const mr::Block block = mr::block_of(random_text(plan_.words, random, run_.written));
-      for (const NodeId id : plan_.place(plan_.racks, random)) disks[id][number] = block;
+      for (const NodeId id : plan_.place(plan_.racks, random)) {
+        disks[id][number] = block;
+        unassigned_[id].insert(number);
+      }
     }
     for (const NodeId id : plan_.racks.all()) {
       mr::WorkerOptions options{id,
@@ -130,8 +134,7 @@ class Cluster {
       if (assign->attempt <= newest_attempt_) return;  // sent again
       newest_attempt_ = assign->attempt;
       run_.backups += assign->backup ? 1 : 0;
-      if (assign->task.is_map())
-        run_.maps[static_cast<size_t>(plan_.racks.distance(to, assign->sources[0]))] += 1;
+      if (assign->task.is_map()) count_map_task(to, *assign);
     } else if (const auto* data = std::get_if<mr::BlockData>(&message)) {
       run_.bytes_sent += data->block.text.size();
     } else if (const auto* shuffle = std::get_if<mr::ShuffleData>(&message)) {
@@ -140,6 +143,12 @@ class Cluster {
           run_.bytes_sent += record.key.size() + record.value.size();
       }
     }
+  }
+
+  void count_map_task(NodeId worker, const mr::Assign& assign) {
+    run_.maps[static_cast<size_t>(plan_.racks.distance(worker, assign.sources[0]))] += 1;
+    if (assign.sources[0] != worker && !unassigned_[worker].empty()) run_.local_passed_over += 1;
+    for (auto& [id, blocks] : unassigned_) blocks.erase(assign.task.number);
   }
 
   void begin_story() {
@@ -175,6 +184,7 @@ class Cluster {
   sim::MessageSimulator<mr::Node> simulator_;
   JobRun run_;
   mr::Serial newest_attempt_;
+  std::map<NodeId, std::set<uint32_t>> unassigned_;  // each worker's blocks that await a map task
   std::optional<picture::RunRecorder> story_;
   std::map<NodeId, std::string> shown_;
 };

@@ -46,6 +46,8 @@ struct JobRun {
   std::vector<picture::PlotPoint> progress;  // how many tasks were done, and at which second
   Counts written, counted;
   std::array<uint64_t, 3> maps{};  // attempts, by the mr::Distance of their block
+  // Map tasks that went to a worker without their block, while a block of that worker waited.
+  uint64_t local_passed_over = 0;
   uint64_t backups = 0;
   uint64_t bytes_sent = 0;    // of blocks and pairs, between workers
   uint64_t blocks_short = 0;  // of copies, in the end

@@ -79,7 +79,7 @@ Jobs run_jobs(Plan plan) {
 }
 
 std::string time_of(const JobRun& job) {
-  return job.finished ? fmt::format("{:.0f} s", job.seconds) : "for ever";
+  return job.finished ? fmt::format("{:.0f} s", job.seconds) : "forever";
 }
 
 picture::Plot progress_plot(const Plan& plan, const Jobs& jobs) {
@@ -117,11 +117,16 @@ lab::Table jobs_table(const Jobs& jobs) {
   return table;
 }
 
-// Over as many jobs as have `runs` blocks together, each with its blocks in other places.
-Row locality_row(const lab::Setup& setup, Plan plan, const JobRun& first) {
+// Over as many jobs as have `runs` blocks together, each with its blocks in other places. The formula
+// for the share of local tasks is an approximation without an error bound, so it is shown without
+// a verdict. What is claimed is the rule that it rests on, which is exact.
+void add_locality_rows(const lab::Setup& setup, Plan plan, const JobRun& first,
+                       std::vector<Row>& rows) {
   lab::Sample percent;
+  uint64_t passed_over = 0;
   const auto add = [&](const JobRun& job) {
     percent.add(100 * lab::Share{job.maps[0], job.map_attempts()}.share());
+    passed_over += job.local_passed_over;
   };
   add(first);
   plan.slowdown = 1;
@@ -130,16 +135,12 @@ Row locality_row(const lab::Setup& setup, Plan plan, const JobRun& first) {
     plan.seed = mix_seed(setup.seed, 1 + percent.count());
     add(run_job(plan));
   }
-  const uint32_t workers = plan.racks.workers();
-  Row row =
-      simulated("map tasks on a machine that has the block", percent,
-                100 * local_share(plan.blocks, workers), "%", "mean of 1 - (1 - 3/w)^m, roughly");
-  // Only the last tasks of a job miss their block, about w / 3 of them. As measured over the range of
-  // the settings, their number varies by less than sqrt(w) / 2, and the formula is off by half of that.
-  const double deviation = 100 * std::sqrt(workers) / 2 / plan.blocks;
-  row.claim = Row::Claim::near;
-  row.tolerance = deviation * (0.5 + 4 / std::sqrt(static_cast<double>(percent.count())));
-  return row;
+  rows.push_back(simulated("map tasks on a machine that has the block", percent,
+                           100 * local_share(plan.blocks, plan.racks.workers()), "%",
+                           "an approximation, so not checked"));
+  rows.back().claim = Row::Claim::none;
+  rows.push_back(lab::counted("... elsewhere, though a local task waited", passed_over, 0, "",
+                              "local tasks are assigned first"));
 }
 
 std::vector<Row> job_rows(const lab::Setup& setup, const Plan& plan, const Jobs& jobs) {
@@ -161,8 +162,7 @@ std::vector<Row> job_rows(const lab::Setup& setup, const Plan& plan, const Jobs&
       lab::counted("a rack dies: words with a wrong count", jobs.rack_dies.words_wrong(), 0, "",
                    "its tasks run again"),
       lab::counted("... blocks left with fewer than three copies", jobs.rack_dies.blocks_short, 0,
-                   "", "they are copied again"),
-      locality_row(setup, plan, jobs.healthy)};
+                   "", "they are copied again")};
 }
 
 // Each run is one block that is mapped, and five that are placed.
@@ -211,7 +211,7 @@ void add_iterations(const lab::Setup& setup, lab::Outcome& outcome) {
                     kept.work.back().computed - stored.work.back().computed, 2 * death + 1, "",
                     "2 i + 1 after i iterations"),
        lab::counted("... ranks unlike those through storage", differ, 0, "",
-                    "the lineage gives the same"),
+                    "recomputing gives the same ranks"),
        example(lab::counted("PageRank through storage: partitions read", stored.work.back().read,
                             uint64_t{rank_workers} * (2 * count - 1), "",
                             "links and ranks, each time"))});
@@ -231,7 +231,7 @@ void add_iterations(const lab::Setup& setup, lab::Outcome& outcome) {
       {fmt::format("PageRank through storage is {:.1f} times the work of PageRank in memory",
                    cost(stored.work.back()) / cost(kept.work.back())),
        {"iteration"},
-       {"work; to compute a partition is 1", "", false, 0},
+       {"work (computing one partition = 1)", "", false, 0},
        {curve("through storage", stored), curve("in memory", kept)},
        {{death + 0.5, "a worker dies"}}});
 }
@@ -249,11 +249,11 @@ std::optional<picture::Run> story_of(const lab::Setup& setup, Plan plan) {
     plan.rack_dies_at = seconds(13);
   }
   JobRun job = run_job(plan);
-  const char* what = plan.rack_dies_at
-                         ? "Worker 3 dies, and the map task that it had finished is run again"
-                     : plan.slowdown == 1 ? "All workers are equally fast"
-                     : job.backups > 0    ? "Worker 1 is slow, and others run its late tasks too"
-                                          : "Worker 1 is slow, and all wait for it";
+  const char* what =
+      plan.rack_dies_at    ? "Worker 3 dies, and the map task that it had finished is run again"
+      : plan.slowdown == 1 ? "All workers are equally fast"
+      : job.backups > 0    ? "Worker 1 is slow, so other workers also run its late tasks"
+                           : "Worker 1 is slow, and all the others wait for it";
   if (job.story) job.story->title = fmt::format("{}: five blocks take {}.", what, time_of(job));
   return job.story;
 }
@@ -265,13 +265,14 @@ lab::Outcome run(const lab::Setup& setup) {
   outcome.rows = job_rows(setup, plan, jobs);
   outcome.plots = {progress_plot(plan, jobs)};
   outcome.tables = {jobs_table(jobs)};
+  add_locality_rows(setup, plan, jobs.healthy, outcome.rows);
   add_block_rows(setup, plan, outcome.rows);
   add_iterations(setup, outcome);
   if (setup.story) outcome.story = story_of(setup, plan);
   const std::string with_backups =
-      plan.backup_tasks ? fmt::format(", and {} with backup tasks", time_of(jobs.backed_up)) : "";
+      plan.backup_tasks ? fmt::format(", or {} with backup tasks", time_of(jobs.backed_up)) : "";
   outcome.finding = fmt::format(
-      "{} machines count the words in {}. If one is {} times as slow they take {}{}. "
+      "{} machines count the words in {}. If one of them is {} times as slow, they take {}{}. "
       "If {} of them die, they take {}.",
       plan.racks.workers(), time_of(jobs.healthy), lab::spoken(plan.slowdown), time_of(jobs.slow),
       with_backups, plan.racks.size, time_of(jobs.rack_dies));
@@ -288,17 +289,16 @@ lab::Outcome run(const lab::Setup& setup) {
 std::vector<lab::Break> breaks() {
   return {
       {"blanks-only",
-       "words are split at blanks alone, so 'The' and 'the.' are not 'the': the course's "
+       "words are split only at spaces, so 'The' and 'the.' are not 'the': the course's "
        "StringTokenizer"},
       {"no-combiner", "every word is sent as a pair of its own: the course's WordCount"},
       {"count-values",
-       "reduce counts its values and does not add them: right only as long as there is no "
-       "combiner"},
+       "reduce counts its values instead of adding them, which is correct only without a combiner"},
       {"no-backup", "a task is run again only when its worker is dead"},
       {"equal-machines", "the job was timed on machines that are all equally fast"},
-      {"any-worker", "tasks are given out in order, wherever their blocks are"},
+      {"any-worker", "tasks are assigned in order, regardless of where their blocks are"},
       {"one-rack", "the three copies of a block are in one rack, where copying is cheapest"},
-      {"no-persist", "nothing is kept in memory, so each iteration computes all before it again"},
+      {"no-persist", "nothing is kept in memory, so each iteration recomputes all earlier ones"},
       {"no-lineage", "the ranks in a dead worker's memory are left out, and the job goes on"}};
 }
 
@@ -323,21 +323,25 @@ lab::Lab mapreduce() {
       lab::whole("words", "how many words a block has", 50, 10, 200),
       lab::duration("timeout", "the time until a silent worker counts as dead", "10s", "5s", "10m"),
       lab::whole("iterations", "how many iterations PageRank makes", 10, 2, 40),
-      lab::real("storage",
-                "the cost of reading or writing a partition, if computing one costs 1; an example",
-                "5", 0, 1000),
+      lab::real(
+          "storage",
+          "the cost of reading or writing a partition, if computing one costs 1 (an example value)",
+          "5", 0, 1000),
       lab::choice("scene", "what the diagram shows",
                   {"backup-tasks", "no-backup-tasks", "worker-dies"})};
   lab.key = "slowdown";
   lab.stops = {"1", "2", "3", "5", "7", "10", "15"};
   lab.scene = "scene";
   lab.questions = {
-      {"12 machines run 36 map tasks and then 12 reduce tasks, of 10 s each: 40 s. Whoever is free "
-       "takes the next task. Now one machine is ten times as slow. How long does the job take?",
+      {"12 machines run 36 map tasks, which each count the words in one block of a text, and then "
+       "12 reduce tasks, which add up the counts. A task takes 10 s and goes to the next free "
+       "machine, so the job takes 40 s. How long does it take if one machine is ten times as slow?",
        "s"},
-      {"Which delays it more?", "", {"that one slow machine", "four machines that die after 15 s"}},
-      {"Each block of the text is on 3 of the 12 machines. How many map tasks can run where their "
-       "block is?",
+      {"Which delays the job more?",
+       "",
+       {"that one slow machine", "four machines that die after 15 s"}},
+      {"Each block of the text is on 3 of the 12 machines. What share of the map tasks can run on "
+       "a machine that has their block?",
        "%"}};
   lab.breaks = word_counting::breaks();
   lab.runs = 2'000;

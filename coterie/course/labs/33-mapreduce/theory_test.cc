@@ -39,10 +39,16 @@ TEST(MapReduceLab, TitlesSayWhatHappened) {
   EXPECT_TRUE(lab.run(setup).story.value().title.starts_with("All workers are equally fast"));
 }
 
-TEST(MapReduceLab, ClaimsLocalityWithinAFewPoints) {
+TEST(MapReduceLab, ClaimsTheRuleOfLocalityAndNotItsApproximation) {
   const lab::Lab& lab = *find("mapreduce");
-  const lab::Outcome outcome = lab.run(standard_setup(lab));
-  EXPECT_LT(outcome.row("map tasks on a machine that has the block").tolerance, 5.1);
+  lab::Setup setup = standard_setup(lab);
+  setup.runs = lab.runs_least;
+  const char* rule = "... elsewhere, though a local task waited";
+  const lab::Outcome outcome = lab.run(setup);
+  EXPECT_FALSE(outcome.row("map tasks on a machine that has the block").is_claim());
+  EXPECT_TRUE(outcome.row(rule).ok());
+  setup.broken = "any-worker";
+  EXPECT_FALSE(lab.run(setup).row(rule).ok());
 }
 
 }  // namespace

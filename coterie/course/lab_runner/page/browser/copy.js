@@ -7,7 +7,7 @@ function copied(button, text, source) {
   };
   const choose = () => {
     if (source) getSelection().selectAllChildren(source);
-    said(source ? "Chosen" : "Not allowed here");
+    said(source ? "Selected" : "Copying is blocked");
   };
   if (!navigator.clipboard) return choose();
   navigator.clipboard.writeText(text).then(() => said("Copied"), choose);

@@ -44,7 +44,7 @@ function wasmWorker() {
       postMessage({ output: await text(1) });
     } catch (error) {
       const said = await text(2);
-      postMessage({ error: code !== 0 ? said : `The run has failed (${said.trim() || error.message}). Try it with \`coterie lab run\`.` });
+      postMessage({ error: code !== 0 ? said : `The run failed (${said.trim() || error.message}). Try it with \`coterie lab run\`.` });
     }
   };
 }
