@@ -19,8 +19,8 @@ SYSTEM_CALLS = {
     "loop, waiting": r"epoll_\w+|futex\w*|timerfd_\w+|sched_yield|pthread_(cond|mutex)_\w+",
 }
 OUR_CODE = [
-    ("reply", r"resp::.*convert|server::(Reply|PendingReply|Output)|(server::(Hub|Connection)|node::(Node|Session))::\w*(repl[iy]|answer|output)"),
-    ("reply", r"server::Connection::flush"),
+    ("reply", r"resp::.*convert|server::(Reply|PendingReply|Output)|(server::(Hub|Pipeline|Client)|node::(Node|Session))::\w*(repl[iy]|answer|output)"),
+    ("reply", r"server::((Client|Pipeline)::flush|Outbox)"),
     ("parse", r"resp::"),
     ("frame", r"raft::|wire::|node::\w+_frame|world::(Frame|Peer|Outgoing|Incoming)"),
     ("log", r"store::|world::\w*(Disk|File)"),
@@ -28,7 +28,7 @@ OUR_CODE = [
     ("batch", r"node::(Session|Proposal|Replica|Reads|GroupCommit)"),
     ("receive", r"server::Client\w+::.*(receive|read|hand_over)"),
     ("send", r"server::Client(Connection|Listener)|world::SendQueue"),
-    ("route", r"server::(Connection|Hub|Recorder|ClientStream)"),
+    ("route", r"server::(Connection|Hub|Recorder|Client|Pipeline|Requests|Scheduler|Services|Traffic|admit|dispatch)"),
     ("loop, waiting", r"world::(Poller|Timers|IoThreads)|boost::asio::"),
 ]
 # These call everything else. Only their own time is the loop's: code of ours that no rule knows shall show as unattributed.

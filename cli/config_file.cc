@@ -15,7 +15,7 @@
 #include "cli/serve_options.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"
-#include "coterie/server/connection/parameters.h"
+#include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::cli {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/server/connection/settings.h"
+#include "coterie/server/connection/clients/settings.h"
 
 namespace coterie::cli {
 

@@ -14,7 +14,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
-#include "coterie/server/connection/parameters.h"
+#include "coterie/server/connection/commands/parameters.h"
 
 namespace coterie::cli {
 

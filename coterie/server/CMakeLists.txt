@@ -13,7 +13,7 @@ coterie_module(log DIR server/log RARE_PATHS USES coterie_world TEST_USES coteri
 add_subdirectory(script)
 coterie_module(state DIR server/state WITH_SUBFOLDERS RARE_PATHS USES coterie_base coterie_script)
 coterie_module(node DIR server/node RARE_PATHS USES coterie_raft coterie_log_time coterie_log coterie_state TEST_USES coterie_sim)
-coterie_module(connection DIR server/connection RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
+coterie_module(connection DIR server/connection WITH_SUBFOLDERS RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
 coterie_module(turn DIR server/turn USES coterie_connection coterie_node TEST_USES coterie_sim)
 coterie_module(http DIR server/http RARE_PATHS USES coterie_net)
 coterie_module(serve DIR server/serve RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_net coterie_http TEST_USES coterie_sim)

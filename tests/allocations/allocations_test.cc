@@ -2,7 +2,7 @@
 // simulated nodes, from the bytes of a request to those of its reply.
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/node/node.h"
 #include "coterie/tools/sim/simulation.h"
 

@@ -13,12 +13,12 @@
 #include "coterie/base/entry.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/test_golden.h"
-#include "coterie/server/connection/command_traits.h"
-#include "coterie/server/connection/other_nodes.h"
-#include "coterie/server/connection/recorder.h"
-#include "coterie/server/connection/redirects.h"
-#include "coterie/server/connection/settings.h"
-#include "coterie/server/connection/tracking.h"
+#include "coterie/server/connection/clients/other_nodes.h"
+#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/clients/redirects.h"
+#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/commands/traits.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/net/net_options.h"
@@ -218,7 +218,9 @@ Group subscriptions() {
                     bytes(clients.subscribed_names_bytes_max),
                     state::SessionSubscribers::overhead_bytes),
         "`SUBSCRIBE` to a new one is refused",
-        "every node stores the channels and patterns of all nodes"},
+        "every node stores the channels and patterns of all nodes. Under a memory ceiling, a node "
+        "may "
+        "use only its share of a quarter of the ceiling"},
        {"worst-case steps to match a channel against the patterns",
         count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
         "every node does the matching"},

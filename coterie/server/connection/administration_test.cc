@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/connection/command_traits.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/commands/traits.h"
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/state/testing/redis_server.h"
 
 namespace coterie::server {

@@ -7,8 +7,9 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/local_command.h"
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/testing/redis_server.h"
 #include "coterie/server/state/testing/reply_value.h"
@@ -20,11 +21,9 @@ using state::CommandDefinition;
 using state::ReplyValue;
 
 void expect_carried_out(const CommandDefinition& command) {
-  // run_local() knows these by their names.
-  const bool by_name = command.name.ends_with("|help") || command.name.starts_with("object|");
+  const bool is_help = command.name.ends_with("|help");
   if (is_local(command)) {
-    EXPECT_EQ(command.run_locally != nullptr, !by_name && command.subcommands.empty())
-        << command.name;
+    EXPECT_EQ(command.local != nullptr, !is_help && command.subcommands.empty()) << command.name;
     EXPECT_EQ(command.run, nullptr) << command.name;
   }
   EXPECT_NE(command.arity, 0) << command.name;
@@ -53,6 +52,22 @@ TEST(AllCommands, ThoseTheStateKnowsByNameAreStillThere) {
     EXPECT_EQ(command->name, known->name);
     EXPECT_EQ(command->arity, known->arity) << known->name;
   }
+}
+
+TEST(AllCommands, TheKeysOfOnceAndFenceAreThoseOfTheCommandWithin) {
+  FakeNode node;
+  TestClient client(node.hub);
+  const auto keys = [&](const std::string& words) {
+    client.send("COMMAND GETKEYS " + words + "\r\n");
+    return client.take();
+  };
+  EXPECT_EQ(keys("FENCE lock 7 SET k v"), "*1\r\n$1\r\nk\r\n");
+  EXPECT_EQ(keys("ONCE me 1 FENCE lock 7 MSET a 1 b 2"), "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+  EXPECT_EQ(keys("ONCE me 1 XGROUP DESTROY s g"), "*1\r\n$1\r\ns\r\n");
+  EXPECT_EQ(keys("ONCE me 1 DBSIZE"), "-ERR The command has no key arguments\r\n");
+  EXPECT_EQ(keys("ONCE me 1 SET k"), "-ERR Invalid number of arguments specified for command\r\n");
+  for (const char* malformed : {"ONCE me", "ONCE me 1 NOSUCH k", "ONCE me 1 FENCE lock 7"})
+    EXPECT_EQ(keys(malformed), "-ERR Invalid arguments specified for command\r\n") << malformed;
 }
 
 // Flags that Redis has and that say nothing here.

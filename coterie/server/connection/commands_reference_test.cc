@@ -7,7 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_golden.h"
-#include "coterie/server/connection/local_command.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {

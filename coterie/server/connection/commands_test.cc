@@ -2,8 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/local_command.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {

@@ -6,9 +6,10 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
-#include "coterie/server/connection/command_traits.h"
-#include "coterie/server/connection/local_command.h"
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/commands/traits.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace {
 
@@ -63,9 +64,9 @@ std::string as_program(std::string_view bytes) {
   return out;
 }
 
-class Client {
+class FuzzedClient {
  public:
-  explicit Client(Hub& hub) : client_(hub) {}
+  explicit FuzzedClient(Hub& hub) : client_(hub) {}
 
   void send(std::string_view bytes) {
     if (!client_.closed() && !ended_) client_.send(bytes);
@@ -85,7 +86,7 @@ class Client {
     COTERIE_ASSERT(parser_.waiting_bytes() == 0 || client_.closed());
   }
   bool closed() const { return client_.closed(); }
-  size_t replies_waiting() { return client_.connection().replies_waiting(); }
+  size_t replies_waiting() { return client_.connection().pipeline().replies().size(); }
 
  private:
   TestClient client_;
@@ -120,7 +121,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string program = random.chance(0.7) ? as_program(given) : std::string(given);
   std::string_view bytes = program;
   StateNode node(small_settings(random));
-  std::optional<Client> clients[2];
+  std::optional<FuzzedClient> clients[2];
   for (auto& client : clients) client.emplace(node.hub);
   while (!bytes.empty()) {
     const size_t piece = std::min<size_t>(bytes.size(), 1 + random.below(80));

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {
@@ -133,7 +133,7 @@ TEST(Connection, WhenTheClientIsGoneCancelsWhatIsUnderWay) {
   client.reset();
   node.gateway.answer(0, "+OK\r\n");
   node.gateway.answer(1, "*-1\r\n");
-  EXPECT_TRUE(node.hub.connections().empty());
+  EXPECT_TRUE(node.hub.clients().all().empty());
 }
 
 TEST(Connection, LeavesWithWorkScheduled) {
@@ -159,7 +159,7 @@ TEST(Connection, SendsLargeRepliesByReference) {
   }();
   node.hub.on_reply(node.gateway.asked[0].ticket, large);
   node.gateway.answer(1, "$1\r\ny\r\n");
-  const std::vector<Payload>& pieces = client.connection().output();
+  const std::vector<Payload>& pieces = client.connection().all_output();
   ASSERT_EQ(pieces.size(), 2u);
   EXPECT_EQ(pieces[0].data(), large.data());
   EXPECT_EQ(pieces[1].view(), "$1\r\ny\r\n");

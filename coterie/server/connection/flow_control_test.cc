@@ -3,7 +3,7 @@
 // limit that it has reached. Nothing stands still.
 #include <gmock/gmock.h>
 
-#include "coterie/server/connection/flow_control_client.h"
+#include "coterie/server/connection/testing/flow_control_client.h"
 
 namespace coterie::server {
 namespace {
@@ -79,8 +79,8 @@ TEST(FlowControl, EveryPipelineGetsItsRepliesOrIsClosedAtALimitThatItReached) {
       EXPECT_THAT(line,
                   AllOf(HasSubstr("client 127.0.0.1:50001 closed: "), HasSubstr("the limit is")));
     for (const auto& client : clients) client->leave();
-    ASSERT_EQ(node.hub.memory_bytes(), 0u) << "all that was counted is gone";
-    ASSERT_EQ(node.hub.input().total_bytes(), 0u);
+    ASSERT_EQ(node.hub.clients().memory_bytes(), 0u) << "all that was counted is gone";
+    ASSERT_EQ(node.hub.clients().input().total_bytes(), 0u);
   }
   EXPECT_GT(completed, 600u);
   EXPECT_GT(closed, 30u);
@@ -104,11 +104,11 @@ TEST_F(FlowControlLimits, AClientThatReadsNothingIsReadUntilItsLimit) {
     client.ask({"ECHO", std::string(992, 'x')});  // 1,000 bytes with its header and line ends
     ASSERT_TRUE(client.connection().wants_input()) << i;
   }
-  EXPECT_GE(node.hub.memory_bytes(), 99'000u);
+  EXPECT_GE(node.hub.clients().memory_bytes(), 99'000u);
   client.ask({"ECHO", std::string(2'000, 'x')});
   EXPECT_TRUE(client.closed());
   EXPECT_TRUE(client.connection().cut_off());
-  EXPECT_EQ(node.hub.memory_bytes(), 0u);
+  EXPECT_EQ(node.hub.clients().memory_bytes(), 0u);
   EXPECT_THAT(lines, testing::ElementsAre(
                          AllOf(HasSubstr("client 127.0.0.1:50000 closed: it has not read 101"),
                                HasSubstr("bytes of replies; the limit is 100000 bytes"))));

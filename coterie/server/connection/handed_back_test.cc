@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/testing/reply_value.h"
 
 namespace coterie::server {

@@ -1,11 +1,11 @@
 // The bound on what all clients together have sent of incomplete requests: by its numbers, and with
 // connections.
-#include "coterie/server/connection/input_budget.h"
+#include "coterie/server/connection/clients/input_budget.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {
@@ -98,7 +98,7 @@ TEST_F(SharedInput, LargeRequestsAreCompletedOneAfterTheOtherAndSmallOnesAtOnce)
   two_.send(whole.substr(0, 450));
   EXPECT_TRUE(one_.connection().wants_input());
   three_.send(whole.substr(0, 450));
-  EXPECT_EQ(node_.hub.input().total_bytes(), 1'350u);
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 1'350u);
   for (TestClient* client : {&one_, &two_, &three_})
     EXPECT_FALSE(client->connection().wants_input());
   EXPECT_TRUE(poor_.connection().wants_input());
@@ -112,7 +112,7 @@ TEST_F(SharedInput, LargeRequestsAreCompletedOneAfterTheOtherAndSmallOnesAtOnce)
   EXPECT_FALSE(two_.connection().wants_input());
   one_.send(whole.substr(450));
   EXPECT_EQ(node_.gateway.asked.size(), 2u);
-  EXPECT_EQ(node_.hub.input().total_bytes(), 900u);
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 900u);
   turn();
   EXPECT_TRUE(two_.connection().wants_input());
   EXPECT_FALSE(three_.connection().wants_input());
@@ -123,7 +123,7 @@ TEST_F(SharedInput, LargeRequestsAreCompletedOneAfterTheOtherAndSmallOnesAtOnce)
   EXPECT_TRUE(three_.connection().wants_input());
   three_.send(whole.substr(450));
   EXPECT_EQ(node_.gateway.asked.size(), 4u);
-  EXPECT_EQ(node_.hub.input().total_bytes(), 0u);
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 0u);
 }
 
 TEST_F(SharedInput, APipelineOfLargeRequestsTakesTurnsWithTheOthers) {
@@ -141,7 +141,7 @@ TEST_F(SharedInput, APipelineOfLargeRequestsTakesTurnsWithTheOthers) {
 
 TEST_F(SharedInput, WhatIsCompleteIsCarriedOutHoweverFullItIs) {
   one_.send(set(5'000).substr(0, 2'000));
-  EXPECT_TRUE(node_.hub.input().full());
+  EXPECT_TRUE(node_.hub.clients().input().full());
   two_.send(set(3'000));  // was on its way already
   EXPECT_EQ(node_.gateway.asked.size(), 1u);
   EXPECT_TRUE(two_.connection().wants_input());
@@ -160,7 +160,7 @@ TEST_F(SharedInput, WhoKeepsTheOthersWaitingIsTold) {
   EXPECT_THAT(one_.take(), HasSubstr("-ERR the rest of this request did not come in time"));
   EXPECT_TRUE(two_.connection().wants_input());
   one_.leave();
-  EXPECT_EQ(node_.hub.input().total_bytes(), 800u);
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 800u);
   EXPECT_EQ(node_.gateway.asked.size(), 0u);
   two_.send(whole.substr(800));
   EXPECT_EQ(node_.gateway.asked.size(), 1u);
@@ -172,11 +172,11 @@ TEST_F(SharedInput, OfWhoLeavesNothingIsCounted) {
   turn();
   one_.leave();
   turn();
-  EXPECT_EQ(node_.hub.input().total_bytes(), 800u);
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 800u);
   EXPECT_TRUE(two_.connection().wants_input()) << "the one whose turn it was is gone";
   two_.leave();
-  EXPECT_EQ(node_.hub.input().total_bytes(), 0u);
-  EXPECT_FALSE(node_.hub.input().full());
+  EXPECT_EQ(node_.hub.clients().input().total_bytes(), 0u);
+  EXPECT_FALSE(node_.hub.clients().input().full());
 }
 
 }  // namespace

@@ -7,8 +7,9 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_paths.h"
-#include "coterie/server/connection/errors.h"
-#include "coterie/server/connection/local_command.h"
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/state/testing/redis_server.h"
 #include "coterie/server/state/testing/reply_value.h"
 

@@ -3,8 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/local_command.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/testing/test_answers.h"
 
 namespace coterie::server {
 namespace {
@@ -42,7 +43,7 @@ TEST(Config, ResetsTheCounters) {
   client.call({"PING"});
   EXPECT_EQ(shown(client, {"CONFIG", "RESETSTAT"}), "OK");
   EXPECT_EQ(node.hub.counters().connections_accepted, 0u);
-  EXPECT_LT(node.hub.output_bytes(), 10u);
+  EXPECT_LT(node.hub.traffic().output_bytes(), 10u);
 }
 
 node::NodeStatus some_status() {

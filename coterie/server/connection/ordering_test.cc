@@ -1,10 +1,10 @@
-// The order of a connection's commands (connection.h, rules 1 to 5) against gateways that answer at
+// The order of a connection's commands (pipeline.h, rules 1 to 5) against gateways that answer at
 // the worst moments.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {

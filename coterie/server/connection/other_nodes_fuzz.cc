@@ -2,7 +2,7 @@
 #include <sstream>
 
 #include "coterie/base/assert.h"
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {

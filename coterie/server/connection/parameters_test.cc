@@ -1,10 +1,10 @@
 // CONFIG SET and the table of parameters. Their errors are compared in redis_comparison_test.cc.
-#include "coterie/server/connection/parameters.h"
+#include "coterie/server/connection/commands/parameters.h"
 
 #include <gmock/gmock.h>
 
 #include "coterie/base/test_golden.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/testing/test_answers.h"
 
 namespace coterie::server {
 namespace {

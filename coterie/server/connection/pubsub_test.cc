@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {
@@ -56,7 +56,7 @@ TEST(Unsubscribe, OneAllAndNone) {
       "*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:1\r\n*3\r\n$11\r\nunsubscribe\r\n$1\r\nc\r\n:0\r\n");
   EXPECT_EQ(client.call({"UNSUBSCRIBE"}), "*3\r\n$11\r\nunsubscribe\r\n$-1\r\n:0\r\n");
   EXPECT_EQ(node.hub.subscriptions().channels(), 0u);
-  EXPECT_EQ(client.connection().subscription_bytes, 0u);
+  EXPECT_EQ(client.connection().subscriptions().bytes(), 0u);
   client.ask({"GET", "a"});
   EXPECT_EQ(node.gateway.asked.size(), 1u) << "no longer a subscriber";
 }

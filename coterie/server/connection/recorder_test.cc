@@ -1,12 +1,12 @@
 // Statistics, the slow log, spikes and MONITOR, as clients see them, under a clock that advances by
 // a fixed step at each reading.
-#include "coterie/server/connection/recorder.h"
+#include "coterie/server/connection/clients/recorder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/long_read.h"
 

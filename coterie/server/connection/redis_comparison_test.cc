@@ -2,7 +2,7 @@
 // installed.
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/testing/redis_server.h"
 
 namespace coterie::server {

@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/testing/redis_server.h"
 #include "coterie/server/state/testing/reply_value.h"
 

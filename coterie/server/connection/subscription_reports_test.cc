@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/node/memory_ceiling.h"
 
 namespace coterie::server {

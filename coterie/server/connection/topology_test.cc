@@ -1,10 +1,10 @@
 // A node that listens on all addresses never gives a client that wildcard as an address.
-#include "coterie/server/connection/topology.h"
+#include "coterie/server/connection/clients/topology.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {
 namespace {
@@ -13,7 +13,7 @@ using testing::HasSubstr;
 using testing::Not;
 
 // Asks over a connection that has reached the node at `local`.
-class ClientAt final : public ConnectionHost {
+class ClientAt final : public StreamHost {
  public:
   explicit ClientAt(std::string local) : local_(std::move(local)) {}
   void touch() override {}
@@ -24,7 +24,7 @@ class ClientAt final : public ConnectionHost {
     const auto connection = hub.accept("127.0.0.1:50000", *this);
     connection->on_bytes(request(words));
     std::string reply;
-    for (const Payload& piece : connection->output()) reply += piece.view();
+    for (const Payload& piece : connection->all_output()) reply += piece.view();
     connection->on_disconnect();
     return reply;
   }

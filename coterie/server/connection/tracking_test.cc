@@ -1,10 +1,10 @@
 // CLIENT TRACKING in front of a state, whose reads, writes and answers come in any order.
-#include "coterie/server/connection/tracking.h"
+#include "coterie/server/connection/clients/tracking.h"
 
 #include <gmock/gmock.h>
 
 #include "coterie/base/random.h"
-#include "coterie/server/connection/test_answers.h"
+#include "coterie/server/connection/testing/test_answers.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {

@@ -1,10 +1,10 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
-#include "coterie/server/connection/transaction.h"
+#include "coterie/server/connection/clients/transaction.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/test_client.h"
+#include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/testing/log_driver.h"
 

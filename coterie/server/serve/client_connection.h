@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
+#include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/net/poller.h"
 #include "coterie/server/net/send_queue.h"
-#include "coterie/server/serve/byte_stream.h"
 #include "coterie/server/serve/client_listener.h"
 
 namespace coterie::server {

@@ -13,8 +13,8 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/serve/byte_stream.h"
 
 namespace coterie::server {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "coterie/base/result.h"
-#include "coterie/server/connection/settings.h"
+#include "coterie/server/connection/clients/settings.h"
 #include "coterie/server/node/memory_ceiling.h"
 #include "coterie/server/node/node.h"
 #include "coterie/server/serve/crash_record.h"

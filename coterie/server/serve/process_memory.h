@@ -8,7 +8,7 @@
 #pragma once
 
 #include "coterie/base/time.h"
-#include "coterie/server/connection/host_process.h"
+#include "coterie/server/connection/clients/host_process.h"
 #include "coterie/server/node/gateway.h"
 
 namespace coterie::server {

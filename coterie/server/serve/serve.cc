@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -11,8 +12,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "coterie/server/connection/commands/status_json.h"
 #include "coterie/server/connection/hub.h"
-#include "coterie/server/connection/status_json.h"
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/net/descriptors.h"
@@ -20,7 +21,6 @@
 #include "coterie/server/node/node.h"
 #include "coterie/server/serve/addresses.h"
 #include "coterie/server/serve/client_listener.h"
-#include "coterie/server/serve/client_stream.h"
 #include "coterie/server/serve/memory_guard.h"
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/serve/this_process.h"
@@ -127,7 +127,7 @@ class Server {
                                                {.clients_max = shares_.clients,
                                                 .draining_max = shares_.clients_leaving,
                                                 .io_threads = options_.io_threads},
-                                               client_streams(*hub_)));
+                                               std::bind_front(&Hub::accept, hub_.get())));
     listener_ = std::move(listener);
     if (!options_.http.host.empty()) {
       COTERIE_TRY(http, http::HttpServer::open(*world_, options_.http.text(),

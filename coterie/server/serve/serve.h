@@ -9,7 +9,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
-#include "coterie/server/connection/settings.h"
+#include "coterie/server/connection/clients/settings.h"
 #include "coterie/server/log/log.h"
 #include "coterie/server/net/address.h"
 #include "coterie/server/state/data/cluster_settings.h"

@@ -1,5 +1,5 @@
 // The commands that the state machine knows: its own, and by name those that others answer
-// (commands/elsewhere.cc). All that a client may send is in server/connection/local_command.h.
+// (commands/elsewhere.cc). All that a client may send is in server/connection/commands/all_commands.h.
 #pragma once
 
 #include <cstdint>

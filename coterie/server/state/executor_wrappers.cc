@@ -322,6 +322,7 @@ constexpr CommandDefinition definitions[] = {
      .name = "once",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
+     .nested_at = 1 + arguments_before_nested,
      .group = "coterie",
      .summary = "Applies a command once for a client's number; asked again, replays its reply.",
      .arguments = "client number command [argument ...]"},
@@ -329,6 +330,7 @@ constexpr CommandDefinition definitions[] = {
      .name = "fence",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
+     .nested_at = 1 + arguments_before_nested,
      .group = "coterie",
      .summary =
          "Applies a command unless the token is below the highest that the resource has seen.",

@@ -17,62 +17,6 @@ namespace {
 
 constexpr uint64_t steps_per_command = 60, steps_per_word = 20;
 
-// What a command goes through. Of a value each element is a unit, and each 64 bytes are.
-enum class Extent : uint8_t {
-  nothing,
-  values,          // all that it reads
-  smallest_value,  // once for each key
-  first_value,     // once for each key
-  value_per_word,
-  product,  // of two values
-  keys,     // as many as it names
-  words,
-  bytes,    // of its words
-  scanned,  // as many keys or elements as COUNT says, or all, by the size of the pattern
-};
-
-struct Rate {
-  std::string_view names;  // each between spaces
-  Extent extent = Extent::nothing;
-  uint64_t steps_per_unit = 0;
-  // It takes a range or can stop early. From feature level 5 on it is charged only for the work
-  // that it has done, which it tells with Execution::note_work.
-  bool notes_work = false;
-};
-
-constexpr Rate rates[] = {
-    {" linsert lpos lrem ", Extent::values, 1, true},
-    {" bitcount bitpos zrangestore ", Extent::values, 4, true},
-    {" bitop copy digest ", Extent::values, 4},
-    {" geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro ",
-     Extent::keys, 1'000},
-    {" sunion sunionstore zunion zunionstore ", Extent::values, 40},
-    {" sinter sintercard sinterstore zintercard ", Extent::smallest_value, 20, true},
-    {" zinter zinterstore ", Extent::smallest_value, 20},
-    {" sdiff sdiffstore zdiff zdiffstore ", Extent::first_value, 20},
-    {" sort sort_ro ", Extent::value_per_word, 20, true},
-    {" lcs ", Extent::product, 1'000},
-    {" pfcount pfmerge pfdebug ", Extent::keys, 4'000},
-    {" pfadd geoadd geodist ", Extent::words, 200},
-    {" restore restore-asking ", Extent::bytes, 16},
-    {" keys scan hscan sscan zscan ", Extent::scanned, 10},
-};
-
-const Rate& rate_of(const CommandDefinition& command) {
-  static const std::vector<Rate> by_number = [] {
-    std::vector<Rate> all(1);
-    for (const CommandDefinition* one : all_commands()) {
-      for (const Rate& rate : rates) {
-        if (rate.names.find(" " + std::string(one->name) + " ") == rate.names.npos) continue;
-        all.resize(one->number);
-        all.push_back(rate);
-      }
-    }
-    return all;
-  }();
-  return by_number[command.number < by_number.size() ? command.number : 0];
-}
-
 uint64_t bytes_of(script::Words words) {
   uint64_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
@@ -105,7 +49,7 @@ Sizes sizes_of(const StateData& state, uint8_t db, const CommandDefinition& comm
 }
 
 uint64_t scanned_units(const CommandDefinition& command, script::Words words, uint64_t all) {
-  const bool is_keys = command.name == "keys";
+  const bool is_keys = command.script_cost.unit == CostUnit::keyspace;
   uint64_t count = is_keys ? all : 10;
   uint64_t pattern_bytes = is_keys ? words[1].size() : 0;
   for (size_t i = 2; i + 1 < words.size(); ++i) {
@@ -118,29 +62,30 @@ uint64_t scanned_units(const CommandDefinition& command, script::Words words, ui
   return for_empty_slots + std::min(count, all) * (1 + pattern_bytes / 32);
 }
 
-uint64_t units_of(Extent extent, const StateData& state, uint8_t db,
+uint64_t units_of(CostUnit unit, const StateData& state, uint8_t db,
                   const CommandDefinition& command, script::Words words) {
   const Sizes sizes = sizes_of(state, db, command, words);
-  switch (extent) {
-    case Extent::nothing:
+  switch (unit) {
+    case CostUnit::nothing:
       break;
-    case Extent::values:
+    case CostUnit::values:
       return sizes.sum;
-    case Extent::smallest_value:
+    case CostUnit::smallest_value:
       return sizes.smallest * sizes.keys;
-    case Extent::first_value:
+    case CostUnit::first_value:
       return sizes.first * sizes.keys;
-    case Extent::value_per_word:
+    case CostUnit::value_per_word:
       return sizes.first * words.size();
-    case Extent::product:
+    case CostUnit::product:
       return sizes.first * (sizes.sum - sizes.first);
-    case Extent::keys:
+    case CostUnit::keys:
       return sizes.keys;
-    case Extent::words:
+    case CostUnit::words:
       return words.size();
-    case Extent::bytes:
+    case CostUnit::bytes:
       return bytes_of(words);
-    case Extent::scanned:
+    case CostUnit::scanned:
+    case CostUnit::keyspace:
       return scanned_units(command, words,
                            sizes.keys == 0 ? state.keyspace.records(db) : sizes.elements);
   }
@@ -152,9 +97,9 @@ uint64_t units_of(Extent extent, const StateData& state, uint8_t db,
 uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& command,
                   script::Words words) {
   const uint64_t steps = steps_per_command + steps_per_word * words.size() + bytes_of(words) / 8;
-  const Rate& rate = rate_of(command);
-  if (rate.extent == Extent::nothing || (rate.notes_work && state.feature_level >= 5)) return steps;
-  return steps + rate.steps_per_unit * units_of(rate.extent, state, db, command, words);
+  const ScriptCost& cost = command.script_cost;
+  if (cost.unit == CostUnit::nothing || (cost.notes_work && state.feature_level >= 5)) return steps;
+  return steps + cost.steps_per_unit * units_of(cost.unit, state, db, command, words);
 }
 
 }  // namespace coterie::state

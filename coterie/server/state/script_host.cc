@@ -53,7 +53,7 @@ bool is_callable(const CommandDefinition& command) {
 // TIME is of class write only to get the time of a new entry.
 bool changes_state(const CommandDefinition& command) {
   return (command.flags & flag_write) != 0 ||
-         (command.kind == CommandClass::write && command.name != "time");
+         (command.kind == CommandClass::write && !command.has(flag_keeps_data));
 }
 
 class StateHost final : public script::Host {

@@ -2,7 +2,7 @@
 // connections, and of the checkers.
 #pragma once
 
-#include "coterie/server/connection/settings.h"
+#include "coterie/server/connection/clients/settings.h"
 #include "coterie/server/node/node.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/sim/options.h"

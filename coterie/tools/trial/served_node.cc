@@ -86,8 +86,8 @@ void ServedNode::hand_out() {
       continue;
     }
     std::string bytes;
-    for (const Payload& piece : client.connection->output()) bytes += piece.view();
-    client.connection->output().clear();
+    for (const Payload& piece : client.connection->all_output()) bytes += piece.view();
+    client.connection->all_output().clear();
     client.connection->on_sent();
     const bool closed = client.connection->closed();
     if (!bytes.empty() || closed) client.receive(std::move(bytes), closed);

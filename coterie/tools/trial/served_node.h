@@ -42,7 +42,7 @@ class ServedNode final : public world::Process {
   void end_turn() override;
 
  private:
-  struct Client final : public server::ConnectionHost {
+  struct Client final : public server::StreamHost {
     void touch() override { touched = true; }
     size_t unsent_bytes() const override { return 0; }
     std::unique_ptr<server::Connection> connection;

@@ -403,6 +403,16 @@ void bitfield_ro(Execution& x) {
     x.reply().integer(field_at(*bytes, operation));
 }
 
+uint16_t lesser_flags_of_bitfield(std::span<const std::string_view> words) {
+  return has_keyword(words.subspan(2), "SET") || has_keyword(words.subspan(2), "INCRBY")
+             ? 0
+             : key_ro | key_access;
+}
+
+constexpr KeySpecification key_of_bitfield[] = {
+    {.flags = key_rw | key_access | key_update | key_variable_flags,
+     .lesser_flags = lesser_flags_of_bitfield}};
+
 constexpr CommandDefinition definitions[] = {
     {.number = 121,
      .name = "setbit",
@@ -431,6 +441,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .group = "bitmap",
+     .script_cost = {CostUnit::values, 4, true},
      .summary = "How many bits of a string are set.",
      .arguments = "key [start end [BYTE | BIT]]",
      .run = bitcount},
@@ -441,6 +452,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 3,
      .keys = one_key<key_ro | key_access>,
      .group = "bitmap",
+     .script_cost = {CostUnit::values, 4, true},
      .summary = "Where the first bit of that value is.",
      .arguments = "key bit [start [end [BYTE | BIT]]]",
      .run = bitpos},
@@ -449,7 +461,7 @@ constexpr CommandDefinition definitions[] = {
      .arity = -2,
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
-     .keys = one_key<key_rw | key_access | key_update | key_variable_flags>,
+     .keys = key_of_bitfield,
      .group = "bitmap",
      .summary = "Reads and changes integers of any width within a string.",
      .arguments = "key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | "

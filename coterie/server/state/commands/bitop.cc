@@ -132,6 +132,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 3,
      .keys = keys_of_bitop,
      .group = "bitmap",
+     .script_cost = {CostUnit::values, 4},
      .summary = "Combines strings bit by bit, and stores the result.",
      .arguments = "AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destination key [key ...]",
      .run = bitop},

@@ -257,6 +257,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .group = "geo",
+     .script_cost = {CostUnit::words, 200},
      .summary = "Adds places to a sorted set, or moves them.",
      .arguments = "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
      .run = geoadd},
@@ -287,6 +288,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "geo",
+     .script_cost = {CostUnit::words, 200},
      .summary = "The distance between two members.",
      .arguments = "key member member [M | KM | FT | MI]",
      .run = geodist},
@@ -297,6 +299,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "The members within a circle, a box or a polygon.",
      .arguments =
          "key FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius unit | BYBOX width "
@@ -310,6 +313,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = destination_and_source,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "Stores the members within a circle or a box.",
      .arguments =
          "destination source FROMMEMBER member | FROMLONLAT longitude latitude BYRADIUS radius "
@@ -323,6 +327,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = keys_of_radius<6>,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "Returns or stores the members around a point.",
      .arguments = "key longitude latitude radius unit [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] "
                   "[WITHDIST] [WITHHASH] [STORE key | STOREDIST key]",
@@ -334,6 +339,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "The members around a point.",
      .arguments = "key longitude latitude radius unit [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] "
                   "[WITHDIST] [WITHHASH]",
@@ -345,6 +351,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = keys_of_radius<5>,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "Returns or stores the members around a member.",
      .arguments = "key member radius unit [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] "
                   "[WITHHASH] [STORE key | STOREDIST key]",
@@ -356,6 +363,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "geo",
+     .script_cost = {CostUnit::keys, 1'000},
      .summary = "The members around a member.",
      .arguments = "key member radius unit [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] "
                   "[WITHHASH]",

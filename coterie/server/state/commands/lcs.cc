@@ -154,6 +154,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = two_keys,
      .group = "string",
+     .script_cost = {CostUnit::product, 1'000},
      .summary = "The longest common subsequence of two strings.",
      .arguments = "key key [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
      .run = lcs},

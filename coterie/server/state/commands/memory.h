@@ -1,5 +1,5 @@
 // MEMORY USAGE, the one subcommand of MEMORY that reads the state. Connections answer the others,
-// and list this definition among theirs (server/connection/commands_memory.cc).
+// and list this definition among theirs (server/connection/commands/memory.cc).
 #pragma once
 
 #include "coterie/server/state/execution/command.h"

@@ -266,6 +266,8 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = keys_of_sort,
      .group = "generic",
+     .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
+     .script_cost = {CostUnit::value_per_word, 20, true},
      .summary = "Returns or stores the elements of a list, set or sorted set in order.",
      .arguments = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] "
                   "[STORE destination]",
@@ -277,6 +279,8 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = std::span(keys_of_sort).first(2),
      .group = "generic",
+     .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
+     .script_cost = {CostUnit::value_per_word, 20, true},
      .summary = "The elements of a list, set or sorted set in order.",
      .arguments = "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
      .run = sort},

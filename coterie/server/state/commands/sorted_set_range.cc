@@ -314,6 +314,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 3,
      .keys = keys_of_zrangestore,
      .group = "sorted-set",
+     .script_cost = {CostUnit::values, 4, true},
      .summary = "Stores a range of members.",
      .arguments = "destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
      .run = zrangestore},

@@ -392,6 +392,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .group = "stream",
+     .tips = tip_nondeterministic_output,
      .summary = "Appends an entry to a stream.",
      .arguments = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMP producer message | IDMPAUTO "
                   "producer] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value "
@@ -444,6 +445,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
      .group = "stream",
+     .tips = tip_nondeterministic_output,
      .summary = "Removes the oldest entries of a stream.",
      .arguments = "key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
      .run = handler<xtrim>},

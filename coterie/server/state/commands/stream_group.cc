@@ -364,6 +364,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
      .group = "stream",
+     .tips = tip_nondeterministic_output,
      .summary = "Gives pending entries to another consumer.",
      .arguments = "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME "
                   "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
@@ -375,6 +376,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
      .group = "stream",
+     .tips = tip_nondeterministic_output,
      .summary = "Finds entries that have been pending for long, and gives them to a consumer.",
      .arguments = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
      .run = handler<xautoclaim>},

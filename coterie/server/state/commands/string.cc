@@ -309,6 +309,14 @@ constexpr KeySpecification keys_and_values[] = {
 constexpr KeySpecification keys_of_msetnx[] = {
     {.flags = key_ow | key_insert, .last = -1, .step = 2}};
 
+uint16_t lesser_flags_of_set(std::span<const std::string_view> words) {
+  return has_keyword(words.subspan(3), "GET") ? 0 : key_ow | key_update;
+}
+
+constexpr KeySpecification key_of_set[] = {
+    {.flags = key_rw | key_access | key_update | key_variable_flags,
+     .lesser_flags = lesser_flags_of_set}};
+
 constexpr CommandDefinition definitions[] = {
     {.number = 100,
      .name = "get",
@@ -323,7 +331,7 @@ constexpr CommandDefinition definitions[] = {
      .name = "set",
      .arity = -3,
      .flags = flag_write | flag_denyoom,
-     .keys = one_key<key_rw | key_access | key_update | key_variable_flags>,
+     .keys = key_of_set,
      .group = "string",
      .summary = "Sets the value of a key; with TOKEN the reply is a fencing token.",
      .arguments = "key value [NX | XX | IFEQ old | IFNE old | IFDEQ digest | IFDNE digest] [GET | "
@@ -381,6 +389,7 @@ constexpr CommandDefinition definitions[] = {
      .flags = flag_readonly | flag_fast | flag_large_reply,
      .keys = all_keys<key_ro | key_access>,
      .group = "string",
+     .tips = tip_request_multi_shard,
      .summary = "The values of several keys.",
      .arguments = "key [key ...]",
      .run = mget},
@@ -390,6 +399,7 @@ constexpr CommandDefinition definitions[] = {
      .flags = flag_write | flag_denyoom,
      .keys = keys_and_values,
      .group = "string",
+     .tips = tip_request_multi_shard | tip_response_all_succeeded,
      .summary = "Sets several keys at once.",
      .arguments = "key value [key value ...]",
      .run = mset},
@@ -448,6 +458,7 @@ constexpr CommandDefinition definitions[] = {
      .feature_level = 4,
      .keys = one_key<key_ro | key_access>,
      .group = "string",
+     .script_cost = {CostUnit::values, 4},
      .summary = "A hash of the value of a key, for IFDEQ and IFDNE.",
      .arguments = "key",
      .run = digest},

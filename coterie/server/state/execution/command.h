@@ -1,8 +1,8 @@
-// The definition of a command, with all that is known of it. The router of a connection, the state
+// The definition of a command, with all that is known of it. Admission and dispatch, the state
 // machine, COMMAND, the reference page and the comparison with Redis read it; nothing about a
-// command is said twice. Definitions stand at the end of the file that has their functions: here in
-// commands_*.cc, those of commands about a connection or the node in server/connection. Tables join
-// them (command_table.h).
+// command is said twice. Definitions stand at the end of the file that has their functions: in
+// server/state/commands, or for commands about a connection or the node in server/connection/commands.
+// Tables join them (command_table.h).
 //
 // Command numbers are format: they stand in the log, are never reused and never change their
 // meaning.
@@ -12,13 +12,8 @@
 #include <span>
 #include <string_view>
 
+#include "coterie/server/state/execution/command_traits.h"
 #include "coterie/server/state/execution/key_specification.h"
-
-namespace coterie::server {
-// What answers a command without the state, in server/connection/local_command.h.
-struct LocalCall;
-enum class Outcome : uint8_t;
-}  // namespace coterie::server
 
 namespace coterie::state {
 
@@ -47,10 +42,18 @@ enum CommandFlag : uint32_t {
   flag_no_multi = 1024,
   flag_admin = 2048,
   // Our own, which COMMAND does not show.
-  flag_large_reply = 1 << 16,       // a read whose reply can be large (large_reply.h)
-  flag_runs_in_multi = 1 << 17,     // executed at once within MULTI (EXEC, DISCARD, RESET ...)
-  flag_refused_in_multi = 1 << 18,  // cannot be queued
-  flag_runs_subscribed = 1 << 19,   // allowed for a RESP2 subscriber
+  flag_large_reply = 1 << 16,            // a read whose reply can be large (large_reply.h)
+  flag_runs_in_multi = 1 << 17,          // executed at once within MULTI (EXEC, DISCARD, RESET ...)
+  flag_refused_in_multi = 1 << 18,       // cannot be queued
+  flag_runs_subscribed = 1 << 19,        // allowed for a RESP2 subscriber
+  flag_changes_subscriptions = 1 << 20,  // SUBSCRIBE and its kin
+  flag_runs_transaction = 1 << 21,       // a client's EXEC
+  flag_keeps_data = 1 << 22,  // of class write, but leaves keys and functions as they are (TIME)
+  flag_paused_as_write = 1 << 23,   // a read that CLIENT PAUSE WRITE holds back, as Redis does
+  flag_touches = 1 << 24,           // counts as a use of its keys in spite of CLIENT NO-TOUCH
+  flag_keeps_caching = 1 << 25,     // its subcommands do not use up a CLIENT CACHING
+  flag_of_sentinel = 1 << 26,       // only a Sentinel has it
+  flag_also_of_sentinel = 1 << 27,  // a Sentinel has it, and so has a server
   flag_needs_streams = 1 << 28,     // as a waiter it is asked again when a stream of its is removed
 };
 inline constexpr uint32_t flags_of_redis = (1 << 16) - 1;
@@ -61,7 +64,12 @@ constexpr CommandClass class_of(uint32_t flags) {
   return (flags & flag_readonly) != 0 ? CommandClass::read : CommandClass::connection;
 }
 
+// The base of what other modules attach to the commands that they answer. The state never reads it.
+struct LocalPart {};
+
 struct CommandDefinition {
+  constexpr bool has(CommandFlag flag) const { return (flags & flag) != 0; }
+
   uint16_t number = 0;             // 0: of a subcommand that never stands in the log
   std::string_view name = {};      // lower case; of a subcommand the whole: "xgroup|create"
   int16_t arity = 0;               // as Redis counts: the name included; negative: at least
@@ -72,13 +80,21 @@ struct CommandDefinition {
   // versions did that had no such command.
   uint16_t feature_level = 1;
   std::span<const KeySpecification> keys = {};
-  std::string_view group = {};      // "string", "list" ...: as in Redis' documentation
+  // ONCE and FENCE: the word at which the command that they hold begins. Its keys are theirs
+  // (innermost_request in nesting.h).
+  uint8_t nested_at = 0;
+  std::string_view group = {};  // "string", "list" ...: as in Redis' documentation
+  // AclCategory, besides those that follow from the flags. 0: the one that is named like the group;
+  // for a subcommand, those of its command.
+  uint32_t categories = 0;
+  uint16_t tips = 0;  // CommandTip
+  ScriptCost script_cost = {};
   std::string_view summary = {};    // help; of a subcommand it may have several lines, or none
   std::string_view arguments = {};  // "key value [NX | XX] ..."
-  // What carries it out: `run` on the state, `run_locally` in the connection. Neither: the core
+  // What carries it out: `run` on the state, `local` in the connection. Neither: the core
   // itself (executor.h), or it only holds subcommands. Of those the connection writes HELP.
   void (*run)(Execution& execution) = nullptr;
-  server::Outcome (*run_locally)(server::LocalCall& call) = nullptr;
+  const LocalPart* local = nullptr;
   // Of a blocking command that waits only with an option (XREAD): whether `args` have it. Without
   // it a request is an ordinary read or write.
   bool (*asks_to_wait)(std::span<const std::string_view> args) = nullptr;

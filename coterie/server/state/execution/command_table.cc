@@ -29,7 +29,7 @@ bool names_a_command(std::string_view name) {
 // Others carry it out: the state machine only knows that there is such a command, and perhaps
 // some of its subcommands.
 bool known_by_name_alone(const CommandDefinition& command) {
-  return command.kind == CommandClass::connection && command.run_locally == nullptr;
+  return command.kind == CommandClass::connection && command.local == nullptr;
 }
 
 }  // namespace

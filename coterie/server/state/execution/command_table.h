@@ -1,7 +1,7 @@
 // A CommandTable joins definitions (command.h) and finds them by name, in any case, and by number.
 // There are two: that of the state machine, which is the same whatever program it is linked into
 // (all_commands.h), and that of connections, with all that a client may send
-// (server/connection/local_command.cc).
+// (server/connection/commands/all_commands.h).
 #pragma once
 
 #include <cstdint>
@@ -29,6 +29,10 @@ class CommandTable {
   const CommandDefinition* find(std::string_view name) const;
   // The command that the first words of a request name: a subcommand if there is one of that name.
   const CommandDefinition* find(std::span<const std::string_view> words) const;
+  // The command whose subcommand this is, or else the command itself. REQUIRES: find() finds it
+  const CommandDefinition& outer_of(const CommandDefinition& command) const {
+    return *find(command.name.substr(0, command.name.find('|')));
+  }
   // Subcommands too. nullptr: unknown.
   const CommandDefinition* by_number(uint16_t number) const {
     return number < by_number_.size() ? by_number_[number] : nullptr;

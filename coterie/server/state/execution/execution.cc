@@ -257,7 +257,7 @@ void Execution::changed_all_keys() {
 void Execution::note_use(const KeyPlace& place, const Record& record) const {
   const uint64_t used = place.hash + db_;
   if (context_.activity == nullptr || std::exchange(last_used_, used) == used) return;
-  if (!context_.activity->touches() && command_.name != "touch") return;
+  if (!context_.activity->touches() && !command_.has(flag_touches)) return;
   context_.activity->used(db_, place.key, record.usage, *context_.settings);
 }
 

@@ -63,6 +63,16 @@ std::optional<std::vector<size_t>> find_keys(std::span<const KeySpecification> s
   return places;
 }
 
+uint16_t key_flags_for(const KeySpecification& keys, Words words) {
+  const uint16_t lesser = keys.lesser_flags != nullptr ? keys.lesser_flags(words) : 0;
+  if (lesser != 0) return lesser;
+  return static_cast<uint16_t>(keys.flags & ~(key_variable_flags | key_incomplete));
+}
+
+bool has_keyword(Words words, std::string_view option) {
+  return std::ranges::any_of(words, [&](std::string_view word) { return same_word(word, option); });
+}
+
 KeyRange plain_key_range(std::span<const KeySpecification> specifications) {
   KeyRange range;
   for (const KeySpecification& keys : specifications) {

@@ -51,6 +51,8 @@ struct KeySpecification {
   // Instead of all that, where only the command's own grammar tells: the place of its key, if the
   // words have one. To clients such a specification is "unknown".
   std::optional<size_t> (*find)(std::span<const std::string_view> words) = nullptr;
+  // With key_variable_flags: the flags for these words, or 0 if they are the worst case.
+  uint16_t (*lesser_flags)(std::span<const std::string_view> words) = nullptr;
 };
 
 // Those of most commands: the first argument, and all of them.
@@ -66,6 +68,11 @@ inline constexpr KeySpecification counted_keys[1] = {{.flags = flags, .counted =
 // too high.
 std::optional<std::vector<size_t>> find_keys(std::span<const KeySpecification> specifications,
                                              std::span<const std::string_view> words);
+
+// What a request with these words does with its keys. REQUIRES: their number fits the arity
+uint16_t key_flags_for(const KeySpecification& keys, std::span<const std::string_view> words);
+// Whether `option` is among the words, in any case.
+bool has_keyword(std::span<const std::string_view> words, std::string_view option);
 
 // The one range in which clients of before Redis 7 look for the keys; all 0: there is none.
 struct KeyRange {

@@ -1,9 +1,20 @@
 // See nesting.h.
 #include "coterie/server/state/execution/nesting.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 namespace coterie::state {
+
+Request innermost_request(const CommandTable& commands, Request request) {
+  while (request.command != nullptr && holds_a_command(*request.command)) {
+    const size_t skipped = std::min<size_t>(request.command->nested_at, request.words.size());
+    request.words = request.words.subspan(skipped);
+    request.command = commands.find(request.words);
+  }
+  return request;
+}
 
 std::string nesting_error(const CommandDefinition& outer, const CommandDefinition& inner) {
   if (outer.number == number::exec) {

@@ -5,15 +5,21 @@
 
 #include <string>
 
-#include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/execution/command_table.h"
 
 namespace coterie::state {
 
 // ONCE client number COMMAND, FENCE resource token COMMAND: arguments before the command.
 inline constexpr size_t arguments_before_nested = 2;
-inline bool holds_a_command(const CommandDefinition& command) {
-  return command.number == number::once || command.number == number::fence;
-}
+inline bool holds_a_command(const CommandDefinition& command) { return command.nested_at != 0; }
+
+struct Request {
+  const CommandDefinition* command;
+  std::span<const std::string_view> words;  // its name first
+};
+// The request that is carried out in the end, and whose keys are those of the whole: the one within
+// ONCE and FENCE, or else `request` itself. Its command is nullptr if it is missing or unknown.
+Request innermost_request(const CommandTable& commands, Request request);
 
 // The error if `inner` may not stand in `outer`; empty: it may. REQUIRES: `outer` is number::exec,
 // once or fence.

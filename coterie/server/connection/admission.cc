@@ -1,0 +1,196 @@
+// See admission.h.
+#include "coterie/server/connection/admission.h"
+
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/eviction.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/script_info.h"
+#include "coterie/server/state/text/errors.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using state::CommandClass;
+using state::CommandDefinition;
+
+Admission refused(Client& client, std::string_view error) {
+  refuse_request(client, error);
+  return {Verdict::refused};
+}
+
+// Refuses, and counts it among the command's rejected calls. An EXEC ends the transaction even so.
+Admission rejected(Services& services, Client& client, const CommandDefinition& command,
+                   std::string_view error) {
+  ++services.recorder().statistics.of(command).rejected;
+  if (!command.has(flag_runs_transaction)) return refused(client, error);
+  client.transaction().end();
+  client.watches().clear();
+  if (error.starts_with("ERR ")) error.remove_prefix(4);
+  return refused(client, "EXECABORT Transaction discarded because of: " + std::string(error));
+}
+
+Admission refused_as_unknown(Client& client, Words words) {
+  // A web page can make a browser send these to us; what follows is not meant as commands.
+  if (same_word(words[0], "post") || same_word(words[0], "host:")) {
+    COTERIE_COVERAGE_MARK("HTTP is sent to the port for clients");
+    client.close_after_replies();
+    return {Verdict::refused};
+  }
+  return refused(client, unknown_command_error(words));
+}
+
+// What CLIENT LIST, MONITOR and INFO tell about a client's requests. `named`: by the first word.
+void note_request(ClientInfo& info, const CommandDefinition& named,
+                  const CommandDefinition& command, Words words) {
+  info.last_command = &command;
+  info.upper_case = words[0][0] < 'a';
+  if (info.use == ClientInfo::Use::server || named.has(flag_also_of_sentinel)) return;
+  info.use = named.has(flag_of_sentinel) ? ClientInfo::Use::sentinel : ClientInfo::Use::server;
+}
+
+// As CLIENT PAUSE WRITE sees it.
+bool writes(Services& services, const CommandDefinition& command, Words args) {
+  if (is_local(command) || command.kind == CommandClass::internal || command.has(flag_keeps_data))
+    return false;
+  if (command.kind == CommandClass::read) return command.has(flag_paused_as_write);
+  if (command.kind == CommandClass::blocking) return command.has(flag_write);
+  const state::State* state = services.gateway().local_state();
+  return state == nullptr || !state::is_read_only_script(*state, command, args);
+}
+
+// REQUIRES: a pause is active
+bool is_paused(Services& services, const Client& client, const CommandDefinition& command,
+               Words args) {
+  if (services.scheduler().pause().mode() == Pause::Mode::all) return true;
+  if (!command.has(flag_runs_transaction)) return writes(services, command, args);
+  std::vector<std::string_view> queued_args;
+  for (std::string_view rest = client.transaction().encoded(); !rest.empty();) {
+    const auto queued = state::CommandView::check(rest);
+    queued->args(queued_args);
+    if (writes(services, *state::command_by_number(queued->command()), queued_args)) return true;
+    rest.remove_prefix(queued->size_bytes());
+  }
+  return false;
+}
+
+// The error for a command that would break the promise of ONERROR ROLLBACK; empty: none.
+std::string rollback_error(Services& services, const Transaction& transaction,
+                           const CommandDefinition& command, Words args) {
+  if (command.number == state::number::onerror) {
+    if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
+    if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
+    // At an older feature level the others would be executed without it.
+    const state::State* state = services.gateway().local_state();
+    if (state == nullptr || !state::is_known_at(command, state->feature_level()))
+      return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
+             "caught up";
+  }
+  if (!transaction.rolls_back() || !is_local(command)) return {};
+  return fmt::format("ERR '{}' cannot be rolled back: send it outside the transaction",
+                     command.name);
+}
+
+// Not if room has been made, and the leader is about to say so.
+bool is_out_of_memory(Services& services) {
+  const state::State* state = services.gateway().local_state();
+  return state != nullptr && state::is_out_of_memory(state->data()) &&
+         state::counted_bytes(state->data()) > state::data_limit_bytes(state->data());
+}
+
+Admission admit_to_transaction(Services& services, Client& client, const CommandDefinition& command,
+                               Words args) {
+  const CommandDefinition& exec = *state::command_by_number(state::number::exec);
+  std::string error = state::nesting_error(exec, command);
+  if (error.empty()) error = rollback_error(services, client.transaction(), command, args);
+  if (!error.empty()) return refused(client, error);
+  if (is_out_of_memory(services) && state::needs_memory(command, args)) {
+    return rejected(services, client, command,
+                    state::out_of_memory_error(services.gateway().local_state()->data()));
+  }
+  return {Verdict::queue, &command};
+}
+
+// What can be known of the commands within ONCE and FENCE is checked before the log, with the
+// errors that they would have got by themselves. Empty: there is no error.
+std::string nested_error(const state::CommandTable& commands, const CommandDefinition& command,
+                         Words words) {
+  for (const CommandDefinition* outer = &command; state::holds_a_command(*outer);) {
+    words = words.subspan(outer->nested_at);
+    const CommandDefinition* inner = commands.find(words);
+    if (inner == nullptr) return unknown_command_error(words);
+    if (!state::arity_fits(*inner, words.size())) return wrong_arity_error(inner->name);
+    if (std::string error = state::nesting_error(*outer, *inner); !error.empty()) return error;
+    outer = inner;
+  }
+  return {};
+}
+
+// The checks of a well-formed request: whether this client may use this command now.
+Admission admit_command(Services& services, Client& client, const CommandDefinition& command,
+                        Words words) {
+  const ClientInfo& info = client.info();
+  if (!info.authenticated && !command.has(flag_no_auth))
+    return rejected(services, client, command, not_authenticated_error);
+  if (client.subscriptions().any() && info.protocol == resp::Protocol::resp2 &&
+      !command.has(flag_runs_subscribed))
+    return rejected(services, client, command, subscriber_error(command.name));
+  if (info.monitor && !is_local(command))
+    return rejected(services, client, command, "ERR Replica can't interact with the keyspace");
+  const Words args = words.subspan(command.name_words);
+  if (services.scheduler().pause().active() && is_paused(services, client, command, args))
+    return {Verdict::paused};
+  Admission admission{Verdict::execute, &command};
+  if (client.transaction().active() && !command.has(flag_runs_in_multi))
+    admission = admit_to_transaction(services, client, command, args);
+  if (admission.verdict == Verdict::refused || !state::holds_a_command(command)) return admission;
+  const std::string error = nested_error(services.commands(), command, words);
+  return error.empty() ? admission : refused(client, error);
+}
+
+}  // namespace
+
+Admission admit(Services& services, Client& client, Words words) {
+  const CommandDefinition* named = services.commands().find(words[0]);
+  if (client.outbox().withholds() && (named == nullptr || !named->has(flag_changes_subscriptions)))
+    return {Verdict::held};
+  if (named == nullptr) return refused_as_unknown(client, words);
+  if (!state::arity_fits(*named, words.size()))
+    return rejected(services, client, *named, wrong_arity_error(named->name));
+  if (words.size() > state::batch_arguments_max_level_1 &&
+      words.size() - 1 > services.gateway().arguments_max()) {
+    return refused(
+        client, fmt::format("ERR too many arguments: at most {} until all nodes run this version",
+                            services.gateway().arguments_max()));
+  }
+  const CommandDefinition* command = named;
+  if (!named->subcommands.empty() && words.size() > 1) {
+    command = state::find_subcommand(*named, words[1]);
+    if (command == nullptr) return refused(client, unknown_subcommand_error(named->name, words[1]));
+    if (!state::arity_fits(*command, words.size()))
+      return rejected(services, client, *command, wrong_arity_error(command->name));
+  }
+  note_request(client.info(), *named, *command, words);
+  return admit_command(services, client, *command, words);
+}
+
+void refuse_request(Client& client, std::string_view error) {
+  if (client.transaction().active()) client.transaction().refuse();
+  client.pipeline().answer(reply_error(error));
+}
+
+}  // namespace coterie::server

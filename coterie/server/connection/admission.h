@@ -1,0 +1,37 @@
+// Admission: the one place that decides whether a client's request may be carried out. Every request
+// passes admit() before it has any effect: also one that is queued after MULTI, which is not
+// checked again at EXEC, and with it the command that it holds within ONCE and FENCE.
+//
+// The checks come in the order of Redis, so that a request with two faults gets the same error. The
+// commands that a script calls are checked by the state machine (server/state/script_host.cc),
+// because every replica runs the script.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "coterie/server/connection/clients/client.h"
+
+namespace coterie::server {
+
+enum class Verdict : uint8_t {
+  execute,
+  queue,    // in the client's transaction
+  refused,  // it has been answered with an error, or the connection is being closed
+  held,     // to be tried again when the client's subscriptions are counted (pipeline.h, rule 6)
+  paused,   // to be tried again when CLIENT PAUSE ends
+};
+
+struct Admission {
+  Verdict verdict;
+  // With `execute` and `queue`: the command, or the subcommand, that the request names.
+  const state::CommandDefinition* command = nullptr;
+};
+
+// REQUIRES: `words` is not empty
+Admission admit(Services& services, Client& client, Words words);
+
+// Answers a request with `error`. If the client is in a transaction, its EXEC will fail.
+void refuse_request(Client& client, std::string_view error);
+
+}  // namespace coterie::server

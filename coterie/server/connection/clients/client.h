@@ -1,0 +1,119 @@
+// One client of a node, as commands and the node's services see it: what it has chosen, its
+// transaction, watches, subscriptions and pipeline, its output, and the ways to close it. The loop
+// that reads its requests is Connection (server/connection/connection.h).
+//
+// A client may write all of a long pipeline before it reads the first reply. So nothing here waits
+// for the client to read: replies are kept for it up to a limit, beyond which it is closed.
+#pragma once
+
+#include <string>
+
+#include "coterie/server/connection/clients/byte_stream.h"
+#include "coterie/server/connection/clients/client_info.h"
+#include "coterie/server/connection/clients/client_subscriptions.h"
+#include "coterie/server/connection/clients/outbox.h"
+#include "coterie/server/connection/clients/pipeline.h"
+#include "coterie/server/connection/clients/transaction.h"
+#include "coterie/server/connection/clients/watches.h"
+#include "coterie/server/resp/request_parser.h"
+
+namespace coterie::server {
+
+class Client {
+ public:
+  virtual ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  ClientInfo& info() { return info_; }
+  const ClientInfo& info() const { return info_; }
+  Transaction& transaction() { return transaction_; }
+  const Transaction& transaction() const { return transaction_; }
+  Watches& watches() { return watches_; }
+  const Watches& watches() const { return watches_; }
+  ClientSubscriptions& subscriptions() { return subscriptions_; }
+  const ClientSubscriptions& subscriptions() const { return subscriptions_; }
+  Pipeline& pipeline() { return pipeline_; }
+  const Pipeline& pipeline() const { return pipeline_; }
+  void set_authenticated(bool authenticated);
+
+  // --- Output.
+  // From its own command: a push message, whatever CLIENT REPLY says. REQUIRES: no command is under way
+  void push(const Reply& message);
+  // From elsewhere: a push message, already in the client's protocol.
+  void deliver(const Payload& message);
+  void on_answer(uint64_t sequence, Reply reply);
+  void end_answers();  // after Pipeline::take_answer
+  // See Outbox. REQUIRES: no command is under way
+  void withhold_output(uint64_t until) { outbox_.withhold_until(until); }
+  bool release_output(uint64_t up_to);  // true: nothing is withheld any more
+  const Outbox& outbox() const { return outbox_; }
+  void touch() { host_.touch(); }
+
+  // --- Closing.
+  void close_after_replies() { ending_ = true; }  // from its own command
+  void close_when_sent();                         // the same from elsewhere
+  void close_at_once();                           // unsent replies are dropped
+  // At once, with a line in the log: "client 127.0.0.1:5 closed: `reason`".
+  void close_for(const std::string& reason);
+  // Its request has not become complete in its time: it is told so and closed.
+  void give_up_request();
+  bool ending() const { return ending_; }
+  bool closed() const { return closed_; }  // see ByteStream, as for the next two
+  bool cut_off() const { return cut_off_; }
+
+  // --- Input and memory.
+  bool wants_input() const;
+  bool input_ended() const { return end_of_input_; }
+  bool paused() const { return paused_; }
+  SocketFacts socket() const { return host_.socket(); }
+  size_t input_bytes() const { return parser_.waiting_bytes(); }
+  size_t input_buffer_bytes() const { return parser_.buffer_bytes(); }
+  size_t output_bytes() const {
+    return pipeline_.replies().ready_bytes() + outbox_.size_bytes() + host_.unsent_bytes();
+  }
+  // What waits in memory for this client to read, to say EXEC, or for others (see
+  // ConnectionLimits).
+  size_t memory_bytes() const;
+  size_t total_bytes() const;  // all memory that it takes, about
+
+ protected:
+  Client(Services& services, ClientInfo info, StreamHost& host);
+
+  // Withdraws all that the client has asked for and registered. Due before it is destroyed.
+  void leave();
+  void flush();
+  void finish();
+  void account_input();
+  void account_memory();
+
+  Services& services_;
+  ClientInfo info_;
+  resp::RequestParser parser_;
+  Outbox outbox_;
+  Pipeline pipeline_{services_, *this, outbox_};
+
+  bool input_waits_ = false;  // input waits for something other than more input
+  bool end_of_input_ = false;
+  bool paused_ = false;     // its next command is held back by CLIENT PAUSE
+  bool scheduled_ = false;  // to be resumed in the next turn
+  bool ending_ = false;     // no more is read or started; closed when the replies have gone
+  bool closed_ = false;
+  bool cut_off_ = false;
+  bool disconnected_ = false;
+
+ private:
+  friend class Scheduler;
+  // Takes up the input that was held back.
+  virtual void resume() = 0;
+  void check_output();
+
+  StreamHost& host_;
+  Transaction transaction_;
+  Watches watches_;
+  ClientSubscriptions subscriptions_{services_, *this};
+  size_t accounted_bytes_ = 0;   // of what the parser holds, in the node's InputBudget
+  size_t accounted_memory_ = 0;  // of memory_bytes(), in the sum of all clients
+};
+
+}  // namespace coterie::server

@@ -1,0 +1,53 @@
+// The clients of a node by their ids, and the limits that hold for all of them together.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/clients/input_budget.h"
+
+namespace coterie::server {
+
+class Clients {
+ public:
+  explicit Clients(Services& services);
+
+  // Of n nodes the k-th gives out the ids k, k + n, k + 2n ...: no two clients of a cluster share one.
+  void number_from(ClientId k) { next_id_ = k; }
+  ClientId take_id();  // REQUIRES: number_from() has been called
+  // Whether a client with this id is, was or will be one of this node.
+  bool gives_out(ClientId id) const;
+
+  void add(Client& client) { by_id_.emplace(client.info().id, &client); }
+  void remove(ClientId id) { by_id_.erase(id); }
+  const std::map<ClientId, Client*>& all() const { return by_id_; }
+  Client* find(ClientId id) const;  // nullptr: none
+
+  // What waits in memory for the clients (Client::memory_bytes), summed up here alone.
+  void account_memory(uint64_t bytes_before, uint64_t bytes) {
+    memory_bytes_ += bytes - bytes_before;
+  }
+  uint64_t memory_bytes() const { return memory_bytes_; }
+  InputBudget& input() { return input_; }
+  const InputBudget& input() const { return input_; }
+
+  // For the hub's turn.
+  void close_idle();
+  void keep_memory_limit();
+  void share_input();
+
+ private:
+  Services& services_;
+  ClientId next_id_ = 0;
+  std::map<ClientId, Client*> by_id_;
+  uint64_t memory_bytes_ = 0;
+  InputBudget input_;
+};
+
+// True when `remote` ("127.0.0.1:50412", "[::1]:50412") is this machine; a Unix socket's empty
+// address is, too.
+bool is_loopback(std::string_view remote);
+
+}  // namespace coterie::server

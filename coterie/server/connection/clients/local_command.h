@@ -1,0 +1,86 @@
+// Local commands: those that a node answers without the state, because they are about the client or
+// the node. Their functions and definitions are in server/connection/commands.
+#pragma once
+
+#include <string_view>
+
+#include "coterie/base/reply.h"
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/state/execution/command_table.h"
+
+namespace coterie::server {
+
+enum class Outcome : uint8_t {
+  done,
+  held,  // nothing has been done: the command is to be tried again later
+};
+
+// All that the function of a local command gets.
+struct LocalCall {
+  Services& services;
+  Client& client;
+  Words words;          // the command's name first
+  ReplyBuilder& reply;  // exactly one reply; or none, when the function has seen to it by itself
+  bool in_transaction = false;  // executed by EXEC: it must answer at once
+
+  // Each writes the reply, and returns Outcome::done.
+  Outcome ok();
+  Outcome refuse(std::string_view error);
+  Outcome text(std::string_view lines);
+};
+
+struct MergeRule;  // other_nodes.h
+
+// The part of a definition that only connections know (CommandDefinition::local).
+struct LocalCommand : state::LocalPart {
+  using Run = Outcome (*)(LocalCall& call);
+  using Queue = void (*)(Transaction& transaction, Words words);
+  using IsSecret = bool (*)(Words args, size_t i);
+
+  constexpr explicit LocalCommand(Run function) : run(function) {}
+  constexpr LocalCommand queued_by(Queue function) const {
+    LocalCommand changed = *this;
+    changed.queue = function;
+    return changed;
+  }
+  constexpr LocalCommand merged_by(const MergeRule& rule) const {
+    LocalCommand changed = *this;
+    changed.merge_rule = &rule;
+    return changed;
+  }
+  constexpr LocalCommand hiding(IsSecret function) const {
+    LocalCommand changed = *this;
+    changed.is_secret = function;
+    return changed;
+  }
+
+  Run run;
+  Queue queue = nullptr;                  // after MULTI; nullptr: Transaction::queue_local
+  const MergeRule* merge_rule = nullptr;  // set: the other nodes answer it as well
+  IsSecret is_secret = nullptr;           // the arguments that MONITOR and the slow log hide
+};
+
+// For most definitions: `.local = &runs<run_ping>`.
+template <LocalCommand::Run function>
+inline constexpr LocalCommand runs{function};
+
+inline bool is_local(const state::CommandDefinition& command) {
+  return command.kind == state::CommandClass::connection ||
+         command.kind == state::CommandClass::cluster;
+}
+// A definition that has none, such as that of HELP, gets one that writes its command's HELP.
+const LocalCommand& local_part(const state::CommandDefinition& command);
+// Runs the command and tells the Recorder. REQUIRES: is_local(command), and it is not one that holds
+// subcommands and nothing else.
+Outcome run_recorded(const state::CommandDefinition& command, LocalCall& call);
+// HELP: written from the definitions of the subcommands.
+void reply_help(const state::CommandDefinition& command, ReplyBuilder& reply);
+
+bool same_word(std::string_view any_case, std::string_view lower_case);
+// Whether `word` stands `by` places before args[i], in any case.
+inline bool follows(Words args, size_t i, std::string_view word, size_t by = 1) {
+  return i >= by && same_word(args[i - by], word);
+}
+inline bool every_argument(Words /*args*/, size_t /*i*/) { return true; }
+
+}  // namespace coterie::server

@@ -1,0 +1,184 @@
+// See pipeline.h.
+#include "coterie/server/connection/clients/pipeline.h"
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/clients/reply_plans.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/clients/tracking.h"
+
+namespace coterie::server {
+
+using state::CommandDefinition;
+
+// Returns the sequence number of the reply.
+uint64_t Pipeline::owe_reply(Words args) {
+  size_t bytes = 0;
+  for (std::string_view word : args) bytes += word.size() + sizeof(uint32_t);
+  return replies_.push(bytes, client_.info().protocol, client_.info().silent());
+}
+
+void Pipeline::expect(uint64_t sequence, node::Ticket ticket, Route route) {
+  replies_.sent(sequence, ticket, route);
+  services_.requests().expect(ticket, client_, sequence);
+}
+
+void Pipeline::decide_reads(Route route) {
+  auto& [reads, words] = services_.requests().undecided_reads();
+  if (reads.empty()) return;
+  Words rest = words;
+  for (const UndecidedReads::Read& read : reads) {
+    const Words args = rest.first(read.words_count);
+    rest = rest.subspan(read.words_count);
+    const node::Ticket ticket =
+        route == Route::log ? services_.gateway().write(*read.command, read.db, args)
+                            : services_.gateway().read(*read.command, read.db, args, read.stale);
+    expect(read.sequence, ticket, route);
+  }
+  reads.clear();
+  words.clear();
+  constexpr size_t words_kept = 4'096;  // a read of a million keys must not leave its room behind
+  if (words.capacity() > words_kept) words.shrink_to_fit();
+}
+
+void Pipeline::answer(Reply reply) {
+  if (is_error(reply)) services_.recorder().count_error(reply.view().substr(1));
+  if (waiting()) return replies_.answered(owe_reply(), std::move(reply));
+  if (!client_.info().silent()) client_.push(reply);
+}
+
+void Pipeline::defer_read(const CommandDefinition& command, Words args) {
+  auto& [reads, words] = services_.requests().undecided_reads();
+  const ClientInfo& info = client_.info();
+  reads.emplace_back() = {&command, info.db, info.stale_reads, args.size(), owe_reply(args)};
+  for (const std::string_view& word : args) words.emplace_back(word.data(), word.size());
+}
+
+void Pipeline::block_in_log(const CommandDefinition& command, Words args) {
+  if (client_.input_ended()) return client_.close_after_replies();  // it would be withdrawn at once
+  ask_log(command, client_.info().db, args);
+  barrier_ = blocking_ = true;
+}
+
+void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
+                       std::unique_ptr<ReplyPlan> plan) {
+  COTERIE_ASSERT(replies_.reads_under_way() == 0);
+  decide_reads(Route::log);
+  if (plan != nullptr)
+    services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, *plan);
+  const uint64_t sequence = owe_reply(args);
+  if (plan != nullptr) replies_.at(sequence).plan = std::move(plan);
+  expect(sequence, services_.gateway().write(command, db, args), Route::log);
+}
+
+void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
+                        std::unique_ptr<ReplyPlan> plan) {
+  COTERIE_ASSERT(replies_.log_under_way() == 0);
+  decide_reads(Route::read);
+  const uint64_t sequence = owe_reply(args);
+  replies_.at(sequence).plan = std::move(plan);
+  expect(sequence, services_.gateway().read(command, db, args, stale), Route::read);
+}
+
+uint64_t Pipeline::answer_later(node::Ticket ticket) {
+  const uint64_t sequence = owe_reply();
+  replies_.sent(sequence, ticket, Route::none);
+  barrier_ = true;
+  return sequence;
+}
+
+void Pipeline::block_on(node::Ticket ticket) {
+  if (client_.input_ended()) {
+    client_.close_after_replies();
+    return services_.gateway().cancel(ticket);
+  }
+  services_.requests().expect(ticket, client_, answer_later(ticket));
+  blocking_ = true;
+}
+
+void Pipeline::answer_for_all_nodes(const CommandDefinition& command, Words words, Reply own) {
+  services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, command, words);
+  answer_when_complete(std::move(own));
+}
+
+void Pipeline::answer_for_all_nodes(const ReplyPlan& plan, Reply own) {
+  services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, plan);
+  answer_when_complete(std::move(own));
+}
+
+void Pipeline::answer_when_complete(Reply own) {
+  if (services_.other_nodes().complete({client_.info().id, replies_.end_sequence()}, own))
+    return answer(std::move(own));
+  answer_later();
+}
+
+// The log decides: what was given to the command before the entry that ends it is its reply.
+bool Pipeline::unblock(Reply reply) {
+  if (!blocking_) return false;
+  PendingReply& waiting = replies_.at(replies_.end_sequence() - 1);
+  if (waiting.ready || waiting.plan != nullptr || !services_.gateway().unblock(waiting.ticket))
+    return false;
+  const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
+  waiting.plan =
+      std::make_unique<ReplyPlan>(FunctionPlan{[always, reply = std::move(reply)](Reply answer) {
+        return always || answer.view().starts_with("-UNBLOCKED") ? reply : answer;
+      }});
+  return true;
+}
+
+bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
+  PendingReply& pending = replies_.at(sequence);
+  if (pending.plan != nullptr) {
+    const std::unique_ptr<ReplyPlan> plan = std::move(pending.plan);
+    reply = resolve(services_, client_, *plan, std::move(reply));
+    if (!services_.other_nodes().complete({client_.info().id, sequence}, reply)) return false;
+  }
+  const size_t bound = services_.limits().output_bytes_max;
+  if (reply.size() > bound) {
+    COTERIE_COVERAGE_MARK("a reply larger than may wait for a client");
+    reply = reply_error(fmt::format(
+        "ERR the reply has {} bytes, and at most {} are sent: ask for less at a time. The command "
+        "has been carried out",
+        reply.size(), bound));
+  }
+  if (is_error(reply)) services_.recorder().count_error(reply.view().substr(1));
+  replies_.answered(sequence, std::move(reply));
+  output_ready_replies();
+  return true;
+}
+
+void Pipeline::output_ready_replies() {
+  while (PendingReply* reply = replies_.front_ready()) {
+    if (!reply->silent && !client_.closed()) outbox_.add(reply->reply, reply->protocol);
+    replies_.pop_front();
+    if (client_.info().tracking) services_.tracking().replied(client_.info().id);
+  }
+}
+
+void Pipeline::flush() {
+  output_ready_replies();
+  if (waiting()) return;
+  if (barrier_) client_.info().last_active = services_.now().monotonic;  // it was waiting, not idle
+  barrier_ = blocking_ = false;
+}
+
+void Pipeline::withdraw(node::Ticket ticket) {
+  services_.requests().forget(ticket);
+  services_.gateway().cancel(ticket);
+}
+
+void Pipeline::withdraw_blocked() {
+  withdraw(replies_.back().ticket);
+  replies_.drop_back();
+  blocking_ = false;
+}
+
+void Pipeline::withdraw_all() {
+  replies_.each_ticket([this](node::Ticket ticket) { withdraw(ticket); });
+  replies_.clear();
+}
+
+}  // namespace coterie::server

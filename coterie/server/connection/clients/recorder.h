@@ -1,0 +1,79 @@
+// The Recorder sees every command where it is executed: those on the state as its Observer
+// (server/state/execution/observer.h), the others from the connection. It keeps the statistics and the slow
+// log, and feeds the clients that have sent MONITOR.
+//
+// Times are those of execution, as in Redis: not of waiting for a majority or for the disk. A
+// command is counted by the node whose client sent it, so sums over the nodes are right. MONITOR
+// and the spikes of latency also see the writes of other nodes, which are executed here as well.
+//
+// A command that is neither slow nor monitored costs one reading of the clock and four additions.
+// Its words are not copied, and its client is not looked up (docs/decisions/0019).
+#pragma once
+
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/clients/host_process.h"
+#include "coterie/server/connection/clients/statistics.h"
+#include "coterie/server/state/execution/observer.h"
+
+namespace coterie::server {
+
+class Recorder final : public state::Observer {
+ public:
+  // Of the arguments in one line of MONITOR; of the rest it says how much there was.
+  static constexpr size_t monitored_bytes_max = 1u << 20;
+
+  explicit Recorder(Services& services);
+
+  void begin(state::ObservedCall& call) override;
+  void end(state::ObservedCall& call, std::string_view reply) override;
+  void suspend(state::ObservedCall& call) override;
+  void resume(state::ObservedCall& call) override;
+  void refused(const state::CommandDefinition& command, std::string_view error) override;
+  void logged(std::string_view text) override;
+  void failed_late(const state::CommandDefinition& command) override {
+    ++statistics.of(command).failed;
+  }
+
+  // A connection has executed a command by itself.
+  void executed_locally(const Client& client, const state::ObservedCall& call, bool failed);
+  // `error`: its code first.
+  void count_error(std::string_view error);
+
+  void set_monitor(ClientInfo& client, bool monitor);
+  void settings_changed();
+
+  CommandStatistics statistics;
+  std::deque<SlowCommand> slow_log;  // the newest first
+  std::map<std::string_view, LatencySpikes> spikes;
+
+ private:
+  const Client* requester() const;
+  void count(const state::ObservedCall& call, bool failed);
+  void note_inner_error(std::string_view error);
+  void log_if_slow(const state::ObservedCall& call, const Client* client);
+  void note_if_spike(const state::ObservedCall& call);
+  void show_executed(const state::ObservedCall& call, std::string_view name);
+  void show(const state::ObservedCall& call, std::string_view name, std::string_view source,
+            const Client* client);
+  void choose_nodes() { all_nodes = !monitors_.empty() || settings_.spike_ms > 0; }
+
+  Services& services_;
+  const HostProcess& process_;
+  const Settings& settings_;
+  Duration notable_;  // what takes less is neither slow nor a spike
+  state::ObservedCall* innermost_ = nullptr;
+  Instant last_end_;
+  // Of the last command within another one. It is not counted when the outer one passes it on.
+  std::string inner_error_;
+  const state::ObservedCall* inner_error_of_ = nullptr;  // that outer one
+  uint64_t slow_commands_ = 0;
+  std::set<ClientId> monitors_;
+};
+
+}  // namespace coterie::server

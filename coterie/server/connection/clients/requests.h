@@ -1,0 +1,59 @@
+// The requests of all clients that the node has yet to answer: which client waits for which ticket.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/clients/ticket_table.h"
+#include "coterie/server/state/data/activity.h"
+
+namespace coterie::server {
+
+// The reads whose route is not decided yet (pipeline.h, rule 2), of the client whose input is being
+// processed. None is left when that is done, so all clients of a node share the room for them.
+struct UndecidedReads {
+  struct Read {
+    const state::CommandDefinition* command;
+    uint8_t db;
+    bool stale;
+    size_t words_count;
+    uint64_t sequence;
+  };
+  std::vector<Read> reads;
+  std::vector<std::string_view> words;  // of one after the other; views into the input
+};
+
+class Requests {
+ public:
+  explicit Requests(state::Activity& activity) : activity_(activity) {}
+
+  struct Expected {
+    Client* client;
+    uint64_t sequence;  // in its ReplyQueue
+  };
+  void expect(node::Ticket ticket, Client& client, uint64_t sequence) {
+    expected_.insert(ticket, Expected{&client, sequence});
+    if (client.info().no_touch) activity_.not_touching.insert(ticket);
+  }
+  void forget(node::Ticket ticket) {
+    expected_.erase(ticket);
+    if (!activity_.not_touching.empty()) activity_.not_touching.erase(ticket);
+  }
+  // Both return nullptr if nobody waits for the reply.
+  const Expected* expected(node::Ticket ticket) const { return expected_.find(ticket); }
+  Client* requester(node::Ticket ticket) const {
+    const Expected* request = expected(ticket);
+    return request == nullptr ? nullptr : request->client;
+  }
+
+  UndecidedReads& undecided_reads() { return undecided_reads_; }
+
+ private:
+  state::Activity& activity_;
+  TicketTable<Expected> expected_;
+  UndecidedReads undecided_reads_;
+};
+
+}  // namespace coterie::server

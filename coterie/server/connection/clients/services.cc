@@ -1,0 +1,56 @@
+// See services.h.
+#include "coterie/server/connection/clients/services.h"
+
+#include <algorithm>
+
+#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/clients/redirects.h"
+#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::server {
+
+Services::Services(Settings settings, const state::CommandTable& commands)
+    : settings_(std::move(settings)), commands_(commands) {
+  ReplyBuilder queued;
+  queued.simple("QUEUED");
+  queued_ = queued.take();
+  tracking_ = std::make_unique<Tracking>(*this, activity_);
+  redirects_ = std::make_unique<Redirects>(*this);
+  recorder_ = std::make_unique<Recorder>(*this);
+}
+
+Services::~Services() = default;
+
+void Services::attach(node::Gateway& gateway) {
+  gateway_ = &gateway;
+  const node::NodeStatus status = gateway.status();
+  node_ = status.node;
+  nodes_ = std::max<size_t>(status.members.size(), 1);
+  ClientId first = 1;
+  for (const node::MemberStatus& member : status.members) first += member.node < node_ ? 1 : 0;
+  clients_.number_from(first);
+}
+
+void Services::change_settings(Settings settings) {
+  settings_ = std::move(settings);
+  recorder_->settings_changed();
+}
+
+const state::ClusterSettings& Services::cluster_settings() const {
+  const state::State* state = gateway_->local_state();
+  return state != nullptr ? state->settings() : state::default_cluster_settings();
+}
+
+HostProcess& Services::process() const {
+  static HostProcess none;
+  return settings_.process != nullptr ? *settings_.process : none;
+}
+
+void Services::reset_statistics() {
+  activity_.counters = {};
+  traffic_.reset();
+  recorder_->statistics.reset();
+}
+
+}  // namespace coterie::server

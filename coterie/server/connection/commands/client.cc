@@ -1,0 +1,509 @@
+// CLIENT: about this connection, and about the other connections of the node.
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::CommandTip;
+using state::CommandDefinition;
+
+bool printable_word(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
+}
+
+std::string flags_of(const Services& services, const Client& client) {
+  std::string flags;
+  if (client.info().monitor) flags += 'O';
+  if (client.info().no_evict) flags += 'e';
+  if (client.info().no_touch) flags += 'T';
+  if (client.subscriptions().any()) flags += 'P';
+  if (client.transaction().active()) flags += 'x';
+  if (client.pipeline().blocked() || client.paused()) flags += 'b';
+  flags += tracking_flags(services.tracking().find(client.info().id));
+  if (client.info().stale_reads) flags += 'r';
+  if (client.ending()) flags += 'c';
+  return flags.empty() ? "N" : flags;
+}
+
+std::string local_address(const Services& services, const Client& client) {
+  const SocketFacts socket = client.socket();
+  return socket.local.empty() ? services.settings().listen : socket.local;
+}
+
+// Arguments are not copied out of the input, and replies have no buffer of a fixed size.
+std::string buffers_of(const Client& client) {
+  const size_t input = client.input_bytes(), gathered = client.outbox().gathered_bytes();
+  const size_t room = client.input_buffer_bytes();
+  return fmt::format(
+      "qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} tot-mem={}",
+      input, room - std::min(room, input), client.transaction().bytes(), gathered,
+      client.pipeline().replies().size(), client.output_bytes(), client.total_bytes());
+}
+
+int64_t seconds_since(const Services& services, Instant then) {
+  return (services.now().monotonic - then).ns / 1'000'000'000;
+}
+
+std::string describe(const Services& services, const Client& client) {
+  const ClientInfo& info = client.info();
+  const Transaction& transaction = client.transaction();
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} watch={} {} events={}{} cmd={} user=default "
+      "redir={} resp={} lib-name={} lib-ver={}",
+      info.id, info.remote, local_address(services, client), client.socket().descriptor, info.name,
+      seconds_since(services, info.created), seconds_since(services, info.last_active),
+      flags_of(services, client), info.db, client.subscriptions().of(Subscription::channel).size(),
+      client.subscriptions().of(Subscription::pattern).size(),
+      client.subscriptions().of(Subscription::shard_channel).size(),
+      transaction.active() ? static_cast<int64_t>(transaction.commands()) : -1,
+      client.watches().size(), buffers_of(client), client.wants_input() ? "r" : "",
+      client.output_bytes() > client.outbox().gathered_bytes() ? "w" : "",
+      info.last_command != nullptr ? info.last_command->name : "NULL",
+      redirection(services.tracking().find(info.id)), static_cast<int>(info.protocol),
+      info.client_library, info.client_library_version);
+}
+
+bool is_type(const Client& client, std::string_view type) {
+  return same_word(type, client.subscriptions().any() ? "pubsub" : "normal");
+}
+
+bool known_type(std::string_view type) {
+  return same_word(type, "normal") || same_word(type, "pubsub") || same_word(type, "master") ||
+         same_word(type, "replica") || same_word(type, "slave");
+}
+
+Outcome run_client_id(LocalCall& call) {
+  call.reply.integer(static_cast<int64_t>(call.client.info().id));
+  return Outcome::done;
+}
+
+Outcome run_client_getname(LocalCall& call) {
+  const std::string& name = call.client.info().name;
+  name.empty() ? call.reply.null() : call.reply.bulk(name);
+  return Outcome::done;
+}
+
+Outcome run_client_setname(LocalCall& call) {
+  if (const std::string error = client_name_error(call.services, call.words[2]); !error.empty()) {
+    call.reply.error(error);
+    return Outcome::done;
+  }
+  call.client.info().name = call.words[2];
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome run_client_setinfo(LocalCall& call) {
+  const std::string_view option = call.words[2], value = call.words[3];
+  ClientInfo& info = call.client.info();
+  const bool is_name = same_word(option, "lib-name"), is_version = same_word(option, "lib-ver");
+  if (!is_name && !is_version) {
+    call.reply.error(fmt::format("ERR Unrecognized option '{}'", option));
+  } else if (const std::string error =
+                 client_name_error(call.services, value, is_name ? "lib-name" : "lib-ver");
+             !error.empty()) {
+    call.reply.error(error);
+  } else {
+    (is_name ? info.client_library : info.client_library_version) = value;
+    call.reply.simple("OK");
+  }
+  return Outcome::done;
+}
+
+Outcome list_by_id(LocalCall& call) {
+  std::string text;
+  std::set<int64_t> listed;
+  for (std::string_view word : call.words.subspan(3)) {
+    const auto id = state::parse_integer(word);
+    if (!id || *id < 0) {
+      call.reply.error("ERR Invalid client ID");
+      return Outcome::done;
+    }
+    const Client* client = call.services.clients().find(static_cast<ClientId>(*id));
+    if (client != nullptr && listed.insert(*id).second)
+      text += describe(call.services, *client) + "\n";
+  }
+  call.reply.raw(resp::reply_text(text).view());
+  return Outcome::done;
+}
+
+Outcome run_client_list(LocalCall& call) {
+  const Words words = call.words;
+  std::string_view type;
+  if (words.size() == 4 && same_word(words[2], "type")) {
+    type = words[3];
+    if (!known_type(type)) {
+      call.reply.error(fmt::format("ERR Unknown client type '{}'", type));
+      return Outcome::done;
+    }
+  } else if (words.size() > 3 && same_word(words[2], "id")) {
+    return list_by_id(call);
+  } else if (words.size() != 2) {
+    call.reply.error(syntax_error);
+    return Outcome::done;
+  }
+  std::string text;
+  for (const auto& [id, client] : call.services.clients().all()) {
+    if (type.empty() || is_type(*client, type)) text += describe(call.services, *client) + "\n";
+  }
+  call.reply.raw(resp::reply_text(text).view());
+  return Outcome::done;
+}
+
+Outcome run_client_info(LocalCall& call) {
+  call.reply.raw(resp::reply_text(describe(call.services, call.client) + "\n").view());
+  return Outcome::done;
+}
+
+// ON or OFF into `flag`.
+Outcome switch_flag(LocalCall& call, bool& flag) {
+  const bool on = same_word(call.words[2], "on");
+  if (!on && !same_word(call.words[2], "off")) {
+    call.reply.error(syntax_error);
+    return Outcome::done;
+  }
+  flag = on;
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome run_client_no_evict(LocalCall& call) {
+  return switch_flag(call, call.client.info().no_evict);
+}
+Outcome run_client_no_touch(LocalCall& call) {
+  return switch_flag(call, call.client.info().no_touch);
+}
+
+// Valkey's only capability, `redirect`, lets a replica refer a client to the primary. Every node
+// here serves every command, so there is nothing to remember. Unknown ones are ignored there, too.
+Outcome run_client_capa(LocalCall& call) { return call.ok(); }
+
+Outcome run_client_reply(LocalCall& call) {
+  ClientInfo& info = call.client.info();
+  if (same_word(call.words[2], "on")) {
+    info.replies = ClientInfo::Replies::on;
+    call.reply.simple("OK");
+  } else if (same_word(call.words[2], "off")) {
+    info.replies = ClientInfo::Replies::off;
+  } else if (same_word(call.words[2], "skip")) {
+    if (info.replies != ClientInfo::Replies::off) info.replies = ClientInfo::Replies::skip_next;
+  } else {
+    call.reply.error(syntax_error);
+  }
+  return Outcome::done;
+}
+
+Outcome run_client_maint_notifications(LocalCall& call) {
+  const Words words = call.words;
+  if (call.services.settings().personality == Personality::single)
+    return call.refuse(unknown_subcommand_error("client", words[1]));
+  const bool on = same_word(words[2], "on");
+  const bool has_type = words.size() == 5 && same_word(words[3], "moving-endpoint-type");
+  if ((!on && !same_word(words[2], "off")) || (words.size() > 3 && !has_type))
+    return call.refuse(syntax_error);
+  // A node has one address, whichever kind is asked for.
+  const auto is = [&](std::string_view type) { return has_type && same_word(words[4], type); };
+  if (has_type && !is("internal-ip") && !is("internal-fqdn") && !is("external-ip") &&
+      !is("external-fqdn") && !is("none"))
+    return call.refuse(syntax_error);
+  if (!on) {
+    call.services.failovers().stop_notifying(call.client);
+  } else if (call.client.info().protocol == resp::Protocol::resp3) {
+    call.services.failovers().notify(call.client.info(), !is("none"));
+  } else {
+    return call.refuse("ERR maintenance notifications need RESP3: send HELLO 3 first");
+  }
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+struct KillFilter {
+  std::optional<ClientId> id;
+  std::optional<std::string_view> remote, listen;
+  std::string_view type, user;
+  int64_t age_seconds_min = 0;
+  bool skip_me = true;
+
+  bool matches(const Services& services, const Client& client) const {
+    return (!id || client.info().id == *id) && (!remote || client.info().remote == remote) &&
+           (!listen || local_address(services, client) == listen) &&
+           (type.empty() || is_type(client, type)) && (user.empty() || user == "default") &&
+           seconds_since(services, client.info().created) >= age_seconds_min;
+  }
+};
+
+// Returns an error, or nothing.
+std::string parse_kill(Words words, KillFilter& filter) {
+  if (words.size() % 2 != 0) return std::string(syntax_error);
+  for (size_t i = 2; i < words.size(); i += 2) {
+    const std::string_view option = words[i], value = words[i + 1];
+    if (same_word(option, "id")) {
+      const auto id = state::parse_integer(value);
+      if (!id || *id < 1) return "ERR client-id should be greater than 0";
+      filter.id = static_cast<ClientId>(*id);
+    } else if (same_word(option, "maxage")) {
+      const auto age = state::parse_integer(value);
+      if (!age) return "ERR maxage is not an integer or out of range";
+      if (*age < 1) return "ERR maxage should be greater than 0";
+      filter.age_seconds_min = *age;
+    } else if (same_word(option, "type")) {
+      if (!known_type(value)) return fmt::format("ERR Unknown client type '{}'", value);
+      filter.type = value;
+    } else if (same_word(option, "addr")) {
+      filter.remote = value;
+    } else if (same_word(option, "laddr")) {
+      filter.listen = value;
+    } else if (same_word(option, "user")) {
+      if (value != "default") return fmt::format("ERR No such user '{}'", value);
+      filter.user = value;
+    } else if (same_word(option, "skipme") && (same_word(value, "yes") || same_word(value, "no"))) {
+      filter.skip_me = same_word(value, "yes");
+    } else {
+      return std::string(syntax_error);
+    }
+  }
+  return {};
+}
+
+Outcome run_client_kill(LocalCall& call) {
+  KillFilter filter;
+  const bool by_address = call.words.size() == 3;  // the old form
+  if (by_address) {
+    filter.remote = call.words[2];
+    filter.skip_me = false;
+  } else if (const std::string error = parse_kill(call.words, filter); !error.empty()) {
+    call.reply.error(error);
+    return Outcome::done;
+  }
+  int64_t killed = 0;
+  for (const auto& [id, client] : call.services.clients().all()) {
+    if (client->cut_off() || !filter.matches(call.services, *client)) continue;
+    if (client == &call.client) {
+      if (filter.skip_me) continue;
+      call.services.failovers().stop_notifying(*client);
+      client->close_after_replies();
+    } else {
+      call.services.failovers().close(*client);
+    }
+    ++killed;
+  }
+  if (!by_address) {
+    call.reply.integer(killed);
+  } else if (killed > 0) {
+    call.reply.simple("OK");
+  } else {
+    call.reply.error("ERR No such client");
+  }
+  return Outcome::done;
+}
+
+Outcome run_client_unblock(LocalCall& call) {
+  if (call.words.size() > 4) return call.refuse(subcommand_syntax_error(call.words));
+  ReplyBuilder theirs;
+  if (call.words.size() == 3 || same_word(call.words[3], "timeout")) {
+    theirs.null_array();
+  } else if (same_word(call.words[3], "error")) {
+    theirs.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  } else {
+    return call.refuse("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const auto id = state::parse_integer(call.words[2]);
+  if (!id) return call.refuse(state::errors::not_an_integer);
+  Client* client = call.services.clients().find(static_cast<ClientId>(*id));
+  call.reply.integer(client != nullptr && client->pipeline().unblock(theirs.take()) ? 1 : 0);
+  return Outcome::done;
+}
+
+Outcome run_client_pause(LocalCall& call) {
+  if (call.words.size() > 4) return call.refuse(subcommand_syntax_error(call.words));
+  const bool all = call.words.size() == 3 || same_word(call.words[3], "all");
+  if (!all && !same_word(call.words[3], "write"))
+    return call.refuse("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  const auto ms = state::parse_integer(call.words[2]);
+  if (!ms) return call.refuse("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return call.refuse(state::errors::timeout_negative);
+  if (*ms > Pause::duration_max.ms()) return call.refuse(state::errors::timeout_out_of_range);
+  Client& client = call.client;
+  if (!call.in_transaction && client.pipeline().waiting()) return Outcome::held;
+  call.services.scheduler().begin_pause(all ? Pause::Mode::all : Pause::Mode::writes,
+                                        milliseconds(*ms));
+  if (call.in_transaction || call.services.gateway().pending_bytes() == 0) return call.ok();
+  // Writes that are on their way are applied before the OK: any command behind them in the log tells when.
+  const std::string_view any_key = "paused";
+  const auto to_ok = [](Reply answer) { return is_error(answer) ? answer : reply_ok(); };
+  client.pipeline().ask_log(*state::command_by_number(state::number::revisions), 0, {&any_key, 1},
+                            std::make_unique<ReplyPlan>(FunctionPlan{to_ok}));
+  return Outcome::done;
+}
+
+Outcome run_client_unpause(LocalCall& call) {
+  call.services.scheduler().end_pause();
+  return call.ok();
+}
+
+constexpr auto local_client_list = LocalCommand(run_client_list).merged_by(merge_rules::lines);
+
+constexpr auto local_client_kill = LocalCommand(run_client_kill).merged_by(merge_rules::kills);
+
+constexpr auto local_client_unblock =
+    LocalCommand(run_client_unblock).merged_by(merge_rules::outcomes);
+
+constexpr CommandDefinition client_subcommands[] = {
+    {.name = "client|caching",
+     .arity = 3,
+     .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Track the keys of the next command, or do not.",
+     .arguments = "(YES|NO)",
+     .local = &runs<run_client_caching>},
+    {.name = "client|capa",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "Accepted; no client is ever redirected.",
+     .arguments = "<capability> [<capability> ...]",
+     .local = &runs<run_client_capa>},
+    {.name = "client|getredir",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The client that gets the invalidations of this one.",
+     .local = &runs<run_client_getredir>},
+    {.name = "client|getname",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The name of this connection.",
+     .local = &runs<run_client_getname>},
+    {.name = "client|id",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The id of this connection.",
+     .local = &runs<run_client_id>},
+    {.name = "client|info",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "This connection, as LIST shows it.",
+     .local = &runs<run_client_info>},
+    {.name = "client|kill",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary =
+         "Close connections: ADDR, ID, LADDR, MAXAGE, SKIPME (yes|no), TYPE (normal|pubsub), USER.",
+     .arguments = "<address> | <option> <value> [<option> <value> ...]",
+     .local = &local_client_kill},
+    {.name = "client|list",
+     .arity = -2,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "The connections of all nodes.",
+     .arguments = "[TYPE (normal|pubsub) | ID <id> [<id> ...]]",
+     .local = &local_client_list},
+    {.name = "client|maint_notifications",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "Push messages when the leader changes, and before this node stops.",
+     .arguments = "(ON|OFF) [MOVING-ENDPOINT-TYPE <type>]",
+     .local = &runs<run_client_maint_notifications>},
+    {.name = "client|no-evict",
+     .arity = 3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "Close this one last when clients together take too much memory.",
+     .arguments = "(ON|OFF)",
+     .local = &runs<run_client_no_evict>},
+    {.name = "client|no-touch",
+     .arity = 3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "Accepted; there are no access times.",
+     .arguments = "(ON|OFF)",
+     .local = &runs<run_client_no_touch>},
+    {.name = "client|pause",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "Hold back the commands of this node's clients, or only their writes.",
+     .arguments = "<milliseconds> [WRITE|ALL]",
+     .local = &runs<run_client_pause>},
+    {.name = "client|reply",
+     .arity = 3,
+     .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Whether commands of this connection are answered.",
+     .arguments = "(ON|OFF|SKIP)",
+     .local = &runs<run_client_reply>},
+    {.name = "client|setinfo",
+     .arity = 4,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .summary = "What the client library is.",
+     .arguments = "(LIB-NAME|LIB-VER) <value>",
+     .local = &runs<run_client_setinfo>},
+    {.name = "client|setname",
+     .arity = 3,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .summary = "Give this connection a name.",
+     .arguments = "<name>",
+     .local = &runs<run_client_setname>},
+    {.name = "client|tracking",
+     .arity = -3,
+     .flags = flag_noscript | flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Be told when keys change that this client has read.",
+     .arguments =
+         "(ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN] [OPTOUT] [NOLOOP]",
+     .local = &runs<run_client_tracking>},
+    {.name = "client|trackinginfo",
+     .arity = 2,
+     .flags = flag_noscript | flag_loading | flag_stale,
+     .summary = "The options of tracking.",
+     .local = &runs<run_client_trackinginfo>},
+    {.name = "client|unblock",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "End the command that a client waits in, as a timeout or with an error.",
+     .arguments = "<id> [TIMEOUT|ERROR]",
+     .local = &local_client_unblock},
+    {.name = "client|unpause",
+     .arity = 2,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "End a pause of writes.",
+     .local = &runs<run_client_unpause>},
+    state::help_of("client|help"),
+};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1007,
+     .name = "client",
+     .arity = -2,
+     .flags = flag_keeps_caching,
+     .group = "connection",
+     .summary = "About this connection and the others of its node.",
+     .arguments = "ID | GETNAME | SETNAME name | SETINFO attribute value | LIST | INFO | ...",
+     .subcommands = client_subcommands},
+};
+
+}  // namespace
+
+std::string client_name_error(const Services& services, std::string_view name,
+                              std::string_view what) {
+  if (name.size() > services.limits().name_bytes_max)
+    return fmt::format("ERR {} cannot have more than {} bytes.", what,
+                       services.limits().name_bytes_max);
+  if (printable_word(name)) return {};
+  return fmt::format("ERR {} cannot contain spaces, newlines or special characters.", what);
+}
+
+std::span<const CommandDefinition> client_commands() { return definitions; }
+
+}  // namespace coterie::server

@@ -1,0 +1,515 @@
+// CLUSTER, SENTINEL and FAILOVER: the nodes as one shard that has all slots, and as one primary
+// with its replicas, of which every node is a Sentinel too. See topology.h.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::AclCategory;
+using enum state::CommandTip;
+using state::CommandDefinition;
+using Function = Outcome (*)(LocalCall&);
+
+template <Failovers::Describe describe>
+Outcome about_primary(LocalCall& call) {
+  return call.services.failovers().reply_about_primary(call, describe);
+}
+
+// --- FAILOVER. It runs on all nodes (other_nodes.h), and the leader acts.
+
+struct FailoverRequest {
+  std::string to;  // host:port; empty: any
+  bool has_timeout = false;
+  bool force = false;
+};
+
+// Returns an error, or nothing.
+std::string_view parse_failover(Words words, FailoverRequest& request) {
+  if (words.size() == 2 && same_word(words[1], "abort"))
+    return "ERR a failover cannot be aborted: it ends by itself within a second";
+  for (size_t i = 1; i < words.size(); ++i) {
+    if (same_word(words[i], "to") && i + 2 < words.size() && request.to.empty()) {
+      request.to = fmt::format("{}:{}", words[i + 1], words[i + 2]);
+      i += 2;
+    } else if (same_word(words[i], "timeout") && i + 1 < words.size() && !request.has_timeout) {
+      if (state::parse_integer(words[++i]).value_or(0) <= 0)
+        return "ERR FAILOVER timeout must be greater than 0";
+      request.has_timeout = true;
+    } else if (!same_word(words[i], "force") || std::exchange(request.force, true)) {
+      return syntax_error;
+    }
+  }
+  if (request.force && (request.to.empty() || !request.has_timeout))
+    return "ERR FAILOVER with force option requires both a timeout and target HOST and IP.";
+  return {};
+}
+
+Reply fail_over(Services& services, Words words) {
+  FailoverRequest request;
+  if (const auto error = parse_failover(words, request); !error.empty()) return reply_error(error);
+  const Topology topology(services);
+  const std::vector<Endpoint>& replicas = topology.replicas;
+  if (std::none_of(replicas.begin(), replicas.end(), std::mem_fn(&Endpoint::online)))
+    return reply_error("ERR FAILOVER requires connected replicas.");
+  if (!topology.primary.online) return reply_error("ERR FAILOVER already in progress.");
+  NodeId to;
+  for (const Endpoint& replica : replicas) {
+    if (replica.address() != request.to) continue;
+    if (!replica.online) return reply_error("ERR FAILOVER target replica is not online.");
+    to = replica.node;
+  }
+  if (!request.to.empty() && !to)
+    return reply_error("ERR FAILOVER target HOST and PORT is not a replica.");
+  if (services.gateway().transfer_leadership(to)) return reply_ok();
+  return reply_error("ERR the leader has not confirmed the failover: send FAILOVER to it");
+}
+
+Outcome run_failover(LocalCall& call) {
+  call.reply.raw(fail_over(call.services, call.words).view());
+  return Outcome::done;
+}
+
+// As if the client had sent these words.
+Outcome run_as_failover(LocalCall& call, const std::vector<std::string_view>& words) {
+  call.client.pipeline().answer_for_all_nodes(*command_table().find(words), words,
+                                              fail_over(call.services, words));
+  return Outcome::done;
+}
+
+// --- CLUSTER
+
+template <Function function>
+Outcome as_cluster(LocalCall& call) {
+  const Personality personality = call.services.settings().personality;
+  if (personality == Personality::any || personality == Personality::cluster) return function(call);
+  return call.refuse("ERR This instance has cluster support disabled");
+}
+
+// Empty means: where the client has connected to.
+std::string_view host_for_cluster(const Endpoint& node) {
+  return node.as_connected ? std::string_view() : node.host;
+}
+
+void describe_slots(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+  // On this error clients ask another node.
+  if (!topology.primary.online) return reply.error("CLUSTERDOWN The cluster is down");
+  std::vector<Endpoint> nodes = topology.all();
+  std::erase_if(nodes, [](const Endpoint& node) { return !node.online; });
+  reply.array(1);
+  reply.array(2 + nodes.size());
+  reply.integer(0);
+  reply.integer(state::slots - 1);
+  for (const Endpoint& node : nodes) {
+    reply.array(4);
+    reply.bulk(host_for_cluster(node));
+    reply.integer(node.port);
+    reply.bulk(node.id);
+    reply.map(0);
+  }
+}
+
+void describe_shards(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+  const auto text = [&reply](std::string_view name, std::string_view value) {
+    reply.bulk(name);
+    reply.bulk(value);
+  };
+  reply.array(1);
+  reply.map(2);
+  reply.bulk("slots");
+  reply.array(2);
+  reply.integer(0);
+  reply.integer(state::slots - 1);
+  reply.bulk("nodes");
+  reply.array(1 + topology.replicas.size());
+  for (const Endpoint& node : topology.all()) {
+    reply.map(7);
+    text("id", node.id);
+    reply.bulk("port");
+    reply.integer(node.port);
+    text("ip", host_for_cluster(node));
+    text("endpoint", host_for_cluster(node));
+    text("role", node.node == topology.primary.node ? "master" : "replica");
+    reply.bulk("replication-offset");
+    reply.integer(node.offset);
+    text("health", node.online ? "online" : "fail");
+  }
+}
+
+std::string node_line(const Topology& topology, const Endpoint& node) {
+  const bool primary = node.node == topology.primary.node, own = node.node == topology.self.node;
+  return fmt::format("{} {}:{}@{} {}{}{} {} 0 0 {} {}{}", node.id, host_for_cluster(node),
+                     node.port, node.peer_port, own ? "myself," : "", primary ? "master" : "slave",
+                     node.online ? "" : ",fail", primary ? "-" : topology.primary.id,
+                     topology.epoch, node.online || own ? "connected" : "disconnected",
+                     primary ? fmt::format(" 0-{}", state::slots - 1) : "");
+}
+
+void describe_nodes(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+  std::string text;
+  for (const Endpoint& node : topology.all()) text += node_line(topology, node) + "\n";
+  reply.raw(resp::reply_text(text).view());
+}
+
+void describe_cluster(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+  const unsigned served = topology.primary.online ? state::slots : 0;
+  const std::string text = fmt::format(
+      "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\n"
+      "cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
+      "cluster_size:1\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n",
+      served > 0 ? "ok" : "fail", state::slots, served, state::slots - served,
+      1 + topology.replicas.size(), topology.epoch, topology.epoch);
+  reply.raw(resp::reply_text(text).view());
+}
+
+Outcome run_cluster_replicas(LocalCall& call) {
+  const Topology topology(call.services, &call.client);
+  const std::string_view id = call.words[2];
+  for (const Endpoint& replica : topology.replicas) {
+    if (replica.id == id) return call.refuse("ERR The specified node is not a master");
+  }
+  if (id != topology.primary.id)
+    return call.refuse(fmt::format("ERR Unknown node {}", id.substr(0, 128)));
+  call.reply.array(topology.replicas.size());
+  for (const Endpoint& replica : topology.replicas) call.reply.bulk(node_line(topology, replica));
+  return Outcome::done;
+}
+
+Outcome run_myid(LocalCall& call) {
+  call.reply.bulk(Topology(call.services).self.id);
+  return Outcome::done;
+}
+
+Outcome run_cluster_myshardid(LocalCall& call) {
+  call.reply.bulk(Topology(call.services).shard_id);
+  return Outcome::done;
+}
+
+Outcome run_cluster_keyslot(LocalCall& call) {
+  call.reply.integer(state::key_slot(call.words[2]));
+  return Outcome::done;
+}
+
+// COUNTKEYSINSLOT slot and GETKEYSINSLOT slot count, of what this node has applied.
+Outcome run_cluster_keys_in_slot(LocalCall& call) {
+  const bool lists = call.words.size() == 4;
+  const auto slot = state::parse_integer(call.words[2]);
+  const auto count = state::parse_integer(lists ? call.words[3] : "0");
+  if (!slot || !count) return call.refuse(state::errors::not_an_integer);
+  if (*slot < 0 || *slot >= state::slots || *count < 0)
+    return call.refuse(lists ? "ERR Invalid slot or number of keys" : "ERR Invalid slot");
+  if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
+  const state::State* state = call.services.gateway().local_state();
+  if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
+  const auto keys = state->keys_in_slot(call.client.info().db, static_cast<uint16_t>(*slot),
+                                        static_cast<uint64_t>(*count));
+  lists ? call.reply.array(keys.first.size())
+        : call.reply.integer(static_cast<int64_t>(keys.count));
+  for (std::string_view key : keys.first) call.reply.bulk(key);
+  return Outcome::done;
+}
+
+Outcome run_cluster_failover(LocalCall& call) {
+  // FORCE and TAKEOVER would do without the primary, or without a majority.
+  if (call.words.size() > 2)
+    return call.refuse("ERR CLUSTER FAILOVER takes no options: only a majority makes a leader");
+  const Endpoint self = Topology(call.services).self;
+  if (self.node == call.services.gateway().leader())
+    return call.refuse("ERR You should send CLUSTER FAILOVER to a replica");
+  return run_as_failover(call, {"failover", "to", self.host, std::to_string(self.port)});
+}
+
+Outcome run_asking(LocalCall& call) {
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+// --- SENTINEL
+
+bool is_our_name(const LocalCall& call) {
+  return call.words[2] == call.services.settings().sentinel_name;
+}
+
+template <Function function>
+Outcome as_sentinel(LocalCall& call) {
+  const Personality personality = call.services.settings().personality;
+  if (personality == Personality::any || personality == Personality::sentinel)
+    return function(call);
+  return call.refuse(unknown_command_error(call.words));
+}
+
+template <Function function>
+Outcome by_name(LocalCall& call) {
+  return is_our_name(call) ? function(call) : call.refuse("ERR No such master with that name");
+}
+
+using Fields = std::vector<std::pair<std::string_view, std::string>>;
+
+void describe_instance(const std::string& name, const Endpoint& node, const std::string& role,
+                       const Fields& more, ReplyBuilder& reply) {
+  Fields fields = {{"name", name},
+                   {"ip", node.host},
+                   {"port", std::to_string(node.port)},
+                   {"runid", node.id},
+                   {"flags", node.online ? role : "s_down," + role + ",disconnected"}};
+  fields.insert(fields.end(), more.begin(), more.end());
+  reply.map(fields.size());
+  for (const auto& [field, value] : fields) {
+    reply.bulk(field);
+    reply.bulk(value);
+  }
+}
+
+void describe_master(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  describe_instance(services.settings().sentinel_name, topology.primary, "master",
+                    {{"role-reported", "master"},
+                     {"config-epoch", std::to_string(topology.epoch)},
+                     {"num-slaves", std::to_string(topology.replicas.size())},
+                     {"num-other-sentinels", std::to_string(topology.replicas.size())},
+                     {"quorum", std::to_string(topology.majority)}},
+                    reply);
+}
+
+void describe_masters(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  reply.array(1);
+  describe_master(services, topology, reply);
+}
+
+void describe_address(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+  if (!topology.primary.online) return reply.null_array();  // clients ask another node
+  reply.array(2);
+  reply.bulk(topology.primary.host);
+  reply.bulk(std::to_string(topology.primary.port));
+}
+
+void describe_replicas(const Services& /*services*/, const Topology& topology,
+                       ReplyBuilder& reply) {
+  reply.array(topology.replicas.size());
+  for (const Endpoint& node : topology.replicas) {
+    describe_instance(
+        node.address(), node, "slave",
+        {{"role-reported", "slave"},
+         {"master-link-status", node.online && topology.primary.online ? "ok" : "err"},
+         {"master-host", topology.primary.host},
+         {"master-port", std::to_string(topology.primary.port)},
+         {"slave-repl-offset", std::to_string(node.offset)}},
+        reply);
+  }
+}
+
+Outcome run_sentinel_sentinels(LocalCall& call) {
+  const Topology topology(call.services, &call.client);
+  std::vector<Endpoint> others = topology.all();
+  std::erase_if(others, [&](const Endpoint& node) { return node.node == topology.self.node; });
+  call.reply.array(others.size());
+  for (const Endpoint& node : others) describe_instance(node.id, node, "sentinel", {}, call.reply);
+  return Outcome::done;
+}
+
+Outcome run_sentinel_address(LocalCall& call) {
+  if (is_our_name(call)) return about_primary<describe_address>(call);
+  call.reply.null_array();
+  return Outcome::done;
+}
+
+Outcome run_sentinel_ckquorum(LocalCall& call) {
+  const Topology topology(call.services, &call.client);
+  size_t usable = 1;
+  for (const Endpoint& node : topology.all())
+    usable += node.online && node.node != topology.self.node ? 1 : 0;
+  if (usable < topology.majority) {
+    return call.refuse(
+        fmt::format("NOQUORUM {} usable Sentinels. A majority is {}", usable, topology.majority));
+  }
+  call.reply.simple(fmt::format(
+      "OK {} usable Sentinels. Quorum and failover authorization can be reached", usable));
+  return Outcome::done;
+}
+
+Outcome run_sentinel_failover(LocalCall& call) { return run_as_failover(call, {"failover"}); }
+
+constexpr CommandDefinition cluster_subcommands[] = {
+    {.name = "cluster|countkeysinslot",
+     .arity = 3,
+     .flags = flag_stale,
+     .summary = "The number of keys in a slot.",
+     .arguments = "<slot>",
+     .local = &runs<as_cluster<run_cluster_keys_in_slot>>},
+    {.name = "cluster|failover",
+     .arity = -2,
+     .flags = flag_admin | flag_stale | flag_refused_in_multi,
+     .summary = "Make this node the leader.",
+     .local = &runs<as_cluster<run_cluster_failover>>},
+    {.name = "cluster|getkeysinslot",
+     .arity = 4,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "Keys of a slot.",
+     .arguments = "<slot> <count>",
+     .local = &runs<as_cluster<run_cluster_keys_in_slot>>},
+    {.name = "cluster|info",
+     .arity = 2,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "Whether the slots are served.",
+     .local = &runs<as_cluster<about_primary<describe_cluster>>>},
+    {.name = "cluster|keyslot",
+     .arity = 3,
+     .flags = flag_stale,
+     .summary = "The slot of a key.",
+     .arguments = "<key>",
+     .local = &runs<as_cluster<run_cluster_keyslot>>},
+    {.name = "cluster|myid",
+     .arity = 2,
+     .flags = flag_stale,
+     .summary = "The id of this node.",
+     .local = &runs<as_cluster<run_myid>>},
+    {.name = "cluster|myshardid",
+     .arity = 2,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "The id of the shard.",
+     .local = &runs<as_cluster<run_cluster_myshardid>>},
+    {.name = "cluster|nodes",
+     .arity = 2,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "All nodes, a line for each.",
+     .local = &runs<as_cluster<about_primary<describe_nodes>>>},
+    {.name = "cluster|replicas",
+     .arity = 3,
+     .flags = flag_admin | flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "The replicas of the primary, as NODES shows them.",
+     .arguments = "<node-id>",
+     .local = &runs<as_cluster<run_cluster_replicas>>},
+    {.name = "cluster|shards",
+     .arity = 2,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "The shard with its slots and nodes.",
+     .local = &runs<as_cluster<about_primary<describe_shards>>>},
+    {.name = "cluster|slaves",
+     .arity = 3,
+     .flags = flag_admin | flag_stale,
+     .tips = tip_nondeterministic_output,
+     .local = &runs<as_cluster<run_cluster_replicas>>},
+    {.name = "cluster|slots",
+     .arity = 2,
+     .flags = flag_stale,
+     .tips = tip_nondeterministic_output,
+     .summary = "The range of all slots, with the primary and the replicas that are online.",
+     .local = &runs<as_cluster<about_primary<describe_slots>>>},
+    state::help_of("cluster|help"),
+};
+
+constexpr CommandDefinition sentinel_subcommands[] = {
+    {.name = "sentinel|ckquorum",
+     .arity = 3,
+     .flags = flag_admin,
+     .summary = "Whether this node reaches a majority.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<by_name<run_sentinel_ckquorum>>>},
+    {.name = "sentinel|failover",
+     .arity = 3,
+     .flags = flag_admin | flag_refused_in_multi,
+     .summary = "Hand leadership to another node.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<by_name<run_sentinel_failover>>>},
+    {.name = "sentinel|get-master-addr-by-name",
+     .arity = 3,
+     .flags = flag_admin,
+     .summary = "Host and port of the leader.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<run_sentinel_address>>},
+    {.name = "sentinel|master",
+     .arity = 3,
+     .flags = flag_admin,
+     .summary = "The leader.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<by_name<about_primary<describe_master>>>>},
+    {.name = "sentinel|masters",
+     .arity = 2,
+     .flags = flag_admin,
+     .summary = "The same, as a list of one.",
+     .local = &runs<as_sentinel<about_primary<describe_masters>>>},
+    {.name = "sentinel|myid",
+     .arity = 2,
+     .flags = flag_admin,
+     .summary = "The id of this node.",
+     .local = &runs<as_sentinel<run_myid>>},
+    {.name = "sentinel|replicas",
+     .arity = 3,
+     .flags = flag_admin,
+     .summary = "The nodes that do not lead.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>},
+    {.name = "sentinel|sentinels",
+     .arity = 3,
+     .flags = flag_admin,
+     .summary = "The other nodes.",
+     .arguments = "<name>",
+     .local = &runs<as_sentinel<by_name<run_sentinel_sentinels>>>},
+    {.name = "sentinel|slaves",
+     .arity = 3,
+     .flags = flag_admin,
+     .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>},
+    state::help_of("sentinel|help"),
+};
+
+constexpr auto local_failover = LocalCommand(run_failover).merged_by(merge_rules::outcomes);
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1602,
+     .name = "cluster",
+     .arity = -2,
+     .kind = state::CommandClass::cluster,
+     .group = "server",
+     .summary = "The nodes as a Redis Cluster of one shard.",
+     .arguments = "SLOTS | SHARDS | NODES | INFO | KEYSLOT key | MYID | FAILOVER | ...",
+     .subcommands = cluster_subcommands},
+    {.number = 1603,
+     .name = "asking",
+     .arity = 1,
+     .flags = flag_fast,
+     .group = "server",
+     .categories = acl_connection,
+     .summary = "Accepted; every node serves every slot.",
+     .local = &runs<as_cluster<run_asking>>},
+    {.number = 1604,
+     .name = "sentinel",
+     .arity = -2,
+     .flags = flag_admin | flag_of_sentinel,
+     .kind = state::CommandClass::cluster,
+     .group = "server",
+     .summary = "The nodes as a Sentinel describes them.",
+     .arguments = "MASTERS | GET-MASTER-ADDR-BY-NAME name | REPLICAS name | SENTINELS name | ...",
+     .subcommands = sentinel_subcommands},
+    {.number = 1605,
+     .name = "failover",
+     .arity = -1,
+     .flags = flag_admin | flag_noscript | flag_stale | flag_refused_in_multi,
+     .kind = state::CommandClass::cluster,
+     .group = "server",
+     .summary = "Hands leadership to another node.",
+     .arguments = "[TO host port [FORCE]] [TIMEOUT milliseconds]",
+     .local = &local_failover},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> cluster_commands() { return definitions; }
+
+}  // namespace coterie::server

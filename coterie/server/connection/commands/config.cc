@@ -1,0 +1,215 @@
+// CONFIG, on the table of parameters.h. Those of the cluster are set by an entry and read from this
+// node's state, so that CONFIG GET is answered without a majority too.
+#include <map>
+#include <set>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/written_text.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/commands/parameters.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/text/glob.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::CommandTip;
+using state::CommandDefinition;
+
+Outcome run_config_get(LocalCall& call) {
+  std::map<std::string, std::string> all;
+  for (const Parameter& parameter : parameters()) {
+    const std::string value =
+        parameter.value(call.services.settings(), call.services.cluster_settings());
+    all.emplace(parameter.name, value);
+    if (!parameter.alias.empty()) all.emplace(parameter.alias, value);
+  }
+  if (call.services.settings().config) {
+    for (auto& [name, value] : call.services.settings().config()) all.emplace(name, value);
+  }
+  std::map<std::string, std::string> found;
+  for (std::string_view pattern : call.words.subspan(2)) {
+    const std::string lower = in_lower_case(pattern);
+    std::erase_if(all, [&](const auto& one) {
+      if (!state::glob_matches(lower, one.first)) return false;
+      // One that is asked for by its name is answered with the name as it was written.
+      found.emplace(lower == one.first ? std::string(pattern) : one.first, one.second);
+      return true;
+    });
+  }
+  call.reply.map(found.size());
+  for (const auto& [name, value] : found) {
+    call.reply.bulk(name);
+    call.reply.bulk(value);
+  }
+  return Outcome::done;
+}
+
+// What a CONFIG SET asks for, all of it checked.
+struct Change {
+  std::map<const Parameter*, std::string> of_node;
+  state::SettingValues of_cluster;
+};
+
+Result<Change> check_change(Settings trial, Words args) {
+  if (args.size() % 2 != 0) return fail(Fault::invalid, "ERR syntax error");
+  std::set<const Parameter*> named;
+  for (size_t i = 0; i < args.size(); i += 2) {
+    const Parameter* parameter = find_parameter(args[i]);
+    if (parameter == nullptr) {
+      return fail(Fault::invalid,
+                  fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'",
+                              args[i].substr(0, 128)));
+    }
+    if (!named.insert(parameter).second)
+      return fail(Fault::invalid, state::setting_error(args[i], "duplicate parameter"));
+  }
+  Change change;
+  for (size_t i = 0; i < args.size(); i += 2) {
+    const Parameter* parameter = find_parameter(args[i]);
+    if (const auto valid = parameter->assign(args[i + 1], trial, change.of_cluster); !valid)
+      return fail(Fault::invalid, state::setting_error(args[i], valid.error().message));
+    if (parameter->set) change.of_node.emplace(parameter, args[i + 1]);
+  }
+  return change;
+}
+
+void change_node(Services& services, const Change& change) {
+  Settings settings = services.settings();
+  for (const auto& [parameter, text] : change.of_node) {
+    const Result<void> valid = parameter->set(settings, text);
+    COTERIE_ASSERT(valid.has_value());
+  }
+  services.change_settings(std::move(settings));
+}
+
+// The node's own parameters follow when the cluster has taken the others.
+void change_cluster(LocalCall& call, const Change& change) {
+  std::vector<std::string_view> args;
+  for (const auto& [name, text] : change.of_cluster) args.insert(args.end(), {name, text});
+  FunctionPlan plan{[&services = call.services, change](Reply answer) {
+    if (!is_error(answer)) change_node(services, change);
+    if (!answer.view().starts_with("-ERR unknown command")) return answer;
+    return reply_error(state::setting_error(change.of_cluster.begin()->first,
+                                            "it can be set when all nodes run this version"));
+  }};
+  call.client.pipeline().ask_log(*state::command_by_number(state::number::configure), 0, args,
+                                 std::make_unique<ReplyPlan>(std::move(plan)));
+  call.client.pipeline().hold_what_follows();
+}
+
+Outcome run_config_set(LocalCall& call) {
+  const Result<Change> change = check_change(call.services.settings(), call.words.subspan(2));
+  if (!change) {
+    call.reply.error(change.error().message);
+  } else if (change->of_cluster.empty()) {
+    change_node(call.services, *change);
+    call.reply.simple("OK");
+  } else if (call.in_transaction) {  // with those of the cluster alone it was queued for the log
+    call.reply.error(state::setting_error(
+        change->of_cluster.begin()->first,
+        "within MULTI, set parameters of the cluster and of the node by separate commands"));
+  } else {
+    if (call.client.pipeline().reads_under_way()) return Outcome::held;
+    change_cluster(call, *change);
+  }
+  return Outcome::done;
+}
+
+Outcome run_config_rewrite(LocalCall& call) {
+  const Settings& settings = call.services.settings();
+  if (!settings.rewrite_file) {
+    call.reply.error("ERR The server is running without a config file");
+    return Outcome::done;
+  }
+  std::vector<ParameterValue> values;
+  for (const Parameter& parameter : parameters()) {
+    if (parameter.fixed()) continue;
+    const state::ClusterSettings& cluster = call.services.cluster_settings();
+    const std::string text = parameter.value(settings, cluster);
+    values.push_back(
+        {parameter.name, parameter.alias, text, text == parameter.value({}, cluster.defaults())});
+  }
+  if (const Result<void> written = settings.rewrite_file(values); !written) {
+    call.reply.error("ERR Rewriting config file: " + written.error().message);
+  } else {
+    call.reply.simple("OK");
+  }
+  return Outcome::done;
+}
+
+Outcome run_config_resetstat(LocalCall& call) {
+  call.services.reset_statistics();
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+// If it sets only parameters of the cluster, it is applied with the rest of the transaction.
+void queue_config_set(Transaction& transaction, Words words) {
+  const Words args = words.subspan(2);
+  for (size_t i = 0; i < args.size(); i += 2) {
+    if (state::find_cluster_setting(args[i]) == nullptr) return transaction.queue_local(words);
+  }
+  transaction.queue_state(*state::command_by_number(state::number::configure), args);
+}
+
+bool is_secret_parameter(Words args, size_t i) {
+  return follows(args, i, "requirepass") || follows(args, i, "masterauth") ||
+         follows(args, i, "masteruser") || follows(args, i, "tls-key-file-pass") ||
+         follows(args, i, "tls-client-key-file-pass");
+}
+
+constexpr auto local_config_set =
+    LocalCommand(run_config_set).queued_by(queue_config_set).hiding(is_secret_parameter);
+
+constexpr CommandDefinition config_subcommands[] = {
+    {.name = "config|get",
+     .arity = -3,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .summary = "The parameters whose names match, with their values.",
+     .arguments = "<pattern> [<pattern> ...]",
+     .local = &runs<run_config_get>},
+    {.name = "config|resetstat",
+     .arity = 2,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .summary = "Set the counters of INFO to zero.",
+     .local = &runs<run_config_resetstat>},
+    {.name = "config|rewrite",
+     .arity = 2,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .summary = "Write the parameters into the configuration file of this node.",
+     .local = &runs<run_config_rewrite>},
+    {.name = "config|set",
+     .arity = -4,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .summary = "Set parameters, all of them or none.",
+     .arguments = "<parameter> <value> [<parameter> <value> ...]",
+     .local = &local_config_set},
+    state::help_of("config|help"),
+};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1105,
+     .name = "config",
+     .arity = -2,
+     .kind = state::CommandClass::cluster,
+     .group = "server",
+     .summary = "The parameters of this node and of the cluster.",
+     .arguments = "GET pattern [pattern ...] | SET parameter value | ...",
+     .subcommands = config_subcommands},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> config_commands() { return definitions; }
+
+}  // namespace coterie::server

@@ -1,0 +1,349 @@
+// The commands about the connection itself: PING, ECHO, SELECT, AUTH, HELLO, RESET, QUIT, READONLY,
+// READWRITE.
+#include <algorithm>
+#include <charconv>
+
+#include <fmt/format.h>
+
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::AclCategory;
+using enum state::CommandTip;
+using state::CommandDefinition;
+
+constexpr std::string_view no_password_error =
+    "ERR AUTH <password> called without any password configured for the default user. Are you sure "
+    "your configuration is "
+    "correct?";
+constexpr std::string_view wrong_password_error =
+    "WRONGPASS invalid username-password pair or user is disabled.";
+constexpr std::string_view hello_needs_auth_error =
+    "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+    "<proto> AUTH <user> <pass> "
+    "option can be used to authenticate the client and select the RESP protocol version at the "
+    "same time";
+
+// Takes the same time whatever the place of the first difference.
+bool same_secret(std::string_view given, std::string_view secret) {
+  unsigned difference = given.size() == secret.size() ? 0 : 1;
+  for (size_t i = 0; i < secret.size(); ++i) {
+    const char g = given.empty() ? '\0' : given[i % given.size()];
+    difference |= static_cast<unsigned char>(g ^ secret[i]);
+  }
+  return difference == 0;
+}
+
+// Authenticates as `user`. False: refused.
+bool authenticate(LocalCall& call, std::string_view user, std::string_view password) {
+  const std::string& secret = call.services.settings().password;
+  const bool right = secret.empty() || same_secret(password, secret);
+  if (user != "default" || !right) {
+    ++call.services.counters().passwords_refused;
+    return false;
+  }
+  call.client.set_authenticated(true);
+  return true;
+}
+
+Outcome run_ping(LocalCall& call) {
+  const Client& client = call.client;
+  if (call.words.size() > 2) {
+    call.reply.error(wrong_arity_error("ping"));
+  } else if (client.subscriptions().any() && client.info().protocol == resp::Protocol::resp2) {
+    call.reply.array(2);
+    call.reply.bulk("pong");
+    call.reply.bulk(call.words.size() == 2 ? call.words[1] : std::string_view{});
+  } else if (call.words.size() == 2) {
+    call.reply.bulk(call.words[1]);
+  } else {
+    call.reply.simple("PONG");
+  }
+  return Outcome::done;
+}
+
+Outcome run_echo(LocalCall& call) {
+  call.reply.bulk(call.words[1]);
+  return Outcome::done;
+}
+
+Outcome run_quit(LocalCall& call) {
+  call.services.failovers().stop_notifying(call.client);
+  call.reply.simple("OK");
+  call.client.close_after_replies();
+  return Outcome::done;
+}
+
+Outcome run_reset(LocalCall& call) {
+  Client& client = call.client;
+  if (client.subscriptions().any() && client.pipeline().waiting()) return Outcome::held;
+  client.transaction().end();
+  client.watches().clear();
+  client.subscriptions().clear();
+  call.services.tracking().stop(client);
+  call.services.failovers().stop_notifying(client);
+  ClientInfo& info = client.info();
+  info.db = 0;
+  info.protocol = resp::Protocol::resp2;
+  info.name.clear();
+  info.stale_reads = false;
+  info.no_evict = false;
+  info.no_touch = false;
+  call.services.recorder().set_monitor(info, false);
+  info.replies = ClientInfo::Replies::on;
+  client.set_authenticated(call.services.settings().password.empty());
+  call.reply.simple("RESET");
+  return Outcome::done;
+}
+
+Outcome run_auth(LocalCall& call) {
+  const Words words = call.words;
+  if (words.size() > 3) {
+    call.reply.error(syntax_error);
+  } else if (words.size() == 2 && call.services.settings().password.empty()) {
+    call.reply.error(no_password_error);
+  } else if (authenticate(call, words.size() == 3 ? words[1] : "default", words.back())) {
+    call.reply.simple("OK");
+  } else {
+    call.reply.error(wrong_password_error);
+  }
+  return Outcome::done;
+}
+
+struct HelloRequest {
+  bool has_credentials = false, has_name = false;
+  std::string_view user, password, name;
+};
+
+// What follows the version. Returns an error, or nothing.
+std::string parse_hello(Words words, HelloRequest& request) {
+  for (size_t i = 2; i < words.size();) {
+    const size_t left = words.size() - i - 1;
+    if (same_word(words[i], "auth") && left >= 2) {
+      request.has_credentials = true;
+      request.user = words[i + 1];
+      request.password = words[i + 2];
+      i += 3;
+    } else if (same_word(words[i], "setname") && left >= 1) {
+      request.has_name = true;
+      request.name = words[i + 1];
+      i += 2;
+    } else {
+      return fmt::format("ERR Syntax error in HELLO option '{}'", words[i]);
+    }
+  }
+  return {};
+}
+
+void reply_hello(LocalCall& call) {
+  const ClientInfo& info = call.client.info();
+  ReplyBuilder& reply = call.reply;
+  reply.map(7);
+  reply.bulk("server");
+  reply.bulk("redis");
+  reply.bulk("version");
+  reply.bulk(call.services.settings().redis_version);
+  reply.bulk("proto");
+  reply.integer(static_cast<int64_t>(info.protocol));
+  reply.bulk("id");
+  reply.integer(static_cast<int64_t>(info.id));
+  reply.bulk("mode");
+  reply.bulk(mode_name(call.services));
+  reply.bulk("role");
+  reply.bulk(appears_as_replica(call.services) ? "replica" : "master");
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+Outcome run_hello(LocalCall& call) {
+  const Words words = call.words;
+  ClientInfo& info = call.client.info();
+  resp::Protocol protocol = info.protocol;
+  HelloRequest request;
+  if (words.size() >= 2) {
+    const auto version = state::parse_integer(words[1]);
+    if (!version) {
+      call.reply.error("ERR Protocol version is not an integer or out of range");
+      return Outcome::done;
+    }
+    if (*version < 2 || *version > 3) {
+      call.reply.error("NOPROTO unsupported protocol version");
+      return Outcome::done;
+    }
+    protocol = *version == 3 ? resp::Protocol::resp3 : resp::Protocol::resp2;
+  }
+  if (const std::string error = parse_hello(words, request); !error.empty()) {
+    call.reply.error(error);
+    return Outcome::done;
+  }
+  if (const std::string error = client_name_error(call.services, request.name); !error.empty()) {
+    call.reply.error(error);
+    return Outcome::done;
+  }
+  if (request.has_credentials && !authenticate(call, request.user, request.password)) {
+    call.reply.error(wrong_password_error);
+    return Outcome::done;
+  }
+  if (!info.authenticated) {
+    call.reply.error(hello_needs_auth_error);
+    return Outcome::done;
+  }
+  if (request.has_name) info.name = request.name;
+  info.protocol = protocol;
+  reply_hello(call);
+  return Outcome::done;
+}
+
+// The database that SELECT's argument names. False: there is none, and `error` says why.
+bool parse_db(std::string_view text, uint8_t& db, std::string_view& error) {
+  const auto number = state::parse_integer(text);
+  if (!number) {
+    error = "ERR value is not an integer or out of range";
+    return false;
+  }
+  if (*number > INT32_MAX || *number < INT32_MIN) {
+    error = "ERR value is out of range, value must between -2147483648 and 2147483647";
+    return false;
+  }
+  if (*number < 0 || *number >= state::databases) {
+    error = "ERR DB index is out of range";
+    return false;
+  }
+  db = static_cast<uint8_t>(*number);
+  return true;
+}
+
+Outcome run_select(LocalCall& call) {
+  std::string_view error;
+  if (parse_db(call.words[1], call.client.info().db, error)) {
+    call.reply.simple("OK");
+  } else {
+    call.reply.error(error);
+  }
+  return Outcome::done;
+}
+
+Outcome run_readonly(LocalCall& call) {
+  call.client.info().stale_reads = true;
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome run_readwrite(LocalCall& call) {
+  call.client.info().stale_reads = false;
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+constexpr auto local_auth = LocalCommand(run_auth).hiding(every_argument);
+
+bool is_secret_of_hello(Words args, size_t i) {
+  return follows(args, i, "auth") || follows(args, i, "auth", 2);
+}
+
+constexpr auto local_hello = LocalCommand(run_hello).hiding(is_secret_of_hello);
+
+// The commands that are queued behind it are encoded for its database.
+void queue_select(Transaction& transaction, Words words) {
+  uint8_t db = 0;
+  std::string_view error;
+  if (parse_db(words[1], db, error)) transaction.select(db);
+  transaction.queue_local(words);
+}
+
+constexpr auto local_select = LocalCommand(run_select).queued_by(queue_select);
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1000,
+     .name = "ping",
+     .arity = -1,
+     .flags = flag_fast | flag_runs_subscribed | flag_also_of_sentinel,
+     .group = "connection",
+     .tips = tip_request_all_shards | tip_response_all_succeeded,
+     .summary = "Answers PONG, or the message.",
+     .arguments = "[message]",
+     .local = &runs<run_ping>},
+    {.number = 1001,
+     .name = "echo",
+     .arity = 2,
+     .flags = flag_fast | flag_loading | flag_stale,
+     .group = "connection",
+     .summary = "Answers the message.",
+     .arguments = "message",
+     .local = &runs<run_echo>},
+    {.number = 1002,
+     .name = "quit",
+     .arity = -1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_no_auth |
+              flag_runs_in_multi | flag_runs_subscribed,
+     .group = "connection",
+     .summary = "Closes the connection.",
+     .local = &runs<run_quit>},
+    {.number = 1003,
+     .name = "reset",
+     .arity = 1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_no_auth |
+              flag_runs_in_multi | flag_runs_subscribed,
+     .group = "connection",
+     .summary = "Brings the connection into the state of a new one.",
+     .local = &runs<run_reset>},
+    {.number = 1004,
+     .name = "auth",
+     .arity = -2,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_no_auth |
+              flag_also_of_sentinel,
+     .group = "connection",
+     .summary = "Authenticates the connection.",
+     .arguments = "[username] password",
+     .local = &local_auth},
+    {.number = 1005,
+     .name = "hello",
+     .arity = -1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_no_auth |
+              flag_also_of_sentinel,
+     .group = "connection",
+     .summary = "Chooses the version of the protocol.",
+     .arguments = "[protover [AUTH username password] [SETNAME clientname]]",
+     .local = &local_hello},
+    {.number = 1006,
+     .name = "select",
+     .arity = 2,
+     .flags = flag_fast | flag_loading | flag_stale,
+     .group = "connection",
+     .summary = "Chooses the database, 0 to 15.",
+     .arguments = "index",
+     .local = &local_select},
+    {.number = 1008,
+     .name = "readonly",
+     .arity = 1,
+     .flags = flag_fast | flag_loading | flag_stale,
+     .group = "connection",
+     .categories = acl_connection,
+     .summary = "Lets reads be answered from the state of this node as it is, which may be stale.",
+     .local = &runs<run_readonly>},
+    {.number = 1009,
+     .name = "readwrite",
+     .arity = 1,
+     .flags = flag_fast | flag_loading | flag_stale,
+     .group = "connection",
+     .categories = acl_connection,
+     .summary = "Reads are linearizable again.",
+     .local = &runs<run_readwrite>},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> connection_commands() { return definitions; }
+
+}  // namespace coterie::server

@@ -1,0 +1,85 @@
+// The command COTERIE, with its subcommands: Redis has none of them.
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/commands/status_json.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using state::CommandDefinition;
+
+Outcome run_coterie_status(LocalCall& call) {
+  const bool with_digest = call.words.size() == 3 && same_word(call.words[2], "digest");
+  if (call.words.size() > 2 && !with_digest) {
+    call.reply.error(syntax_error);
+    return Outcome::done;
+  }
+  node::Gateway& gateway = call.services.gateway();
+  node::NodeStatus status = gateway.status();
+  if (with_digest) status.state_digest = gateway.state_digest();
+  call.reply.bulk(status_json(status));
+  return Outcome::done;
+}
+
+Outcome run_coterie_transfer(LocalCall& call) {
+  NodeId to;
+  if (call.words.size() == 3) {
+    const auto number = state::parse_integer(call.words[2]);
+    if (!number || *number < 1) {
+      call.reply.error("ERR a node is a number from 1 on");
+      return Outcome::done;
+    }
+    to = NodeId(static_cast<uint64_t>(*number));
+  } else if (call.words.size() > 3) {
+    call.reply.error("ERR wrong number of arguments for 'coterie|transfer' command");
+    return Outcome::done;
+  }
+  if (call.services.gateway().transfer_leadership(to)) {
+    call.reply.simple("OK");
+  } else {
+    call.reply.error(
+        "ERR this node does not lead, or cannot hand over to that node: ask the leader (COTERIE "
+        "STATUS)");
+  }
+  return Outcome::done;
+}
+
+constexpr CommandDefinition coterie_subcommands[] = {
+    {.name = "coterie|status",
+     .arity = -2,
+     .flags = flag_loading | flag_stale | flag_refused_in_multi,
+     .summary =
+         "This node and the cluster as it sees it, in JSON. DIGEST adds state_digest:\nnodes "
+         "that have applied the same entries give the same. It may read every key.",
+     .arguments = "[DIGEST]",
+     .local = &runs<run_coterie_status>},
+    {.name = "coterie|transfer",
+     .arity = -2,
+     .flags = flag_loading | flag_stale | flag_refused_in_multi,
+     .summary = "Hand leadership to a node, or to the one that is furthest. For the leader only.",
+     .arguments = "[<node>]",
+     .local = &runs<run_coterie_transfer>},
+    state::help_of("coterie|help"),
+};
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1201,
+     .name = "coterie",
+     .arity = -2,
+     .flags = flag_loading | flag_stale,
+     .kind = state::CommandClass::cluster,
+     .group = "coterie",
+     .summary = "About the cluster and its nodes.",
+     .arguments = "STATUS [DIGEST] | TRANSFER [node] | HELP",
+     .subcommands = coterie_subcommands},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> coterie_commands() { return definitions; }
+
+}  // namespace coterie::server

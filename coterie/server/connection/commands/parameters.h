@@ -1,0 +1,36 @@
+// The parameters of CONFIG and of the configuration file, in one table. A parameter is
+//   of the cluster   replicated: its row is in server/state/data/cluster_settings.cc;
+//   of the node      a field of Settings;
+//   without effect   Redis' tuning of things that Coterie does otherwise: checked and remembered;
+//   fixed            shown, and refused unless it is set to what it is.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "coterie/base/result.h"
+#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/state/data/cluster_settings.h"
+
+namespace coterie::server {
+
+struct Parameter {
+  std::string_view name;
+  std::string_view alias = {};  // an older name
+  std::function<std::string(const Settings&)> get = {};
+  // The error says what is wrong with the value. Empty: it is fixed, or of the cluster.
+  std::function<Result<void>(Settings&, std::string_view)> set = {};
+  const state::ClusterSetting* of_cluster = nullptr;  // instead of both
+
+  bool fixed() const { return !set && of_cluster == nullptr; }
+  std::string value(const Settings& node, const state::ClusterSettings& cluster) const;
+  // Changes `node`, or adds to what the cluster is to be told.
+  Result<void> assign(std::string_view text, Settings& node, state::SettingValues& cluster) const;
+};
+
+std::span<const Parameter> parameters();
+const Parameter* find_parameter(std::string_view name);  // any case; nullptr: none
+
+}  // namespace coterie::server

@@ -1,0 +1,354 @@
+// The commands about the node as a server: snapshots on demand, SHUTDOWN, DEBUG, MODULE, LOLWUT,
+// and the refusals of Redis' own replication.
+#include <algorithm>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "coterie/base/readable.h"
+#include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/host_process.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::KeyFlag;
+using enum state::AclCategory;
+using enum state::CommandTip;
+using state::CommandDefinition;
+
+constexpr Duration sleep_max = seconds(60);
+constexpr std::string_view no_state_error =
+    "LOADING this node is in no cluster yet: it has nothing to save";
+
+// The snapshot holds the connection's earlier writes. Only this client waits for it.
+Outcome run_save(LocalCall& call) {
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  const auto ticket = call.services.gateway().save();
+  if (!ticket) return call.refuse(no_state_error);
+  call.services.requests().expect(*ticket, call.client,
+                                  call.client.pipeline().answer_later(*ticket));
+  return Outcome::done;
+}
+
+// `what` begins the reply. While a snapshot is being made, another one follows it.
+Outcome save_in_background(LocalCall& call, std::string_view what, bool may_follow) {
+  if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
+  node::Gateway& gateway = call.services.gateway();
+  const bool running = gateway.status().saves.running_for.has_value();
+  if (running && !may_follow) return call.refuse("ERR Background save already in progress");
+  const auto ticket = gateway.save();
+  if (!ticket) return call.refuse(no_state_error);
+  gateway.cancel(*ticket);
+  call.reply.simple(
+      fmt::format("{} {}", what, running || call.in_transaction ? "scheduled" : "started"));
+  return Outcome::done;
+}
+
+Outcome run_bgsave(LocalCall& call) {
+  const bool schedule = call.words.size() == 2 && same_word(call.words[1], "schedule");
+  if (call.words.size() > 1 && !schedule) return call.refuse(syntax_error);
+  return save_in_background(call, "Background saving", schedule);
+}
+
+Outcome run_bgrewriteaof(LocalCall& call) {
+  return save_in_background(call, "Background append only file rewriting", true);
+}
+
+Outcome run_lastsave(LocalCall& call) {
+  call.reply.integer(call.services.gateway().status().saves.last.ms / 1'000);
+  return Outcome::done;
+}
+
+// The log is always ended cleanly, so NOSAVE loses nothing and FORCE has nothing to override.
+Outcome run_shutdown(LocalCall& call) {
+  const Words options = call.words.subspan(1);
+  const auto given = [&](std::string_view option) {
+    return std::ranges::count_if(options, [&](auto word) { return same_word(word, option); });
+  };
+  if (options.size() == 1 && given("abort") > 0) return call.refuse("ERR No shutdown in progress.");
+  if (given("save") + given("nosave") + given("now") + given("force") != std::ssize(options) ||
+      (given("save") > 0 && given("nosave") > 0))
+    return call.refuse(syntax_error);
+  if (call.client.pipeline().waiting()) return Outcome::held;
+  if (given("save") > 0) call.services.gateway().save();
+  call.services.warn(fmt::format("client {} has sent SHUTDOWN", call.client.info().remote));
+  if (!call.services.process().shut_down(given("now") > 0))
+    return call.refuse("ERR this node has no process of its own to stop");
+  call.client.close_after_replies();
+  return Outcome::done;
+}
+
+Outcome debug_sleep(LocalCall& call) {
+  const state::Timeout time = state::parse_timeout(call.words[2]);
+  if (time.fault != state::TimeoutFault::none || time.ms > sleep_max.ms())
+    return call.refuse(
+        fmt::format("ERR DEBUG SLEEP takes 0 to {} seconds", sleep_max.ms() / 1'000));
+  call.services.process().sleep(milliseconds(time.ms));
+  return call.ok();
+}
+
+// The samples that the tests of client libraries expect.
+Outcome debug_protocol(LocalCall& call) {
+  static constexpr std::pair<std::string_view, std::string_view> samples[] = {
+      {"string", "$11\r\nHello World\r\n"},
+      {"integer", ":12345\r\n"},
+      {"double", ",3.141\r\n"},
+      {"bignum", "(1234567999999999999999999999999999999\r\n"},
+      {"null", "_\r\n"},
+      {"array", "*3\r\n:0\r\n:1\r\n:2\r\n"},
+      {"set", "~3\r\n:0\r\n:1\r\n:2\r\n"},
+      {"map", "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n"},
+      {"verbatim", "=29\r\ntxt:This is a verbatim\nstring\r\n"},
+      {"true", "#t\r\n"},
+      {"false", "#f\r\n"},
+  };
+  std::string error = "ERR Wrong protocol type name. Please use one of the following:";
+  for (const auto& [type, sample] : samples) {
+    error.append(" ").append(type);
+    if (!same_word(call.words[2], type)) continue;
+    call.reply.raw(sample);
+    return Outcome::done;
+  }
+  return call.refuse(error);
+}
+
+Outcome debug_error(LocalCall& call) { return call.refuse(call.words[2]); }
+
+Outcome debug_log(LocalCall& call) {
+  call.services.warn("DEBUG LOG: " + readable(call.words[2]));
+  return call.ok();
+}
+
+// As in Redis, COMMAND does not know them.
+constexpr CommandDefinition debug_subcommands[] = {
+    {.name = "debug|error",
+     .arity = 3,
+     .summary = "Answer with this error.",
+     .arguments = "<text>",
+     .local = &runs<debug_error>},
+    {.name = "debug|log",
+     .arity = 3,
+     .summary = "Write a line into the log of this node.",
+     .arguments = "<text>",
+     .local = &runs<debug_log>},
+    {.name = "debug|protocol",
+     .arity = 3,
+     .summary = "Answer with a sample of a type of RESP.",
+     .arguments = "<type>",
+     .local = &runs<debug_protocol>},
+    {.name = "debug|sleep",
+     .arity = 3,
+     .summary = "Hold up this node. If it leads, the others may elect another leader.",
+     .arguments = "<seconds>",
+     .local = &runs<debug_sleep>},
+    state::help_of("debug|help"),
+};
+
+Outcome run_debug(LocalCall& call) {
+  const DebugAccess access = call.services.settings().debug_access;
+  if (access == DebugAccess::no ||
+      (access == DebugAccess::local && !is_loopback(call.client.info().remote))) {
+    return call.refuse(
+        "ERR DEBUG command not allowed. Start the node with --enable-debug-command local for "
+        "clients on its machine, or yes for all");
+  }
+  static constexpr CommandDefinition debug = {.name = "debug", .subcommands = debug_subcommands};
+  const CommandDefinition* subcommand = state::find_subcommand(debug, call.words[1]);
+  if (subcommand == nullptr || !state::arity_fits(*subcommand, call.words.size()))
+    return call.refuse(subcommand_syntax_error(call.words));
+  if (subcommand->local != nullptr) return local_part(*subcommand).run(call);
+  reply_help(debug, call.reply);
+  return Outcome::done;
+}
+
+// Redis draws a picture above its version. This one shows the cluster, the leader in brackets.
+Outcome run_lolwut(LocalCall& call) {
+  if (call.words.size() >= 3 && same_word(call.words[1], "version") &&
+      !state::parse_integer(call.words[2]))
+    return call.refuse(state::errors::not_an_integer);
+  const node::NodeStatus status = call.services.gateway().status();
+  std::string picture;
+  for (const node::MemberStatus& member : status.members) {
+    if (!picture.empty()) picture += "---";
+    picture += member.node == status.leader ? fmt::format("[{}]", member.node.value)
+                                            : fmt::format("({})", member.node.value);
+  }
+  return call.text(fmt::format("{}\nCoterie {}, speaking Redis ver. {}\n", picture,
+                               call.services.settings().version,
+                               call.services.settings().redis_version));
+}
+
+Outcome run_module_list(LocalCall& call) {
+  call.reply.array(0);
+  return Outcome::done;
+}
+
+Outcome refuse_module(LocalCall& call) {
+  return call.refuse("ERR Coterie loads no modules: use scripts or functions");
+}
+
+Outcome refuse_replication(LocalCall& call) {
+  return call.refuse(
+      "ERR Coterie replicates through Raft, among the nodes named by --cluster: it is neither a "
+      "replica nor a primary of Redis");
+}
+
+// Every node takes writes already.
+Outcome run_replicaof(LocalCall& call) {
+  const bool no_one = same_word(call.words[1], "no") && same_word(call.words[2], "one");
+  return no_one ? call.ok() : refuse_replication(call);
+}
+
+Outcome refuse_migrate(LocalCall& call) {
+  return call.refuse("ERR Coterie does not connect to other servers: use DUMP and RESTORE");
+}
+
+constexpr uint32_t admin_flags = flag_admin | flag_noscript;
+constexpr uint32_t any_time = flag_loading | flag_stale;
+constexpr uint32_t not_in_multi = flag_no_multi | flag_refused_in_multi;
+
+constexpr CommandDefinition module_subcommands[] = {
+    {.name = "module|list",
+     .arity = 2,
+     .flags = admin_flags,
+     .tips = tip_nondeterministic_output_order,
+     .summary = "The modules: there are none.",
+     .local = &runs<run_module_list>},
+    {.name = "module|load",
+     .arity = -3,
+     .flags = admin_flags,
+     .summary = "Refused.",
+     .local = &runs<refuse_module>},
+    {.name = "module|loadex",
+     .arity = -3,
+     .flags = admin_flags,
+     .summary = "Refused.",
+     .local = &runs<refuse_module>},
+    {.name = "module|unload",
+     .arity = 3,
+     .flags = admin_flags,
+     .summary = "Refused.",
+     .local = &runs<refuse_module>},
+    state::help_of("module|help"),
+};
+
+constexpr state::KeySpecification migrate_keys[] = {
+    {.flags = key_rw | key_access | key_delete, .begin = 3},
+    {.flags = key_rw | key_access | key_delete | key_incomplete,
+     .keyword = "KEYS",
+     .begin = -2,
+     .last = -1},
+};
+
+constexpr CommandDefinition of_replication(uint16_t number, std::string_view name, int16_t arity,
+                                           uint32_t flags,
+                                           const LocalCommand& local = runs<refuse_replication>) {
+  return {.number = number,
+          .name = name,
+          .arity = arity,
+          .flags = admin_flags | flags,
+          .group = "server",
+          .summary = "Refused: nodes replicate through Raft.",
+          .local = &local};
+}
+
+bool is_secret_of_migrate(Words args, size_t i) {
+  return follows(args, i, "auth") || follows(args, i, "auth2") || follows(args, i, "auth2", 2);
+}
+
+constexpr auto local_migrate = LocalCommand(refuse_migrate).hiding(is_secret_of_migrate);
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 1113,
+     .name = "save",
+     .arity = 1,
+     .flags = admin_flags | not_in_multi,
+     .group = "server",
+     .summary = "Makes a snapshot on this node, and answers when it is durable.",
+     .local = &runs<run_save>},
+    {.number = 1114,
+     .name = "bgsave",
+     .arity = -1,
+     .flags = admin_flags,
+     .group = "server",
+     .summary = "Begins a snapshot on this node.",
+     .arguments = "[SCHEDULE]",
+     .local = &runs<run_bgsave>},
+    {.number = 1115,
+     .name = "bgrewriteaof",
+     .arity = 1,
+     .flags = admin_flags,
+     .group = "server",
+     .summary = "Begins a snapshot on this node, which shortens its log.",
+     .local = &runs<run_bgrewriteaof>},
+    {.number = 1116,
+     .name = "lastsave",
+     .arity = 1,
+     .flags = any_time | flag_fast,
+     .group = "server",
+     .categories = acl_admin | acl_dangerous,
+     .tips = tip_nondeterministic_output,
+     .summary = "The Unix time of this node's last snapshot, or of its start.",
+     .local = &runs<run_lastsave>},
+    {.number = 1117,
+     .name = "shutdown",
+     .arity = -1,
+     .flags = admin_flags | any_time | not_in_multi,
+     .group = "server",
+     .summary = "Stops this node, after it has handed over leadership.",
+     .arguments = "[NOSAVE | SAVE] [NOW] [FORCE]",
+     .local = &runs<run_shutdown>},
+    {.number = 1118,
+     .name = "debug",
+     .arity = -2,
+     .flags = admin_flags | any_time,
+     .group = "server",
+     .summary = "For tests of clients; only with --enable-debug-command.",
+     .arguments = "SLEEP seconds | PROTOCOL type | ERROR text | LOG text",
+     .local = &runs<run_debug>},
+    {.number = 1119,
+     .name = "lolwut",
+     .arity = -1,
+     .flags = flag_readonly | flag_fast,
+     .kind = state::CommandClass::cluster,
+     .group = "server",
+     .summary = "A picture of the cluster, and the version.",
+     .arguments = "[VERSION version]",
+     .local = &runs<run_lolwut>},
+    {.number = 1120,
+     .name = "module",
+     .arity = -2,
+     .group = "server",
+     .summary = "The modules: there are none.",
+     .arguments = "LIST",
+     .subcommands = module_subcommands},
+    of_replication(1121, "replicaof", 3, flag_stale, runs<run_replicaof>),
+    of_replication(1122, "slaveof", 3, flag_stale, runs<run_replicaof>),
+    of_replication(1123, "sync", 1, not_in_multi),
+    of_replication(1124, "psync", -3, not_in_multi),
+    of_replication(1125, "replconf", -1, any_time),
+    {.number = 1126,
+     .name = "migrate",
+     .arity = -6,
+     .flags = flag_write,
+     .kind = state::CommandClass::cluster,
+     .keys = migrate_keys,
+     .group = "generic",
+     .categories = acl_keyspace | acl_dangerous,
+     .tips = tip_nondeterministic_output,
+     .summary = "Refused: use DUMP and RESTORE.",
+     .local = &local_migrate},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> server_commands() { return definitions; }
+
+}  // namespace coterie::server

@@ -1,0 +1,194 @@
+// MULTI, EXEC, DISCARD, WATCH, UNWATCH. See transaction.h, and the rules about order in
+// pipeline.h.
+#include "coterie/server/state/data/transaction.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/reply_plans.h"
+#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/state/all_commands.h"
+
+namespace coterie::server {
+
+namespace {
+
+using enum state::CommandFlag;
+using enum state::KeyFlag;
+using state::CommandDefinition;
+
+bool has_local_items(const std::vector<TransactionItem>& items) {
+  return std::any_of(items.begin(), items.end(), [](const TransactionItem& item) {
+    return item.kind == TransactionItem::Kind::local;
+  });
+}
+
+// Nothing of it concerns the state, and no key is watched.
+void exec_here(LocalCall& call, ReplyPlan plan) {
+  ReplyBuilder empty;
+  empty.array(0);
+  Reply reply = resolve(call.services, call.client, plan, empty.take());
+  call.client.pipeline().answer_for_all_nodes(plan, std::move(reply));
+}
+
+void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
+  Client& client = call.client;
+  const state::CommandDefinition* exec = state::command_by_number(state::number::exec);
+  COTERIE_ASSERT(exec != nullptr);
+  const std::string guards = client.watches().encoded_guards();
+  const std::string_view args[] = {guards, client.transaction().encoded()};
+  const bool holds = has_local_items(plan.items);
+  std::unique_ptr<ReplyPlan> reply_plan;
+  if (!only_state) reply_plan = std::make_unique<ReplyPlan>(std::move(plan));
+  client.pipeline().ask_log(*exec, client.info().db, args, std::move(reply_plan));
+  if (holds) client.pipeline().hold_what_follows();
+}
+
+Outcome run_multi(LocalCall& call) {
+  if (call.client.transaction().active()) {
+    call.reply.error("ERR MULTI calls can not be nested");
+    return Outcome::done;
+  }
+  call.client.transaction().begin(call.client.info().db);
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome run_exec(LocalCall& call) {
+  Client& client = call.client;
+  Transaction& transaction = client.transaction();
+  if (!transaction.active()) {
+    call.reply.error("ERR EXEC without MULTI");
+    return Outcome::done;
+  }
+  if (!transaction.broken() && !client.watches().failed()) {
+    if (client.pipeline().reads_under_way()) return Outcome::held;
+    const bool only_state = transaction.only_state();
+    ExecPlan plan{transaction.take_items()};
+    if (!transaction.has_state_commands() && client.watches().empty()) {
+      exec_here(call, std::move(plan));
+    } else {
+      exec_in_log(call, std::move(plan), only_state);
+    }
+  } else if (transaction.broken()) {
+    call.reply.error("EXECABORT Transaction discarded because of previous errors.");
+  } else {
+    COTERIE_COVERAGE_MARK("EXEC after a WATCH that failed");
+    call.reply.error("EXECABORT Transaction discarded because WATCH could not be answered.");
+  }
+  transaction.end();
+  client.watches().clear();
+  return Outcome::done;
+}
+
+Outcome run_discard(LocalCall& call) {
+  if (!call.client.transaction().active()) {
+    call.reply.error("ERR DISCARD without MULTI");
+    return Outcome::done;
+  }
+  call.client.transaction().end();
+  call.client.watches().clear();
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+Outcome run_watch(LocalCall& call) {
+  Client& client = call.client;
+  if (client.transaction().active()) {
+    call.reply.error("ERR WATCH inside MULTI is not allowed");
+    return Outcome::done;
+  }
+  if (client.pipeline().waiting()) return Outcome::held;
+  const uint8_t db = client.info().db;
+  WatchPlan plan;
+  std::set<std::string_view> seen;
+  size_t bytes = client.watches().bytes();
+  for (std::string_view key : call.words.subspan(1)) {
+    if (!seen.insert(key).second || client.watches().contains(db, key)) continue;
+    plan.keys.emplace_back(db, key);
+    bytes += key.size();
+  }
+  const ConnectionLimits& limits = call.services.limits();
+  if (client.watches().size() + plan.keys.size() > limits.watched_max ||
+      bytes > limits.watched_bytes_max) {
+    COTERIE_COVERAGE_MARK("a client watches too many keys");
+    client.watches().fail();  // a pipelined EXEC must not run without its guards
+    call.reply.error(fmt::format("ERR too many watched keys: at most {} of {} bytes together",
+                                 limits.watched_max, limits.watched_bytes_max));
+    return Outcome::done;
+  }
+  if (plan.keys.empty()) {
+    call.reply.simple("OK");
+    return Outcome::done;
+  }
+  const state::CommandDefinition* revisions = state::command_by_number(state::number::revisions);
+  COTERIE_ASSERT(revisions != nullptr);
+  const std::vector<std::string> keys = [&] {
+    std::vector<std::string> names;
+    names.reserve(plan.keys.size());
+    for (const WatchedKey& key : plan.keys) names.push_back(key.second);
+    return names;
+  }();
+  const std::vector<std::string_view> args(keys.begin(), keys.end());
+  client.pipeline().ask_read(*revisions, db, args, false,
+                             std::make_unique<ReplyPlan>(std::move(plan)));
+  client.pipeline().hold_what_follows();
+  return Outcome::done;
+}
+
+Outcome run_unwatch(LocalCall& call) {
+  call.client.watches().clear();
+  call.reply.simple("OK");
+  return Outcome::done;
+}
+
+constexpr CommandDefinition definitions[] = {
+    {.number = 900,
+     .name = "multi",
+     .arity = 1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
+     .group = "transactions",
+     .summary = "Starts a transaction: the commands that follow are queued.",
+     .local = &runs<run_multi>},
+    {.number = 901,
+     .name = "exec",
+     .arity = 1,
+     .flags =
+         flag_noscript | flag_loading | flag_stale | flag_runs_in_multi | flag_runs_transaction,
+     .group = "transactions",
+     .summary = "Applies the queued commands as one.",
+     .local = &runs<run_exec>},
+    {.number = 902,
+     .name = "discard",
+     .arity = 1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
+     .group = "transactions",
+     .summary = "Drops the queued commands.",
+     .local = &runs<run_discard>},
+    {.number = 903,
+     .name = "watch",
+     .arity = -2,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
+     .keys = state::all_keys<key_ro>,
+     .group = "transactions",
+     .summary = "Makes EXEC fail when one of the keys changes before it.",
+     .arguments = "key [key ...]",
+     .local = &runs<run_watch>},
+    {.number = 904,
+     .name = "unwatch",
+     .arity = 1,
+     .flags = flag_fast | flag_noscript | flag_loading | flag_stale,
+     .group = "transactions",
+     .summary = "Forgets the watched keys.",
+     .local = &runs<run_unwatch>},
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> transaction_commands() { return definitions; }
+
+}  // namespace coterie::server

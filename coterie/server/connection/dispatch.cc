@@ -1,0 +1,94 @@
+// See dispatch.h. The rules about order are in clients/pipeline.h.
+#include "coterie/server/connection/dispatch.h"
+
+#include <memory>
+
+#include <fmt/format.h>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/connection/admission.h"
+#include "coterie/server/connection/clients/services.h"
+
+namespace coterie::server {
+
+namespace {
+
+using state::CommandClass;
+using state::CommandDefinition;
+
+// Below feature level 5 the state answers PUBLISH with 0, and the nodes are asked for the number.
+bool counts_receivers_here(Services& services, const CommandDefinition& command) {
+  return publishes(command) && !services.subscription_reports().in_use();
+}
+
+Outcome dispatch_locally(Services& services, Client& client, const CommandDefinition& command,
+                         Words words) {
+  ReplyBuilder reply;
+  LocalCall call{services, client, words, reply};
+  if (run_recorded(command, call) == Outcome::held) return Outcome::held;
+  if (reply.size() > 0) client.pipeline().answer_for_all_nodes(command, words, reply.take());
+  return Outcome::done;
+}
+
+Outcome dispatch_read(Client& client, const CommandDefinition& command, Words args) {
+  Pipeline& pipeline = client.pipeline();
+  if (pipeline.replies().log_under_way() > 0 && !COTERIE_MUTANT("read-overtakes-write")) {
+    pipeline.ask_log(command, client.info().db, args);
+  } else {
+    pipeline.defer_read(command, args);
+  }
+  return Outcome::done;
+}
+
+Outcome dispatch_write(Services& services, Client& client, const CommandDefinition& command,
+                       Words args, bool may_wait) {
+  Pipeline& pipeline = client.pipeline();
+  if (pipeline.reads_under_way() && !COTERIE_MUTANT("write-overtakes-read")) return Outcome::held;
+  if (may_wait) {
+    pipeline.block_in_log(command, args);
+    return Outcome::done;
+  }
+  std::unique_ptr<ReplyPlan> plan;
+  if (counts_receivers_here(services, command))
+    plan = std::make_unique<ReplyPlan>(PublishPlan{std::string(args[0]), published_to(command)});
+  pipeline.ask_log(command, client.info().db, args, std::move(plan));
+  return Outcome::done;
+}
+
+}  // namespace
+
+Outcome dispatch(Services& services, Client& client, const CommandDefinition& command,
+                 Words words) {
+  if (is_local(command)) return dispatch_locally(services, client, command, words);
+  const Words args = words.subspan(command.name_words);
+  const CommandClass kind = class_of_request(command, args);
+  if (kind == CommandClass::read) return dispatch_read(client, command, args);
+  return dispatch_write(services, client, command, args, kind == CommandClass::blocking);
+}
+
+void queue_in_transaction(Services& services, Client& client, const CommandDefinition& command,
+                          Words words) {
+  Transaction& transaction = client.transaction();
+  const Words args = words.subspan(command.name_words);
+  if (is_local(command)) {
+    const auto queue = local_part(command).queue;
+    queue != nullptr ? queue(transaction, words) : transaction.queue_local(words);
+  } else if (counts_receivers_here(services, command)) {
+    transaction.queue_publish(command, args);
+  } else {
+    transaction.queue_state(command, args);
+  }
+  const ConnectionLimits& limits = services.limits();
+  if (transaction.encoded().size() <= limits.transaction_bytes_max &&
+      transaction.bytes() <= limits.transaction_memory_max)
+    return client.pipeline().answer(services.reply_queued());
+  COTERIE_COVERAGE_MARK("a transaction is too large");
+  refuse_request(
+      client,
+      fmt::format(
+          "ERR transaction is too large: the commands between MULTI and EXEC have at most {} bytes",
+          limits.transaction_bytes_max));
+}
+
+}  // namespace coterie::server
