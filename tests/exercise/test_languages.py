@@ -40,7 +40,7 @@ class Languages(Case):
             self.assertIn(advice, self.shell("coterie exercise echo --run 'node echo.js'", 1).stdout)
 
     def test_the_node_on_the_page_of_the_protocol(self):
-        page = (EXERCISES.parent / "docs/formats/exercise.md").read_text()
+        page = (EXERCISES.parents[2] / "docs/formats/exercise.md").read_text()
         self.assert_accepted(self.judge("echo", self.python(textwrap.dedent(re.search(r"^    import json.*?\n\n", page, re.M | re.S)[0]))))
 
     def test_the_refusal_in_the_introduction(self):
