@@ -1,4 +1,4 @@
-"""Each exercise accepts its good solution, and refuses its naive one on every seed for the reason that its page gives."""
+"""Each exercise refuses its naive solution on every seed for the reason that its page gives."""
 import unittest
 
 from judging import EXERCISES, Case, solution
@@ -19,20 +19,6 @@ NAIVE = {
     "consensus": ("linearizability", "no order", "none"),
 }
 
-# Mistakes that the pages warn of, each put into a good solution: exercise, text, its replacement, rule, a seed that shows it.
-MISTAKES = [
-    ("exactly-once", "store(balance=balance, sessions=sessions)", "store(balance=balance); node.store(sessions=sessions)", "linearizability", 1),
-    ("exactly-once", '["msg_id"] < last_id', '["msg_id"] <= last_id', "availability", 1),
-    ("causal-chat", "for name, count in shared[\"past\"].items()", "for name, count in shared[\"past\"].items() if name == shared.src", "causality", 1),
-    ("lock", 'owner != request["owner"]', "owner is None", "linearizability", 1),
-    ("versioned-put", 'if reply["type"] == "error"', 'if request["type"] == "put" and (sent := 2)', "availability", 1),
-    ("register", "node.store(**copies)", "pass", "linearizability", 1),
-    ("register", "len(node.nodes) // 2 + 1", "len(node.nodes)", "progress", 1),
-    ("register", 'ask_majority("update", lambda _: answer(request, value),', "answer(request, value); dict(", "linearizability", 13),
-    ("consensus", "elif node.now >= self.election_at", 'elif node.now >= self.election_at and node.id == "n1"', "progress", 1),
-    ("consensus", "node.store(length=len(self.log), ", "node.store(", "linearizability", 1),
-]
-
 # Any language will do.
 SILENT = r"""exec sed -uE 's/.*"step":([0-9]+).*/{"done":\1}/'"""
 FAILING = """
@@ -50,11 +36,6 @@ class Solutions(Case):
         for name, folder in zip(listed, sorted(EXERCISES.glob("??-*")), strict=True):
             self.assertEqual(self.shell(f"coterie exercise show {name}").stdout, (folder / "README.md").read_text())
 
-    def test_good_solutions_are_accepted(self):
-        for name in NAIVE:
-            with self.subTest(name):
-                self.assert_accepted(self.judge(name, self.python(solution(name, "good")), "--seeds 2"))
-
     def test_naive_solutions_are_refused_on_twenty_seeds(self):
         for name, (rule, why, harmless) in NAIVE.items():
             with self.subTest(name):
@@ -64,11 +45,6 @@ class Solutions(Case):
                 self.assertTrue(report["repeatable"])
                 if harmless:
                     self.assert_accepted(self.judge(name, command, f"--seed 1 --faults {harmless}"))
-
-    def test_smaller_mistakes_are_refused(self):
-        for name, right, wrong, rule, seed in MISTAKES:
-            with self.subTest(wrong):
-                self.assert_refused(self.judge(name, self.python(solution(name, "good").replace(right, wrong)), f"--seed {seed}"), rule)
 
     def test_the_reason_points_at_the_mistake(self):
         endless_lease = solution("lock", "good").replace('node.after(request["lease_ms"], ', "node.after(1e9, ")

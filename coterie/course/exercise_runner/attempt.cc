@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/course/exercise_runner/aimed_faults.h"
 #include "coterie/course/exercise_runner/clients.h"
 #include "coterie/course/exercise_runner/cluster.h"
 #include "coterie/course/exercise_runner/faults.h"
@@ -15,6 +16,7 @@ namespace {
 
 // Virtual time. It allows for elections that take seconds, and for gossip every five.
 constexpr Duration patience = seconds(20);
+constexpr Duration last_partition_time = seconds(4);
 constexpr Duration look_interval = milliseconds(100);
 
 std::string reply_text(const Exchange& exchange) {
@@ -65,13 +67,19 @@ class Examination {
   std::optional<Finding> run_phases() {
     clients_.start();
     if (auto stalled = await_service(cluster_.nodes(), "before any fault")) return stalled;
+    // These come first, while every request has a known outcome. A request that a crash has left
+    // without a reply may take effect at any later time, and so it can excuse a wrong reply.
+    run_aimed_faults(cluster_, clients_, *workload_, faults_, setup_.seed);
     run_with_faults(cluster_, faults_, setup_.seed);
     if (faults_.contains(FaultKind::partitions)) {
       for (const NodeId node : cluster_.nodes()) {
         if (auto stalled = run_without(node)) return stalled;
       }
     }
-    if (auto stalled = await_service(cluster_.nodes(), "after the last fault")) return stalled;
+    if (auto stalled = await_service(cluster_.nodes(), "after the faults ended")) return stalled;
+    if (faults_.contains(FaultKind::partitions) && exercise_.availability == Availability::always) {
+      if (auto stalled = stop_in_partition()) return stalled;
+    }
     clients_.stop();
     clients_.start_final_requests();
     if (cluster_.run_until([&] { return clients_.idle(); }, patience)) return std::nullopt;
@@ -87,6 +95,17 @@ class Examination {
     auto stalled = await_service(serving, fmt::format("while n{} was cut off", node.value));
     // The others have moved on: now a node that answers alone gives stale answers.
     if (!always) cluster_.run_for(clients_.timeout());
+    cluster_.heal();
+    return stalled;
+  }
+
+  // No later write repairs what this partition has lost: the nodes must go on resending.
+  std::optional<Finding> stop_in_partition() {
+    const NodeId node = cluster_.nodes()[setup_.seed % cluster_.nodes().size()];
+    cut_off(cluster_, node);
+    auto stalled = await_service({node}, fmt::format("while n{} was cut off", node.value));
+    clients_.stop();
+    cluster_.run_for(last_partition_time);
     cluster_.heal();
     return stalled;
   }
@@ -109,9 +128,10 @@ class Examination {
           const std::string why =
               fmt::format("no {} succeeded in {:g} s {}", request.type, patience.seconds(), when);
           if (example == since.end())
-            return Finding{Rule::progress, why + "; no reply gave a client cause to send one"};
-          return Finding{
-              Rule::progress, why + "; the first got " + reply_text(*example), {example->index}};
+            return Finding{Rule::progress, why + "; no client got a reply that let it send one"};
+          return Finding{Rule::progress,
+                         why + "; the first one got " + reply_text(*example),
+                         {example->index}};
         }
         cluster_.run_for(look_interval);
       }
@@ -131,7 +151,7 @@ class Examination {
       return Finding{
           Rule::availability,
           fmt::format(
-              "client {} asked n{} to {} and got {}; every request needs its answer within {:g} s",
+              "client {} asked n{} to {} and got {}; every request needs an answer within {:g} s",
               one.client, one.node, type_of(one.request), reply_text(one),
               clients_.timeout().seconds()),
           {one.index}};
@@ -167,7 +187,7 @@ Result<void> check_setup(const Setup& setup) {
   const Faults usual = usual_faults(exercise, setup.protocol);
   if (setup.faults &&
       !std::includes(usual.begin(), usual.end(), setup.faults->begin(), setup.faults->end()))
-    return fail(Fault::invalid, fmt::format("--faults chooses among those of {}: {}",
+    return fail(Fault::invalid, fmt::format("--faults must choose from the faults of {}: {}",
                                             exercise.name(), fault_names(usual)));
   return {};
 }

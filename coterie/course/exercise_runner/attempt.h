@@ -1,8 +1,10 @@
 // One run of a student's program on an exercise, with one seed:
 //   1. the nodes start, and clients ask until the service works;
-//   2. faults strike while the clients go on;
+//   2. faults strike while the clients go on, first at aimed moments and then at random;
 //   3. if partitions are among them, each node is cut off in turn until the service works;
-//   4. all is repaired; the service must work again, and in the end show all that it acknowledged.
+//   4. all is repaired, and the service must work again;
+//   5. where nodes must answer in a partition, the clients stop during one more, long partition;
+//   6. in the end the service must show all that it has acknowledged.
 // The replies are judged first, then whether there were enough of them.
 #pragma once
 

@@ -8,6 +8,7 @@ namespace coterie::exercise {
 namespace {
 
 constexpr Duration pause_max = milliseconds(160);
+constexpr double share_on_beat = 0.3;
 constexpr Duration resend_interval = milliseconds(50);
 // Longer than a reply that left before the crash is under way.
 constexpr Duration crash_noticed_after = milliseconds(10);
@@ -46,10 +47,17 @@ void Clients::stop() {
   cluster_.run_until([this] { return idle(); }, timeout() + pause_max);
 }
 
+// Races between nodes need requests that arrive together. So the first request of each client, and
+// a share of the others, waits for a beat that all clients have in common.
+Duration Clients::pause_time(Client& client) {
+  if (mode_ == Mode::final_requests) return pause_max;
+  if (exercise_.nodes > 1 && (client.last_id == 0 || client.random.chance(share_on_beat)))
+    return Duration{pause_max.ns - cluster_.now().ns % pause_max.ns};
+  return Duration{client.random.between(1, pause_max.ns)};
+}
+
 void Clients::pause(Client& client) {
-  const Duration time =
-      mode_ == Mode::final_requests ? pause_max : Duration{client.random.between(1, pause_max.ns)};
-  cluster_.after(time, [this, &client] { ask(client); });
+  cluster_.after(pause_time(client), [this, &client] { ask(client); });
 }
 
 void Clients::ask(Client& client) {
@@ -83,8 +91,8 @@ void Clients::transmit(Client& client, size_t index) {
 
 void Clients::receive(Client& client, const json::object& reply) {
   const auto refuse = [&](std::string_view why) {
-    cluster_.fail({Fault::invalid, fmt::format("c{} got a wrong reply ({}): {}", client.number, why,
-                                               excerpt(reply))});
+    cluster_.fail({Fault::invalid, fmt::format("c{} got a malformed reply ({}): {}", client.number,
+                                               why, excerpt(reply))});
   };
   const auto id = integer_of(field(reply, "in_reply_to"));
   if (!id || *id < 1 || *id > client.last_id)

@@ -39,6 +39,7 @@ class Clients {
   };
 
   void begin(Mode mode);
+  Duration pause_time(Client& client);
   void pause(Client& client);
   void ask(Client& client);
   void transmit(Client& client, size_t index);

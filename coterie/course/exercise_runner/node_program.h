@@ -16,8 +16,8 @@ namespace coterie::exercise {
 
 // What the nodes of a run have printed.
 struct Printed {
-  static constexpr uint64_t outputs_max = 100'000;  // messages, stores and notes
-  static constexpr uint64_t output_bytes_max = 32 << 20;
+  static constexpr uint64_t outputs_max = 200'000;  // messages, stores and notes
+  static constexpr uint64_t output_bytes_max = 60 << 20;
   static constexpr uint64_t noise_lines_max = 1'000'000;
   static constexpr size_t error_bytes_kept = 1'500;
 

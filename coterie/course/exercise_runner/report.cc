@@ -49,7 +49,7 @@ std::string replay_command(const Setup& setup, uint64_t seed) {
 picture::Run judged_picture(const Attempt& attempt) {
   using Kind = picture::Verdict::Kind;
   picture::Run run = attempt.picture;
-  run.verdict = {Kind::holds, "The replies keep all rules of the exercise.", {}};
+  run.verdict = {Kind::holds, "The replies follow all rules of the exercise.", {}};
   if (const auto& finding = attempt.finding)
     run.verdict = {finding->rule == Rule::undecided ? Kind::bound_met : Kind::violated,
                    finding->why, finding->exchanges};
@@ -67,7 +67,8 @@ void keep_one_key(picture::Run& run) {
     if (is_marked || key.empty() || all[i].operation.calls[0].key == key)
       run.operations.push_back(all[i]);
   }
-  if (run.operations.size() < all.size()) run.omissions.push_back({"requests without " + key});
+  if (run.operations.size() < all.size())
+    run.omissions.push_back({"requests for keys other than " + key.substr(key.find('=') + 1)});
 }
 
 // A long chain of requests would leave no room for its end, where the contradiction is.
@@ -79,7 +80,8 @@ std::string small_picture(const Attempt& attempt) {
     one.operation.calls[0].args.push_back(fmt::format("at n{}", one.node));
   std::vector<size_t>& marked = run.verdict.operations;
   if (std::ssize(marked) > marked_max) {
-    run.omissions.push_back({"earlier requests that lead up to it", marked.size() - marked_max});
+    run.omissions.push_back(
+        {"earlier requests that lead up to the violation", marked.size() - marked_max});
     marked.erase(marked.begin(), marked.end() - marked_max);
   }
   return picture::text_picture(run, {.window = {}, .events_max = 16});
@@ -97,6 +99,12 @@ std::string explanation(const Attempt& attempt) {
   return text;
 }
 
+std::string advice_on_seeds(Seeds seeds) {
+  const uint64_t more = std::clamp<uint64_t>(10 * seeds.count, 100, Seeds::count_max);
+  return fmt::format("These seeds showed no mistake, but a rare one may need more{}.\n",
+                     more > seeds.count ? fmt::format(": try --seeds {}", more) : "");
+}
+
 }  // namespace
 
 Result<Seeds> read_seeds(std::string_view text) {
@@ -106,7 +114,7 @@ Result<Seeds> read_seeds(std::string_view text) {
   if (first && last && *first <= *last && *last - *first < Seeds::count_max)
     return Seeds{*first, *last - *first + 1};
   return fail(Fault::invalid,
-              fmt::format("--seeds takes A..B or a count, {} seeds at most, not '{}'",
+              fmt::format("--seeds takes a range A..B or a count, of at most {} seeds, not '{}'",
                           Seeds::count_max, readable(text)));
 }
 
@@ -153,18 +161,20 @@ std::string report_text(const Report& report) {
   std::string text;
   if (shown.finding) {
     text = fmt::format(
-        "Seed {}:\n{}\nRepeat it, with --html FILE for the whole diagram or --log FILE for every "
-        "line:\n{}\n",
+        "Seed {}:\n{}\nRepeat this run, and add --html FILE for the whole diagram or --log FILE "
+        "for "
+        "every line:\n{}\n",
         shown.seed, explanation(shown), quoted_lines(replay_command(report.setup, shown.seed)));
   }
   if (report.repeatable == false)
     text +=
-        "A second run of this seed went another way: the program depends on more than its "
+        "A second run of this seed went differently: the program depends on more than its "
         "input,\nsuch as a real clock, unseeded random numbers, files, or the order of a hash "
         "table.\n\n";
   if (shown.noise_lines > 0)
     text += fmt::format("Lines of standard output that were ignored: {}. The first:\n{}\n",
                         shown.noise_lines, quoted_lines(shown.first_noise));
+  if (!shown.finding) text += advice_on_seeds(report.seeds);
   const uint64_t left_out = report.seeds.count - report.attempts.size();
   return text +
          fmt::format("{}: {} ({} of {} seeds passed{}{})\n", report.setup.exercise->name(),

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/random.h"
 #include "coterie/base/time.h"
@@ -42,6 +44,23 @@ using Exchanges = std::span<const Exchange>;
 // In the words of the exercise, for pictures.
 checker::Operation operation_of(const Exchange& exchange);
 
+// A fault, and the moment at which it is most likely to expose a mistake (aimed_faults.h).
+struct Aim {
+  enum class Strike : uint8_t {
+    // These two strike when a client gets a reply.
+    crash_all,
+    crash_all_twice,  // the second time just before each node's first store after the restart
+    // These two strike when a client sends a request.
+    crash_peers,       // the other nodes, each just before its next store
+    cut_second_round,  // drops the node's messages for a moment, after its first ones have left
+  };
+
+  Strike strike = Strike::crash_all;
+  std::function<bool(const Exchange&)> at;
+
+  bool follows_reply() const { return strike <= Strike::crash_all_twice; }
+};
+
 class Workload {
  public:
   virtual ~Workload() = default;
@@ -50,6 +69,8 @@ class Workload {
   virtual json::object request(uint32_t client, Random& random) = 0;
   // Each exchange, when it is over.
   virtual void observe(const Exchange&) {}
+  // They may refer to this workload. A moment at a reply is tested after observe().
+  virtual std::vector<Aim> aims() const { return {}; }
   // After all faults and requests: what the client asks until it has seen all that it should.
   virtual std::optional<json::object> final_request(uint32_t /*client*/) { return std::nullopt; }
   // REQUIRES: all have been observed.

@@ -1,6 +1,7 @@
 // Workloads whose exchanges are translated into a history (docs/formats/history.md) and judged by
 // tools/checker/check_history.h, as those of the server are. See workloads.h.
 #include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -26,6 +27,16 @@ Value flag(bool value) { return Value::of(value ? "1" : "0"); }
 Value reply_or_null(const Exchange& one, std::string_view name) {
   return one.succeeded() && !field(one.reply, name).is_null() ? Value::of(text(one.reply, name))
                                                               : Value{};
+}
+
+Aim crash_after(std::string_view type) {
+  return {Aim::Strike::crash_all, [type](const Exchange& one) { return one.succeeded_as(type); }};
+}
+
+std::vector<Aim> repeated(int times, const std::vector<Aim>& round) {
+  std::vector<Aim> aims;
+  for (int i = 0; i < times; ++i) aims.insert(aims.end(), round.begin(), round.end());
+  return aims;
 }
 
 class Linearizable : public Workload {
@@ -57,19 +68,15 @@ class Linearizable : public Workload {
 // Each value is written once, so that a read names its write.
 class Registers : public Linearizable {
  public:
-  Registers(int64_t keys, double cas_share) : keys_(keys), cas_share_(cas_share) {}
+  std::vector<Aim> aims() const override { return {crash_after("write")}; }
 
-  json::object request(uint32_t, Random& random) override {
-    const int64_t key = random.between(1, keys_);
-    if (random.chance(cas_share_))
-      return {{"type", "cas"}, {"key", key}, {"from", likely_[key]}, {"to", ++last_value_}};
-    if (random.chance(0.65)) return {{"type", "read"}, {"key", key}};
+ protected:
+  static json::object read(int64_t key) { return {{"type", "read"}, {"key", key}}; }
+  json::object write(int64_t key) {
     return {{"type", "write"}, {"key", key}, {"value", ++last_value_}};
   }
-
-  void observe(const Exchange& one) override {
-    if (one.succeeded() && !one.is("read"))
-      likely_[one.asked("key")] = one.asked(one.is("cas") ? "to" : "value");
+  json::object cas(int64_t key, int64_t from) {
+    return {{"type", "cas"}, {"key", key}, {"from", from}, {"to", ++last_value_}};
   }
 
  private:
@@ -82,22 +89,91 @@ class Registers : public Linearizable {
             flag(one.succeeded())};
   }
 
-  int64_t keys_;
-  double cas_share_;
   int64_t last_value_ = 100;
-  std::map<int64_t, int64_t> likely_;  // by key
+};
+
+// Once key 3 has a value, only cas changes it. So a node that has missed one change stays wrong
+// about that key, whereas the next write of another key would cover the mistake up.
+class CasRegisters final : public Registers {
+ public:
+  json::object request(uint32_t, Random& random) override {
+    const int64_t key = random.chance(0.5) ? 3 : random.between(1, 2);
+    if (key == 3 && likely_[key] != 0)
+      return random.chance(0.6) ? cas(key, likely_[key]) : read(key);
+    if (random.chance(0.2)) return cas(key, likely_[key]);
+    return random.chance(0.5) ? read(key) : write(key);
+  }
+
+  void observe(const Exchange& one) override {
+    if (!one.succeeded()) return;
+    const json::object& body = one.is("read") ? one.reply : one.request;
+    likely_[one.asked("key")] = integer_of(field(body, one.is("cas") ? "to" : "value")).value_or(0);
+  }
+
+ private:
+  std::map<int64_t, int64_t> likely_;  // the value of each key; 0: none is known
+};
+
+// Key 1 gets writes that race each other. Key 2 gets one write at a time, and reads that race it.
+// Each write is followed by reads, which show whether the copies agree.
+class QuorumRegisters final : public Registers {
+ public:
+  json::object request(uint32_t, Random& random) override {
+    const int64_t key = random.between(1, 2);
+    Key& state = keys_in_use_[key - 1];
+    if (state.reads_due > 0) {
+      state.reads_due -= 1;
+      return read(key);
+    }
+    const double write_share = state.open_writes == 0 ? 0.6 : key == 1 ? 0.9 : 0;
+    if (!random.chance(write_share)) return read(key);
+    state.open_writes += 1;
+    return write(key);
+  }
+
+  void observe(const Exchange& one) override {
+    if (!one.is("write")) return;
+    Key& state = keys_in_use_[one.asked("key") - 1];
+    state.open_writes -= 1;
+    state.reads_due = 3;
+  }
+
+  std::vector<Aim> aims() const override {
+    const auto lone_write = [](const Exchange& one) {
+      return one.is("write") && one.asked("key") == 2;
+    };
+    const Aim cut{Aim::Strike::cut_second_round, lone_write};
+    return {cut, cut, cut, cut, {Aim::Strike::crash_peers, lone_write}, crash_after("write")};
+  }
+
+ private:
+  struct Key {
+    int open_writes = 0, reads_due = 0;
+  };
+
+  Key keys_in_use_[2];
 };
 
 // No key is written again before it has been read, so that no lost write is covered up.
 class DurableStore final : public Registers {
  public:
-  DurableStore() : Registers(8, 0) {}
+  json::object request(uint32_t, Random& random) override {
+    const int64_t key = random.between(1, 8);
+    if (random.chance(0.65) || !unread_.emplace(key, Instant::never()).second) return read(key);
+    json::object request = write(key);
+    // Some programs take 0 for "no value".
+    if (!std::exchange(has_written_, true)) request["value"] = 0;
+    return request;
+  }
 
-  json::object request(uint32_t client, Random& random) override {
-    json::object request = Registers::request(client, random);
-    const int64_t key = request["key"].get_int64();
-    if (type_of(request) == "read" || unread_.emplace(key, Instant::never()).second) return request;
-    return {{"type", "read"}, {"key", key}};
+  // A value that a read has returned must survive, even if its write is not yet acknowledged.
+  std::vector<Aim> aims() const override {
+    const auto overtakes_write = [this](const Exchange& one) {
+      const auto written = unread_.find(one.asked("key"));
+      return one.succeeded_as("read") && written != unread_.end() &&
+             written->second == Instant::never();
+    };
+    return {crash_after("write"), {Aim::Strike::crash_all, overtakes_write}};
   }
 
   void observe(const Exchange& one) override {
@@ -112,11 +188,12 @@ class DurableStore final : public Registers {
 
   std::optional<json::object> final_request(uint32_t) override {
     if (unread_.empty()) return std::nullopt;
-    return json::object{{"type", "read"}, {"key", unread_.begin()->first}};
+    return read(unread_.begin()->first);
   }
 
  private:
   std::map<int64_t, Instant> unread_;  // keys, with the end of their write
+  bool has_written_ = false;
 };
 
 class Deposits final : public Linearizable {
@@ -124,6 +201,8 @@ class Deposits final : public Linearizable {
   json::object request(uint32_t, Random& random) override {
     return {{"type", "deposit"}, {"amount", random.between(1, 9)}};
   }
+
+  std::vector<Aim> aims() const override { return {crash_after("deposit")}; }
 
  private:
   Translation translate(const Exchange& one) const override {
@@ -135,10 +214,12 @@ class Deposits final : public Linearizable {
 // end shows as an acquire that never succeeds, and not as a release.
 class Lock final : public Linearizable {
  public:
-  json::object request(uint32_t client, Random&) override {
+  json::object request(uint32_t client, Random& random) override {
     if (const auto held = to_release_.extract(client))
       return {{"type", "release"}, {"owner", held.mapped()}};
-    return {{"type", "acquire"}, {"owner", fmt::format("job-{}", ++owners_)}, {"lease_ms", 400}};
+    return {{"type", "acquire"},
+            {"owner", fmt::format("job-{}", ++owners_)},
+            {"lease_ms", 100 << random.below(4)}};
   }
 
   void observe(const Exchange& one) override {
@@ -146,6 +227,14 @@ class Lock final : public Linearizable {
     if (one.succeeded_as("acquire") && ++grants_ % 3 != 0) to_release_[one.client] = owner;
     // Now and then one that was refused releases all the same, which must free nothing.
     if (one.is("acquire") && one.error() && one.index % 8 == 0) to_release_[one.client] = owner;
+  }
+
+  // The whole lease of a holder that never releases must outlast a crash, and so must a release.
+  std::vector<Aim> aims() const override {
+    const auto is_never_released = [this](const Exchange& one) {
+      return one.succeeded_as("acquire") && !to_release_.contains(one.client);
+    };
+    return repeated(3, {crash_after("release"), {Aim::Strike::crash_all, is_never_released}});
   }
 
  private:
@@ -168,11 +257,13 @@ class VersionedPut final : public Linearizable {
     const auto got = got_.extract(client);
     if (!got) return {{"type", "get"}, {"key", random.between(1, 4)}};
     const Exchange& get = got.mapped();
-    replaces_[++last_value_] = state_in(get);
+    // Now and then a client names a version that the key never reaches, which must be refused too.
+    const bool is_ahead = random.chance(0.1);
+    replaces_[++last_value_] = is_ahead ? Value::of("a version that is ahead") : state_in(get);
     return {{"type", "put"},
             {"key", get.asked("key")},
             {"value", last_value_},
-            {"version", get.replied("version")}};
+            {"version", is_ahead ? 1'000'000 : get.replied("version")}};
   }
 
   void observe(const Exchange& one) override {
@@ -192,7 +283,7 @@ class VersionedPut final : public Linearizable {
     return Finding{
         Rule::availability,
         fmt::format(
-            "of {} puts {} got \"maybe\" and {} got \"no\": say maybe only when you cannot know",
+            "{1} of {0} puts got \"maybe\" and {2} got \"no\": say maybe only when you cannot know",
             puts, maybes, refusals)};
   }
 
@@ -206,7 +297,7 @@ class VersionedPut final : public Linearizable {
       const auto put = refused.find(text(one.reply, "value"));
       if (!one.succeeded_as("get") || put == refused.end()) continue;
       return Finding{Rule::linearizability,
-                     fmt::format("the put of {} was refused, yet client {} got that value",
+                     fmt::format("the put of {} was refused, yet client {} read that value",
                                  put->first, one.client),
                      {put->second, one.index}};
     }
@@ -247,7 +338,9 @@ std::unique_ptr<Workload> lock_workload(Protocol) { return std::make_unique<Lock
 std::unique_ptr<Workload> versioned_put_workload(Protocol) {
   return std::make_unique<VersionedPut>();
 }
-std::unique_ptr<Workload> register_workload(Protocol) { return std::make_unique<Registers>(2, 0); }
-std::unique_ptr<Workload> cas_workload(Protocol) { return std::make_unique<Registers>(3, 0.3); }
+std::unique_ptr<Workload> register_workload(Protocol) {
+  return std::make_unique<QuorumRegisters>();
+}
+std::unique_ptr<Workload> cas_workload(Protocol) { return std::make_unique<CasRegisters>(); }
 
 }  // namespace coterie::exercise

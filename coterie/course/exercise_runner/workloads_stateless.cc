@@ -18,9 +18,14 @@ class Echo final : public Workload {
   json::object request(uint32_t, Random& random) override {
     const int64_t number = random.between(1, 999);
     const json::value payloads[] = {json::string(fmt::format("hello {}", number)),
-                                    json::value(number), json::string("\"quoted\"\nand naïve"),
+                                    json::value(number),
+                                    json::string("\"quoted\"\nand naïve"),
                                     json::array{number, nullptr, true},
-                                    json::object{{"number", number}}};
+                                    json::object{{"number", number}},
+                                    json::value(0),
+                                    json::value(false),
+                                    json::string(),
+                                    json::value(static_cast<double>(number) + 0.5)};
     // Maelstrom sends plain text only, and programs written for it rely on that.
     const size_t kind = protocol_ == Protocol::maelstrom ? 0 : sent_++ % std::size(payloads);
     return {{"type", "echo"}, {"echo", payloads[kind]}};
@@ -46,6 +51,10 @@ class Echo final : public Workload {
 class UniqueIds final : public Workload {
  public:
   json::object request(uint32_t, Random&) override { return {{"type", "generate"}}; }
+
+  std::vector<Aim> aims() const override {
+    return {{Aim::Strike::crash_all_twice, &Exchange::succeeded}};
+  }
 
   std::optional<Finding> check(Exchanges exchanges) const override {
     std::map<std::string, size_t> given;
