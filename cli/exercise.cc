@@ -29,27 +29,29 @@ constexpr std::string_view who = "coterie exercise";
 constexpr std::string_view usage =
     "Runs your own program, in any language, as the nodes of a simulated cluster with faults, and "
     "checks its replies.\n\n"
-    "Usage: coterie exercise list                   the exercises there are\n"
-    "       coterie exercise show NAME              the task\n"
+    "Usage: coterie exercise list                   list the exercises\n"
+    "       coterie exercise show NAME              print the task\n"
     "       coterie exercise start NAME [FLAGS]     write a starting point and its library\n"
     "       coterie exercise run NAME [FLAGS]       judge a program\n"
     "       coterie exercise mark FOLDER [FLAGS]    judge the programs of a class\n\n"
     "The word run may be left out: coterie exercise echo --run \"python3 echo.py\"\n";
 constexpr std::string_view no_sandbox =
-    "This is no sandbox: programs run with all your rights. Run those of others in a container or "
-    "a virtual machine.";
+    "This is not a sandbox: programs run with all your privileges. Run other people's programs in "
+    "a "
+    "container or a virtual machine.";
 
 // What run and mark have in common.
 class JudgingFlags {
  public:
   explicit JudgingFlags(Flags& flags) {
-    flags.text("--seeds", "A..B", seeds_, "run these; a number N means 1..N");
+    flags.text("--seeds", "A..B", seeds_, "the seeds to run; a number N means 1..N");
     flags.choice("--protocol", {"coterie", "maelstrom"}, protocol_,
                  "maelstrom runs programs that were written for Maelstrom, on virtual time");
-    flags.text("--max-cpu", "TIME", processor_, "processor time of one node in one run");
+    flags.text("--max-cpu", "TIME", processor_,
+               "limit on the processor time of each start of a node");
     flags.text("--max-sleep", "TIME", asleep_,
-               "real time for which a node may sleep while it is awaited");
-    flags.number("--max-memory", "MIB", memory_mib_, "resident memory of one node");
+               "limit on the real time that a node sleeps while the simulator waits for it");
+    flags.number("--max-memory", "MIB", memory_mib_, "limit on the resident memory of each node");
   }
 
   Result<exercise::Seeds> seeds() const { return exercise::read_seeds(seeds_); }
@@ -112,7 +114,7 @@ Result<int> list(Arguments arguments) {
 Result<int> show(Arguments arguments) {
   std::string name;
   Flags flags("coterie exercise show", "Prints the page of an exercise.");
-  flags.argument("NAME", name, "the exercise; without one: the introduction", false);
+  flags.argument("NAME", name, "the exercise; leave it out for the introduction", false);
   if (const auto code = flags.parse(arguments)) return *code;
   std::string path = "README.md";
   if (!name.empty()) {
@@ -128,8 +130,9 @@ Result<int> start(Arguments arguments) {
   Flags flags("coterie exercise start",
               "Writes a starting point and the node library. No file is replaced.");
   flags.argument("NAME", name, "the exercise", true);
-  flags.text("--language", "python|javascript|go|c++", language_name, "of the program");
-  flags.text("--dir", "DIR", folder, "where to write");
+  flags.text("--language", "python|javascript|go|c++", language_name,
+             "the language of the program");
+  flags.text("--dir", "DIR", folder, "the folder for the files");
   if (const auto code = flags.parse(arguments)) return *code;
   COTERIE_TRY(chosen, named(name));
   const exercise::Language* language = exercise::find_language(language_name);
@@ -166,17 +169,19 @@ Result<int> run(Arguments arguments) {
               "Runs a program as the nodes of an exercise, and checks its replies.");
   flags.argument("NAME", name, "the exercise", true);
   flags.text("--run", "COMMAND", setup.command.line, "the shell command that starts one node");
-  flags.number("--seed", "N", setup.seed, "run this seed alone");
+  flags.number("--seed", "N", setup.seed, "run only this seed");
   JudgingFlags judging(flags);
   flags.text("--faults", "LIST", faults,
-             "only these of the exercise's faults, such as loss,crashes; or none");
-  flags.on("--services", setup.services, "offer lin-kv and seq-kv where the exercise does not");
+             "inject only these of the exercise's faults, such as loss,crashes; or none");
+  flags.on("--services", setup.services, "offer lin-kv and seq-kv even if the exercise does not");
   flags.on("--json", as_json, "print the result as one JSON object");
-  flags.text("--html", "FILE", html, "draw the first run that is refused, or else the first");
+  flags.text("--html", "FILE", html,
+             "draw the first refused run, or the first run if all are accepted");
   flags.text("--log", "FILE", log_path,
              "write every line to and from the nodes, and their standard error; needs --seed");
-  flags.epilogue(fmt::format("Exit codes: 0 accepted, 1 refused, 3 the checker met a bound.\n\n{}",
-                             no_sandbox));
+  flags.epilogue(fmt::format(
+      "Exit codes: 0 accepted, 1 refused, 3 undecided (the checker reached a limit).\n\n{}",
+      no_sandbox));
   if (const auto code = flags.parse(arguments)) return *code;
   COTERIE_TRY(chosen, named(name));
   COTERIE_TRY(limits, judging.limits());
@@ -217,12 +222,13 @@ Result<int> run(Arguments arguments) {
 Result<int> mark(Arguments arguments) {
   std::string folder, names, csv = "marks.csv", html = "marks.html";
   Flags flags("coterie exercise mark", "Judges the programs of a class, and writes a table.");
-  flags.argument("FOLDER", folder, "has a folder for each student, with files such as echo.py",
+  flags.argument("FOLDER", folder, "contains a folder for each student, with files such as echo.py",
                  true);
   flags.text("--exercises", "LIST", names,
-             "such as echo,lock; without it: all that anybody has handed in");
-  flags.text("--csv", "FILE", csv, "a row for each student and exercise");
-  flags.text("--html", "FILE", html, "the table, with the reason and a picture for each refusal");
+             "the exercises to mark, such as echo,lock; by default all that were handed in");
+  flags.text("--csv", "FILE", csv, "write a row for each student and exercise");
+  flags.text("--html", "FILE", html,
+             "write the table, with the reason and a picture for each refusal");
   JudgingFlags judging(flags);
   flags.epilogue(std::string(no_sandbox));
   if (const auto code = flags.parse(arguments)) return *code;
@@ -261,9 +267,10 @@ Result<int> dispatch_verb(Arguments arguments) {
   if (first.starts_with('-') || exercise::find_exercise(first)) return run(arguments);
   std::vector<std::string> known = exercise::exercise_names();
   known.insert(known.end(), {"list", "show", "start", "run", "mark"});
-  return fail(Fault::invalid,
-              fmt::format("'{}' is no exercise and no verb{} (see coterie exercise --help)",
-                          readable(first), did_you_mean(first, known)));
+  return fail(
+      Fault::invalid,
+      fmt::format("'{}' is neither an exercise nor a subcommand{} (see coterie exercise --help)",
+                  readable(first), did_you_mean(first, known)));
 }
 
 }  // namespace

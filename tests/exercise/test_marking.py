@@ -48,7 +48,7 @@ class Marking(Case):
             "kai/echo_solution.py": (own(6), "accepted"),
             "kai/test_echo.py": ("pass", "not marked: test_echo.py"),
             "kim/echo.zip": ("PK", "missing.*unpack"),
-            "lea/homework.py": (own(5), "missing.*no exercise: homework.py"),
+            "lea/homework.py": (own(5), "missing.*after any exercise: homework.py"),
             "max/echo.py": (b"\x00\x00\x00\x07\xff", "refused . build"),
             "Zoë/echo.py": (solution("echo", "naive"), "refused . wrong-reply"),
         }

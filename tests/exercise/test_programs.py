@@ -45,7 +45,7 @@ class Programs(Case):
     def test_wrong_lines_are_named(self):
         for line, why in [
             ('{"done": 2}', "in step 1"),
-            ('{"dest": "n9", "body": {"type": "x"}}', "no node"),
+            ('{"dest": "n9", "body": {"type": "x"}}', "not a node"),
             ('{"dest": "lin-kv", "body": {"type": "x"}}', "--services"),
             ('{"dest": "c1", "body": {"type": "echo_ok"}}', "in_reply_to"),
         ]:

@@ -204,7 +204,7 @@ Result<NodeId> Cluster::route(const std::string& name) const {
       Fault::invalid,
       fmt::format("sent a message to {}, {}", excerpt(json::string(name)),
                   is_service ? "which this exercise does not offer without --services"
-                             : "which is no node, client or service"));
+                             : "which is not a node, a client or a service"));
 }
 
 void Cluster::send(uint32_t client, NodeId node, const json::object& body) {

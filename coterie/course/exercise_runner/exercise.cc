@@ -23,7 +23,7 @@ const std::vector<std::string> kind_names = {"loss",       "duplicates", "delays
                                              "partitions", "crashes",    "clocks"};
 
 const Request read_key{"read",
-                       R"({"key": 1} -> {"value": 7}, or error 20 if the key has none)",
+                       R"({"key": 1} -> {"value": 7}, or error 20 if the key has no value)",
                        {{"value"}},
                        {code_no_such_key}};
 const Request write_key{"write", R"({"key": 1, "value": 7} -> {})"};
@@ -45,7 +45,7 @@ const Exercise table[] = {
      .requests = {{"generate", R"({} -> {"id": "any JSON"})", {{"id"}}}},
      .workload = unique_ids_workload},
     {.folder = "03-durable-store",
-     .summary = "keep every acknowledged write through crashes",
+     .summary = "keep every acknowledged write across crashes",
      .faults = {crashes},
      .requests = {read_key, write_key},
      .workload = durable_store_workload},
@@ -56,7 +56,7 @@ const Exercise table[] = {
      .requests = {{"deposit", R"({"amount": 5} -> {"balance": 12})", {{"balance", integer}}}},
      .workload = deposit_workload},
     {.folder = "05-broadcast",
-     .summary = "bring every message to every node",
+     .summary = "deliver every message to every node",
      .maelstrom = "broadcast",
      .nodes = 4,
      .clients = 4,
@@ -136,12 +136,13 @@ const Exercise table[] = {
      .clients = 6,
      .faults = {loss, delays, partitions, crashes, clocks},
      .availability = Availability::majority,
-     .requests = {read_key,
-                  write_key,
-                  {"cas",
-                   R"({"key": 1, "from": 7, "to": 8} -> {}, error 20 (no value) or 22 (another))",
-                   {},
-                   {code_no_such_key, code_precondition_failed}}},
+     .requests =
+         {read_key,
+          write_key,
+          {"cas",
+           R"({"key": 1, "from": 7, "to": 8} -> {}, error 20 (no value) or 22 (other value))",
+           {},
+           {code_no_such_key, code_precondition_failed}}},
      .workload = cas_workload},
 };
 

@@ -97,17 +97,19 @@ Result<std::optional<Done>> NodeProgram::take(const std::string& line) {
   if (std::holds_alternative<Noise>(output)) {
     if (printed_.noise_lines++ == 0) printed_.first_noise = line.substr(0, readable_bytes_usual);
     if (printed_.noise_lines <= Printed::noise_lines_max) return std::nullopt;
-    return fail(Fault::timed_out, fmt::format("printed too much: a run has {} stray lines at most",
-                                              Printed::noise_lines_max));
+    return fail(Fault::timed_out,
+                fmt::format("printed too much: a run may have at most {} stray lines",
+                            Printed::noise_lines_max));
   }
   printed_.outputs += 1;
   printed_.output_bytes += line.size();
   if (printed_.outputs > Printed::outputs_max ||
       printed_.output_bytes > Printed::output_bytes_max) {
-    return fail(Fault::timed_out,
-                fmt::format("sent or stored too much: a run has {} such lines and {} MiB at most. "
-                            "Do messages go round in a circle?",
-                            Printed::outputs_max, Printed::output_bytes_max >> 20));
+    return fail(
+        Fault::timed_out,
+        fmt::format("sent or stored too much: a run may have at most {} such lines and {} MiB. "
+                    "Are messages being forwarded in a loop?",
+                    Printed::outputs_max, Printed::output_bytes_max >> 20));
   }
   outputs_.push_back(std::move(output));
   return std::nullopt;

@@ -27,7 +27,8 @@ std::string shortened(std::string_view text) {
 }
 
 tl::unexpected<Error> wrong(std::string_view why, std::string_view line) {
-  return fail(Fault::invalid, fmt::format("printed a wrong line ({}): {}", why, shortened(line)));
+  return fail(Fault::invalid,
+              fmt::format("printed a malformed line ({}): {}", why, shortened(line)));
 }
 
 Result<Output> read_packet(json::object& fields, std::string_view line) {
@@ -107,7 +108,7 @@ Result<Output> read_output(std::string_view line, Protocol protocol) {
   json::object& fields = parsed->get_object();
   if (fields.contains("step")) return Noise{};  // its input, printed to be looked at
   if (fields.count("dest") + fields.count("store") + fields.count("done") > 1)
-    return wrong("a message, a store and done each need a line of their own", line);
+    return wrong(R"(a message, a "store" and a "done" each need a line of their own)", line);
   if (fields.contains("dest") || fields.contains("body")) return read_packet(fields, line);
   if (protocol == Protocol::maelstrom) return Noise{};
   if (fields.contains("done")) return read_done(fields, line);

@@ -131,7 +131,7 @@ class Chat final : public Broadcast {
       if (const auto missing = first_missing(past, messages_of(one))) {
         return Finding{
             Rule::causality,
-            fmt::format("client {} had posted or read message {}, and now it is not shown",
+            fmt::format("client {} had posted or read message {}, but its next read lacks it",
                         one.client, *missing),
             {write_of(*missing), one.index}};
       }
@@ -168,12 +168,11 @@ class Counter final : public Converging {
 
   std::optional<Finding> missing_in(const Exchange& read) const override {
     if (read.replied("value") >= acknowledged_) return std::nullopt;
-    return Finding{
-        Rule::lost,
-        fmt::format(
-            "additions of {} were acknowledged, but n{} still counts {}, long after the last fault",
-            acknowledged_, read.node, read.replied("value")),
-        {read.index}};
+    return Finding{Rule::lost,
+                   fmt::format("the acknowledged additions sum to {}, but n{} still counts {}, "
+                               "long after the last fault",
+                               acknowledged_, read.node, read.replied("value")),
+                   {read.index}};
   }
 
   std::optional<Finding> check_reads(Exchanges exchanges) const override {
@@ -186,10 +185,10 @@ class Counter final : public Converging {
       }
       const int64_t value = read.replied("value");
       if (value >= 0 && value <= most) continue;
-      return Finding{value < 0 ? Rule::wrong_reply : Rule::duplicate,
-                     fmt::format("n{} counts {}, though all additions up to then make {}",
-                                 read.node, value, most),
-                     {read.index}};
+      return Finding{
+          value < 0 ? Rule::wrong_reply : Rule::duplicate,
+          fmt::format("n{} counts {}, but all additions so far sum to {}", read.node, value, most),
+          {read.index}};
     }
     return std::nullopt;
   }

@@ -135,10 +135,10 @@ class Log {
     int64_t next = offset_in(poll.request, key_).value_or(0);
     for (const Entry& entry : entries_of(poll)) {
       if (entry.offset < next)
-        return found(
-            Rule::wrong_reply,
-            fmt::format("a poll has offset {} where {} or above is due", entry.offset, next),
-            {poll.index});
+        return found(Rule::wrong_reply,
+                     fmt::format("a poll returns offset {} where {} or above is expected",
+                                 entry.offset, next),
+                     {poll.index});
       const Entry& due = entries.lower_bound(next)->second;
       if (due.offset != entry.offset)
         return found(Rule::lost,

@@ -189,8 +189,9 @@ Result<void> ProcessGroup::check_usage() {
   if (usage.memory_bytes > limits_.memory_bytes)
     return exceeded(fmt::format("used more than {} MiB of memory", limits_.memory_bytes >> 20));
   if (usage.processor > limits_.processor) {
-    return exceeded(fmt::format("used more than {:g} s of processor time: is a loop endless?",
-                                limits_.processor.seconds()));
+    return exceeded(
+        fmt::format("used more than {:g} s of processor time: is there an endless loop?",
+                    limits_.processor.seconds()));
   }
   return {};
 }

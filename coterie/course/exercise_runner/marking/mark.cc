@@ -45,7 +45,7 @@ class TemporaryFolder {
 };
 
 tl::unexpected<Error> no_temporary_folder() {
-  return fail(Fault::io, "no temporary folder can be made: set TMPDIR");
+  return fail(Fault::io, "cannot create a temporary folder: set TMPDIR");
 }
 
 Result<void> write(const fs::path& file, std::string_view bytes) {
@@ -82,8 +82,8 @@ Result<Source> copy_to(const fs::path& folder, const Submission& submission,
     std::ifstream in(file, std::ios::binary);
     if (error || !in) return fail(Fault::io, file.string() + " cannot be read");
     if (total_bytes > submission_bytes_max)
-      return fail(Fault::invalid,
-                  fmt::format("the files have more than {} MiB", submission_bytes_max >> 20));
+      return fail(Fault::invalid, fmt::format("the files are larger than {} MiB in total",
+                                              submission_bytes_max >> 20));
     const std::string bytes = (std::ostringstream() << in.rdbuf()).str();
     const fs::path copy =
         folder / (alone ? file.filename() : file.lexically_relative(submission.root));

@@ -105,7 +105,8 @@ class Collector {
       for (auto& [exercise, candidates] : found.named)
         student.submissions[exercise] = choose(candidates);
       if (!unnamed.empty())
-        student.remarks.push_back(fmt::format("named after no exercise: {}", list_of(unnamed)));
+        student.remarks.push_back(
+            fmt::format("not named after any exercise: {}", list_of(unnamed)));
       students.push_back(std::move(student));
     }
     std::stable_sort(students.begin(), students.end(), [](const Student& a, const Student& b) {
@@ -131,7 +132,7 @@ class Collector {
       found.remarks.push_back(candidate.shown + " is an archive: unpack it");
     } else if (!is_own_program(file)) {
       if (match.quality == Quality::exact && file.has_extension())
-        found.remarks.push_back(candidate.shown + " is in no known language");
+        found.remarks.push_back(candidate.shown + " is not in a known language");
     } else if (match.exercise == nullptr) {
       found.unnamed.push_back(std::move(candidate));
     } else if (is_wanted(match.exercise)) {
@@ -158,7 +159,7 @@ class Collector {
     Submission chosen = best.submission;
     if (best.quality == Quality::misspelt ||
         (best.quality != Quality::exact && !chosen.root.empty()))
-      chosen.remarks.push_back(best.shown + " was taken for this exercise");
+      chosen.remarks.push_back(best.shown + " was taken as the solution of this exercise");
     if (candidates.size() > 1)
       chosen.remarks.push_back("not marked: " + list_of(std::span(candidates).subspan(1)));
     return chosen;
