@@ -101,8 +101,8 @@ std::string explanation(const Attempt& attempt) {
 
 std::string advice_on_seeds(Seeds seeds) {
   const uint64_t more = std::clamp<uint64_t>(10 * seeds.count, 100, Seeds::count_max);
-  return fmt::format("These seeds showed no mistake, but a rare one may need more{}.\n",
-                     more > seeds.count ? fmt::format(": try --seeds {}", more) : "");
+  return fmt::format("These seeds showed no mistake, but a rare one may need more{}\n",
+                     more > seeds.count ? fmt::format(": try --seeds {}", more) : ".");
 }
 
 }  // namespace
