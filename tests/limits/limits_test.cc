@@ -218,9 +218,8 @@ Group subscriptions() {
                     bytes(clients.subscribed_names_bytes_max),
                     state::SessionSubscribers::overhead_bytes),
         "`SUBSCRIBE` to a new one is refused",
-        "every node stores the channels and patterns of all nodes. Under a memory ceiling, a node "
-        "may "
-        "use only its share of a quarter of the ceiling"},
+        "every node stores the channels and patterns of all nodes, so a node also has at most its "
+        "share of the [working memory](memory.md#what-one-request-may-do)"},
        {"worst-case steps to match a channel against the patterns",
         count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
         "every node does the matching"},
@@ -299,9 +298,12 @@ Group data() {
         "longer than clients keep retrying"},
        {"`ONCE`: stored replies of all clients",
         bytes(Limits::once_bytes_max) + ", or the memory for names if that is less",
-        "the replies of the longest-idle client are dropped",
+        "the replies of the longest-idle client are dropped; a client that takes more than half "
+        "loses its own first",
         "they are in memory and in snapshots"},
-       {"`ONCE`: clients with stored replies", count(Limits::once_clients_max),
+       {"`ONCE`: clients with stored replies",
+        count(Limits::once_clients_max) +
+            ", or as many as fit into a sixteenth of the memory limit",
         "the replies of the longest-idle client are dropped",
         "they are in memory and in snapshots"},
        {"`ONCE`: memory for client names",
