@@ -154,7 +154,7 @@ TEST_F(FlowControlLimits, AnExplicitLimitForAllClientsHoldsEvenIfItEqualsTheDefa
   node.turn();
   EXPECT_FALSE(slow.closed());
   EXPECT_EQ(admin.call({"CONFIG", "SET", "maxmemory-clients", "0"}), "+OK\r\n");
-  EXPECT_THAT(admin.call({"CONFIG", "GET", "maxmemory-clients"}), HasSubstr("$1\r\n0\r\n"));
+  EXPECT_THAT(admin.call({"CONFIG", "GET", "maxmemory-clients"}), HasSubstr("\r\n2147483648\r\n"));
   node.turn();
   EXPECT_TRUE(slow.closed());
 }

@@ -112,7 +112,7 @@ Result<void> set_output_limits(Settings& settings, std::string_view text) {
 std::string clients_memory(const Settings& settings) {
   const ConnectionLimits& limits = settings.limits;
   if (limits.clients_percent_max > 0) return fmt::format("{}%", limits.clients_percent_max);
-  return std::to_string(limits.clients_bytes_given ? limits.clients_bytes_max : 0);
+  return std::to_string(limits.clients_bytes_max);
 }
 
 Result<void> set_clients_memory(Settings& settings, std::string_view text) {
