@@ -53,6 +53,17 @@ char sign_of(Mark::Kind kind) {
   return '\0';
 }
 
+// Whether a later operation of the same client begins in any of these columns.
+bool is_covered(const Run& run, size_t i, const TextAxis& axis, size_t first, size_t last) {
+  const checker::Operation& own = run.operations[i].operation;
+  return std::ranges::any_of(run.operations, [&](const ClientOperation& one) {
+    const checker::Operation& other = one.operation;
+    if (other.client != own.client || other.called_ns <= own.called_ns) return false;
+    const size_t column = axis.column(other.called_ns);
+    return other.called_ns <= axis.window.end_ns && column + 1 >= first && column <= last;
+  });
+}
+
 // An operation may lie under a later one only if its outcome is not known.
 void draw_operation(std::string& row, const Run& run, size_t i, const TextAxis& axis) {
   const checker::Operation& operation = run.operations[i].operation;
@@ -77,7 +88,9 @@ void draw_operation(std::string& row, const Run& run, size_t i, const TextAxis& 
   const std::string text =
       readable(call_text(operation) + " -> " + result_text(operation), 80, Alphabet::ascii);
   const size_t room = right - left - 1;
-  if (text.size() <= room) write(row, left + 1, text);
+  if (text.size() > room || (open && is_covered(run, i, axis, left + 1, left + text.size())))
+    return;
+  write(row, left + 1, text);
 }
 
 }  // namespace

@@ -50,6 +50,20 @@ TEST(Text, IsNeverWiderThanAskedFor) {
   }
 }
 
+TEST(Text, LeavesOutALabelThatALaterOperationWouldGarble) {
+  checker::History history{
+      test_operation(1, {"set", "a-long-name", {"1"}}, "OK", 0, 1, 1).operation,
+      test_operation(2, {"get", "x", {}}, "0", 900, 1'000, 1).operation};
+  history[0].outcome = checker::Outcome::unknown;
+  const auto lane = [&] {
+    const std::string text = text_picture(run_of(history));
+    return text.substr(text.find("\nclient 1"), 100);
+  };
+  EXPECT_NE(lane().find("[set a-long-name"), std::string::npos) << lane();
+  history.push_back(test_operation(1, {"get", "x", {}}, "0", 100, 120, 1).operation);
+  EXPECT_EQ(lane().find("[set"), std::string::npos) << lane();
+}
+
 TEST(Text, HasLimitsAndSaysSo) {
   picture::Run run = test_run();
   for (uint32_t i = 0; i < 100; ++i) {
