@@ -58,7 +58,7 @@ TEST(ServeOptions, AClusterThatMakesNoSense) {
   EXPECT_THAT(complaint(member("1", "127.0.0.1:1")), HasSubstr("is not NODE=HOST:PORT"));
   EXPECT_THAT(complaint(member("1", "0=127.0.0.1:1")), HasSubstr("not a number from 1"));
   EXPECT_THAT(complaint(member("1", "1=127.0.0.1")),
-              HasSubstr("--cluster: '127.0.0.1' is no address"));
+              HasSubstr("--cluster: '127.0.0.1' is not a valid address"));
   EXPECT_THAT(complaint(member("1", "1=127.0.0.1:0")), HasSubstr("needs a port"));
   EXPECT_THAT(complaint(member("x", "")), HasSubstr("--node 'x'"));
   std::string many = "1=127.0.0.1:1";

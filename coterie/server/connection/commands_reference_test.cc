@@ -75,15 +75,16 @@ std::string page() {
       "# Commands\n\n"
       "Replies and errors are those of Redis 7; what differs is listed in "
       "[differences from Redis](differences-from-redis.md).\n\n"
-      "The class says where a command is carried out. *read*: on the node you are connected to, "
+      "The class says where a command is executed. *read*: on the node that you are connected to, "
       "linearizable unless\n"
-      "`READONLY` was asked for. *write*: in the log, so acknowledged means that a majority has it "
+      "the client has sent `READONLY`. *write*: through the log; the reply means that a majority "
+      "has it "
       "on disk.\n"
       "*connection*: by the connection alone. *cluster*: by the node, about itself or the "
       "cluster.\n\n"
-      "This page is written from the definitions of the commands, which stand with their functions "
-      "([HACKING](HACKING.md)), by a test:\n"
-      "`COTERIE_REWRITE=1 build/release/client_test --gtest_filter='CommandsReference.*'`.\n";
+      "A test generates this page from the definitions of the commands "
+      "([HACKING](HACKING.md)):\n"
+      "`COTERIE_REWRITE=1 build/release/connection_test --gtest_filter='CommandsReference.*'`.\n";
   for (const Group& group : groups) {
     text +=
         fmt::format("\n## {}\n\n| command | what it does | class |\n|---|---|---|\n", group.title);

@@ -16,9 +16,9 @@ std::string HostPort::text() const {
 
 Result<HostPort> parse_host_port(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
-    return fail(
-        Fault::invalid,
-        fmt::format("'{}' is no address: {} (write HOST:PORT, as 127.0.0.1:7379)", text, why));
+    return fail(Fault::invalid,
+                fmt::format("'{}' is not a valid address: {} (write HOST:PORT, as 127.0.0.1:7379)",
+                            text, why));
   };
   if (text.empty()) return wrong("it is empty");
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos)

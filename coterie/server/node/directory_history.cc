@@ -21,7 +21,7 @@ constexpr Duration progress_interval = milliseconds(100);
 constexpr Duration full_disk_pause = seconds(1);
 constexpr std::string_view what_to_do =
     "A node has lost data, perhaps because a backup was put into its directory. The entries are "
-    "kept here: stop all nodes, and use `coterie recover` on the log to go on with";
+    "kept here: stop all nodes, and use `coterie recover` on the node whose log you want to keep";
 
 uint32_t checksum_at(const raft::Raft& raft, Index index) {
   const Entry* entry = raft.entry_at(index);

@@ -51,7 +51,7 @@ void Divergence::compare_fingerprints(const Hello& hello, Member& member) {
   if (differs && !member.other_build) {
     world_.log(
         world::LogLevel::error,
-        fmt::format("node {} runs a build that computes other results than this one "
+        fmt::format("node {} runs a build that computes different results from this one "
                     "(fingerprint {:016x}, here {:016x}), so their data may diverge: install "
                     "the same package on all nodes",
                     hello.node, hello.fingerprint, options_.fingerprint));

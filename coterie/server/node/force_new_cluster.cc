@@ -61,10 +61,11 @@ Result<DirectoryReport> ForceNewCluster::look() {
   DirectoryReport report;
   report.lost_term = !recovery_.identity && recovery_.former;
   if (!recovery_.identity && !recovery_.former) {
-    return fail(Fault::not_found,
-                recovery_.orphaned
-                    ? "whose data these are is lost with the file `identity`: put a copy of it back"
-                    : "this directory holds no replica: nothing can be recovered from it");
+    return fail(
+        Fault::not_found,
+        recovery_.orphaned
+            ? "the file `identity`, which says whose data these are, is lost: put a copy of it back"
+            : "this directory holds no replica: nothing can be recovered from it");
   }
   identity_ = recovery_.identity ? *recovery_.identity : *recovery_.former;
   if (!identity_.cluster)

@@ -55,7 +55,7 @@ Result<void> Node::open() {
     return {};
   }
   if (recovery.orphaned) {
-    give_up({}, "it is not known any more whose data these are");
+    give_up({}, "the record of which replica these data belong to is lost");
     return {};
   }
   identity_ = recovery.identity ? *recovery.identity : *recovery.former;

@@ -159,7 +159,7 @@ void Replica::on_hello(const Hello& hello) {
       callbacks_.note(world::LogLevel::error,
                       "node " + std::to_string(hello.node.value) +
                           " runs an older version that cannot read this cluster's log any more: "
-                          "install there what runs here");
+                          "upgrade it to this node's version");
     }
     return;
   }

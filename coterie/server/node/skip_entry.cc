@@ -25,7 +25,7 @@ Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index) {
   const auto found = std::ranges::find(log, index, &Entry::index);
   if (found == log.end()) {
     return fail(Fault::invalid,
-                fmt::format("entry {} is not in this node's log behind its snapshot: use a node "
+                fmt::format("entry {} is not in this node's log after its snapshot: use a node "
                             "whose own log message names the entry",
                             index));
   }
