@@ -31,7 +31,7 @@ struct Options {
   bool as_json = false;
 };
 
-void declare(Flags& flags, Options& options, load::Plan& plan) {
+void declare_bench_flags(Flags& flags, Options& options, load::Plan& plan) {
   load::Mixture& mixture = plan.mixture;
   flags.text("--url", "URL", options.url, "redis://[:PASSWORD@]HOST:PORT, or etcd://HOST:PORT");
   flags.texts("--command", "TEMPLATE", options.commands,
@@ -133,7 +133,7 @@ int bench(Arguments arguments) {
   Flags flags("coterie bench",
               "Measures throughput and latency of Coterie, Redis or etcd. Exit code 1: not every "
               "request succeeded.");
-  declare(flags, options, plan);
+  declare_bench_flags(flags, options, plan);
   if (const auto code = flags.parse(arguments)) return *code;
   if (const Result<void> completed = complete(plan, options, flags); !completed) {
     fmt::print(stderr, "coterie bench: {}\n", completed.error().message);

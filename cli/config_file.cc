@@ -23,7 +23,7 @@ namespace coterie::cli {
 namespace {
 
 constexpr size_t file_bytes_max = 1 << 20;
-constexpr std::string_view cluster = "cluster";
+constexpr std::string_view cluster_key = "cluster";
 
 std::optional<std::string> as_text(const toml::node& node) {
   if (const auto* text = node.as_string()) return text->get();
@@ -95,11 +95,11 @@ Result<std::string> as_cluster(const toml::table& table, const std::string& path
 
 Result<std::string> text_of_setting(std::string_view name, const toml::node& node,
                                     const std::string& path, const std::string& place) {
-  if (name == cluster && node.is_table()) return as_cluster(*node.as_table(), path);
+  if (name == cluster_key && node.is_table()) return as_cluster(*node.as_table(), path);
   if (auto text = as_text(node)) return *std::move(text);
   const std::string_view wanted =
-      name == cluster ? "[cluster] and below it a line 1 = \"HOST:PORT\" for each node"
-                      : "one value: a text, a number, true or false";
+      name == cluster_key ? "[cluster] and below it a line 1 = \"HOST:PORT\" for each node"
+                          : "one value: a text, a number, true or false";
   return fail(Fault::invalid,
               fmt::format("{}: {} is {}, expected {}", place, name, described(node), wanted));
 }
@@ -181,7 +181,7 @@ Result<void> check_not_empty(const Settings& settings, const std::string& path) 
                             "file, or leave out --config",
                             path));
   }
-  const auto nodes = settings.find(std::string(cluster));
+  const auto nodes = settings.find(std::string(cluster_key));
   if (nodes == settings.end() || !nodes->second.text.empty()) return {};
   return fail(
       Fault::invalid,

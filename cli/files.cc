@@ -94,7 +94,7 @@ namespace {
 
 constexpr size_t password_file_bytes_max = 1 << 20;
 
-tl::unexpected<Error> refuse(std::string why) { return fail(Fault::invalid, std::move(why)); }
+tl::unexpected<Error> refuse_file(std::string why) { return fail(Fault::invalid, std::move(why)); }
 
 }  // namespace
 
@@ -102,8 +102,8 @@ Result<Password> password_in(std::string_view bytes) {
   std::string_view line = bytes.substr(0, bytes.find('\n'));
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (line.find('\0') != std::string_view::npos)
-    return refuse("it is UTF-16, or not text: save it as UTF-8 without a byte order mark");
-  if (without_blanks(line).empty()) return refuse("the first line is empty");
+    return refuse_file("it is UTF-16, or not text: save it as UTF-8 without a byte order mark");
+  if (without_blanks(line).empty()) return refuse_file("the first line is empty");
   Password password{std::string(line), {}};
   TextDecoder decoder(TextDecoder::Guesses::refused);
   std::string text;
@@ -121,7 +121,7 @@ Result<Password> password_in(std::string_view bytes) {
 Result<Password> read_password_file(const std::string& path) {
   COTERIE_TRY(bytes, read_bytes(path, password_file_bytes_max));
   auto password = password_in(bytes);
-  if (!password) return refuse(fmt::format("{}: {}", path, password.error().message));
+  if (!password) return refuse_file(fmt::format("{}: {}", path, password.error().message));
   if (!password->remark.empty()) password->remark = fmt::format("{}: {}", path, password->remark);
   return password;
 }

@@ -13,7 +13,7 @@ namespace coterie::cli {
 
 namespace {
 
-int refuse(const std::string& why, int code) {
+int refuse_to_kill(const std::string& why, int code) {
   fmt::print(stderr, "coterie kill: {}\n", why);
   return code;
 }
@@ -49,21 +49,21 @@ int kill_node(Arguments arguments) {
              "the password of the nodes, if they have one; needed to find the leader");
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<int> signal = process::parse_signal(signal_name);
-  if (!signal) return refuse("--signal: " + signal.error().message, exit_usage);
+  if (!signal) return refuse_to_kill("--signal: " + signal.error().message, exit_usage);
   const Result<ClusterRecord> record = ClusterFolder(data).read();
-  if (!record) return refuse(record.error().message, exit_no_input);
+  if (!record) return refuse_to_kill(record.error().message, exit_no_input);
   const Result<std::string> node = resolve(target, *record, password);
-  if (!node) return refuse(node.error().message, exit_unavailable);
+  if (!node) return refuse_to_kill(node.error().message, exit_unavailable);
   for (const NodeRecord& one : record->nodes) {
     if (std::to_string(one.id) != *node) continue;
     if (!process::send_signal(one.process, *signal))
-      return refuse(fmt::format("node {} is not running", one.id), exit_no);
+      return refuse_to_kill(fmt::format("node {} is not running", one.id), exit_no);
     fmt::print("sent {} to node {} (pid {})\n",
                sigabbrev_np(*signal) != nullptr ? sigabbrev_np(*signal) : signal_name.c_str(),
                one.id, one.process.pid);
     return exit_done;
   }
-  return refuse(
+  return refuse_to_kill(
       fmt::format("there is no node '{}': 1 to {}, or `leader`", target, record->nodes.size()),
       exit_usage);
 }

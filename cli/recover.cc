@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t clock_tolerance_ms = 5'000;
 
-int refuse(const Error& error) {
+int refuse_to_recover(const Error& error) {
   fmt::print(stderr, "coterie recover: {}\n", error.message);
   return error.fault == Fault::refused     ? exit_unavailable
          : error.fault == Fault::not_found ? exit_no_input
@@ -81,11 +81,11 @@ int recover(Arguments arguments) {
   options.data_dir = data;
   options.log.level = world::LogLevel::error;
   auto opened = world::NetWorld::open(options);
-  if (!opened) return refuse(opened.error());
+  if (!opened) return refuse_to_recover(opened.error());
   world::NetWorld& world = **opened;
   node::ForceNewCluster survivor(world);
   const auto report = survivor.look();
-  if (!report) return refuse(report.error());
+  if (!report) return refuse_to_recover(report.error());
   print(*report);
   if (const int code = skip.empty() ? exit_done : skip_entry(survivor, skip); code != exit_done)
     return code;
@@ -99,7 +99,7 @@ int recover(Arguments arguments) {
     if (!done) failure = done.error().message;
     world.finish(done ? exit_done : exit_software);
   });
-  if (!failure.empty()) return refuse({Fault::invalid, failure});
+  if (!failure.empty()) return refuse_to_recover({Fault::invalid, failure});
   const world::End end = world.run(survivor);
   if (end.exit_code != exit_done) {
     fmt::print(stderr, "coterie recover: {}\n", failure.empty() ? end.reason : failure);

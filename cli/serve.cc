@@ -13,7 +13,7 @@ namespace coterie::cli {
 
 namespace {
 
-int refuse(const Error& error, int code) {
+int refuse_to_serve(const Error& error, int code) {
   fmt::print(stderr, "coterie serve: {}\n", error.message);
   return error.fault == Fault::not_found ? exit_no_input : code;
 }
@@ -33,12 +33,12 @@ void end_at_once_on_signals() {
   ::sigprocmask(SIG_UNBLOCK, &signals, nullptr);
 }
 
-constexpr std::string_view insecure = "insecure-network";
+constexpr std::string_view insecure_flag = "insecure-network";
 
 void declare(Flags& flags, ServeSettings& settings, bool& insecure_network) {
   for (const ServeSetting& setting : serve_settings) {
     const std::string name = fmt::format("--{}", setting.name);
-    if (setting.name == insecure) {
+    if (setting.name == insecure_flag) {
       flags.on(name, insecure_network, setting.help);
     } else {
       flags.text(name, setting.value, settings.*setting.member, setting.help);
@@ -68,11 +68,11 @@ int serve(Arguments arguments) {
   if (!config_path.empty()) {
     wrong = exit_config;
     Result<Settings> config = read_config_file(config_path);
-    if (!config) return refuse(config.error(), exit_config);
+    if (!config) return refuse_to_serve(config.error(), exit_config);
     from_file = *std::move(config);
     if (const auto whole = check_not_empty(from_file, config_path); !whole) {
       // A node still starts: flags may say everything, and CONFIG REWRITE fills an empty file.
-      if (check_only) return refuse(whole.error(), exit_config);
+      if (check_only) return refuse_to_serve(whole.error(), exit_config);
       fmt::print(stderr, "coterie serve: warning: {}\n", whole.error().message);
     }
     apply_config(from_file, settings);
@@ -84,7 +84,7 @@ int serve(Arguments arguments) {
   }
   std::string remark;
   Result<server::ServeOptions> options = check_serve_settings(settings, &remark);
-  if (!options) return refuse(with_place(options.error(), from_file), wrong);
+  if (!options) return refuse_to_serve(with_place(options.error(), from_file), wrong);
   if (!remark.empty()) fmt::print(stderr, "coterie serve: warning: {}\n", remark);
   if (check_only) {
     fmt::print("the configuration is good: node {} of {}, data in {}\n", options->node,

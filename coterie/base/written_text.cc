@@ -12,7 +12,7 @@ namespace coterie {
 
 namespace {
 
-constexpr std::string_view fixed_space = "\xc2\xa0";
+constexpr std::string_view no_break_space = "\xc2\xa0";
 constexpr uint32_t mark = 0xfeff;  // for the order of bytes
 constexpr size_t signature_bytes_max = 4;
 
@@ -218,8 +218,8 @@ std::string_view without_blanks(std::string_view text) {
     const size_t before = text.size();
     if (text.starts_with(' ') || text.starts_with('\t')) text.remove_prefix(1);
     if (text.ends_with(' ') || text.ends_with('\t')) text.remove_suffix(1);
-    if (text.starts_with(fixed_space)) text.remove_prefix(fixed_space.size());
-    if (text.ends_with(fixed_space)) text.remove_suffix(fixed_space.size());
+    if (text.starts_with(no_break_space)) text.remove_prefix(no_break_space.size());
+    if (text.ends_with(no_break_space)) text.remove_suffix(no_break_space.size());
     if (text.size() == before) return text;
   }
 }

@@ -118,6 +118,16 @@ TEST(Layers, AFolderStandsForItsModulesExceptTestSupport) {
   EXPECT_THAT(project.uses.at("b"), ElementsAre("a", "a/x"));
 }
 
+TEST(Unity, TwoSourcesOfAFolderMayNotShareTheNameOfALocalFunction) {
+  const auto with = [](const std::string& path, const std::string& parameter) {
+    return make_file(path, "namespace {\nint size_of(" + parameter + " a) {}\n}  // namespace\n");
+  };
+  const SourceFile first = with("coterie/server/log/a.cc", "int");
+  EXPECT_THAT(texts(check_local_functions({first, with("coterie/server/log/b.cc", "long")})),
+              ElementsAre(HasSubstr("b.cc:2: coterie/server/log/a.cc has a function 'size_of'")));
+  EXPECT_THAT(check_local_functions({first, with("coterie/server/net/b.cc", "long")}), IsEmpty());
+}
+
 TEST(Layers, LevelsAndTheDependenciesWorthDrawing) {
   const Layers project = small_project();
   EXPECT_EQ(project.levels().at("base"), 0);

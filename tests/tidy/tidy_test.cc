@@ -43,6 +43,7 @@ TEST(Tidy, FindsTheProject) { EXPECT_GT(tree().size(), 50u); }
 TEST(Tidy, IncludesFollowTheLayers) { expect_none(check_includes(layers(), tree())); }
 TEST(Tidy, FilesAndFunctionsAreShort) { expect_none(check_lengths(tree())); }
 TEST(Tidy, NoForbiddenNames) { expect_none(check_names(tree())); }
+TEST(Tidy, LocalFunctionsCannotClash) { expect_none(check_local_functions(tree())); }
 TEST(Tidy, ThingsHaveOneName) { expect_none(check_vocabulary(tree())); }
 TEST(Tidy, HeadersOpenWithTheirIdea) { expect_none(check_headers(tree())); }
 TEST(Tidy, NothingUnfinishedAndNoSleepingTests) { expect_none(check_hygiene(tree())); }
@@ -53,8 +54,14 @@ TEST(Tidy, EveryPromiseHasItsTests) {
 }
 
 TEST(Tidy, EverySourceIsBuilt) {
-  const std::string commands = read_text(build_path("compile_commands.json"));
+  std::string commands = read_text(build_path("compile_commands.json"));
   ASSERT_FALSE(commands.empty());
+  // In a unity build, generated sources include ours.
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(build_path(""))) {
+    if (entry.path().filename().string().starts_with("unity_") &&
+        entry.path().extension() == ".cxx")
+      commands += read_text(entry.path());
+  }
   expect_none(check_built(tree(), commands));
 }
 

@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view snapshot_magic = "COTERSNP";
 constexpr std::string_view footer_magic = "COTSNEND";
 constexpr std::string_view snapshot_suffix = ".snap";
-constexpr std::string_view unfinished_suffix = ".snap.tmp";
+constexpr std::string_view unfinished_snapshot_suffix = ".snap.tmp";
 constexpr size_t index_digits = 20;
 
 std::optional<Index> index_before(std::string_view name, std::string_view suffix) {
@@ -86,11 +86,11 @@ std::optional<Index> snapshot_index(std::string_view name) {
 }
 
 std::string unfinished_snapshot_name(Index index) {
-  return fmt::format("{:020}{}", index.value, unfinished_suffix);
+  return fmt::format("{:020}{}", index.value, unfinished_snapshot_suffix);
 }
 
 bool is_unfinished_snapshot(std::string_view name) {
-  return index_before(name, unfinished_suffix).has_value();
+  return index_before(name, unfinished_snapshot_suffix).has_value();
 }
 
 Payload encode_snapshot_header(const SnapshotFile& about) {

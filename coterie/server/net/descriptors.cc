@@ -15,7 +15,7 @@ namespace {
 // Standard streams, epoll and its wake-up, signals, the data directory with its lock, a file that
 // is being made, a look into /proc, a connection that is to be refused; and what listens for
 // clients, for peers and for HTTP.
-constexpr size_t own = 20 + 3 * listening_addresses_max;
+constexpr size_t own_descriptors = 20 + 3 * listening_addresses_max;
 // A connection each way, a newer one that replaces an older, and two for the name service.
 constexpr size_t for_each_peer = 5;
 
@@ -31,7 +31,7 @@ Result<DescriptorShares> share_descriptors(uint64_t limit, size_t nodes, size_t 
                           .peers_unidentified = nodes > 1 ? part(limit, 8, 32) : 0,
                           .http = part(limit, 8, 64),
                           .clients_leaving = part(limit, 8, 256)};
-  const size_t taken = own + for_each_peer * (nodes - 1) + shares.files +
+  const size_t taken = own_descriptors + for_each_peer * (nodes - 1) + shares.files +
                        shares.peers_unidentified + shares.http + shares.clients_leaving;
   if (limit <= taken) {
     return fail(

@@ -14,8 +14,8 @@ namespace {
 
 constexpr size_t small_bytes = 512;  // copying that much is cheaper than one more vector element
 constexpr size_t scratch_bytes = 64 << 10;
-constexpr size_t vector_elements = 1024;  // IOV_MAX
-constexpr size_t kept_parts_max = 64;     // capacity an idle queue keeps
+constexpr size_t iovecs_max = 1024;    // IOV_MAX
+constexpr size_t kept_parts_max = 64;  // capacity an idle queue keeps
 
 // The bytes of one system call, by reference or gathered.
 class Gathering {
@@ -23,13 +23,13 @@ class Gathering {
   // False when it is full.
   bool add(std::string_view bytes) {
     if (bytes.size() >= small_bytes || scratch_used_ + bytes.size() > scratch_bytes) {
-      if (count_ == vector_elements) return false;
+      if (count_ == iovecs_max) return false;
       // The kernel does not write through it.
       vector_[count_++] = {const_cast<char*>(bytes.data()), bytes.size()};
     } else {
       char* place = scratch_.data() + scratch_used_;
       const bool follows = count_ > 0 && end_of(vector_[count_ - 1]) == place;
-      if (!follows && count_ == vector_elements) return false;
+      if (!follows && count_ == iovecs_max) return false;
       std::memcpy(place, bytes.data(), bytes.size());
       if (follows) {
         vector_[count_ - 1].iov_len += bytes.size();
@@ -63,7 +63,7 @@ class Gathering {
     return static_cast<char*>(element.iov_base) + element.iov_len;
   }
 
-  std::array<iovec, vector_elements> vector_;
+  std::array<iovec, iovecs_max> vector_;
   size_t count_ = 0;
   std::array<char, scratch_bytes> scratch_;
   size_t scratch_used_ = 0;

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int accepts_a_turn_max = 128;
 constexpr Duration accept_pause = milliseconds(100);
-constexpr Duration complaint_interval = seconds(10);
+constexpr Duration accept_warning_interval = seconds(10);
 constexpr int free_port_attempts = 16;  // to find one that is free on all addresses
 
 bool not_here(int error) { return error == EADDRNOTAVAIL || error == EAFNOSUPPORT; }
@@ -33,7 +33,7 @@ tl::unexpected<Error> cannot_listen(const HostPort& address, std::string_view wh
     return fail(Fault::timed_out, start + "this machine does not have this address, or not yet");
   if (error == EACCES) {
     return fail(Fault::invalid, start +
-                                    "ports below 1024 take a privilege "
+                                    "ports below 1024 need a privilege "
                                     "(CAP_NET_BIND_SERVICE); choose another port");
   }
   return fail(Fault::invalid, start + std::strerror(error));
@@ -51,7 +51,7 @@ Result<std::vector<Endpoint>> addresses_of(const HostPort& address, std::string_
     return fail(
         Fault::invalid,
         fmt::format("cannot listen for {} at {}: '{}' has {} addresses, {} at most; write one "
-                    "of them, or 0.0.0.0 for all of this machine",
+                    "of them, or 0.0.0.0 for all addresses of this machine",
                     what, address.text(), address.host, found->size(), listening_addresses_max));
   }
   return found;
@@ -143,7 +143,7 @@ void TcpListener::pause(int error) {
   COTERIE_COVERAGE_MARK("a connection cannot be accepted");
   const Instant now = monotonic_now();
   if (now >= complain_at_) {
-    complain_at_ = now + complaint_interval;
+    complain_at_ = now + accept_warning_interval;
     log_(LogLevel::warning, fmt::format("cannot accept connections of {}, they wait: {}", what_,
                                         std::strerror(error)));
   }

@@ -103,7 +103,7 @@ void pack_top(lua_State* lua, Buffer& out, int depth) {
   lua_pop(lua, 1);
 }
 
-int pack(lua_State* lua) {
+int cmsgpack_pack(lua_State* lua) {
   const int arguments = lua_gettop(lua);
   if (arguments == 0) luaL_argerror(lua, 0, "MessagePack pack needs input.");
   Buffer out(lua);
@@ -195,7 +195,7 @@ int unpack_from(lua_State* lua, int limit, int offset) {
   return count + 1;
 }
 
-int unpack(lua_State* lua) { return unpack_from(lua, 0, 0); }
+int cmsgpack_unpack(lua_State* lua) { return unpack_from(lua, 0, 0); }
 int unpack_one(lua_State* lua) { return unpack_from(lua, 1, luaL_optint(lua, 2, 0)); }
 int unpack_limit(lua_State* lua) {
   const int limit = luaL_checkint(lua, 2);
@@ -206,8 +206,8 @@ int unpack_limit(lua_State* lua) {
 
 void open_cmsgpack(lua_State* lua) {
   new_library(lua, "cmsgpack",
-              {{"pack", pack},
-               {"unpack", unpack},
+              {{"pack", cmsgpack_pack},
+               {"unpack", cmsgpack_unpack},
                {"unpack_limit", unpack_limit},
                {"unpack_one", unpack_one}});
 }

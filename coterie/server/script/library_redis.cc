@@ -58,7 +58,7 @@ bool execute(lua_State* lua) {
 
 int call(lua_State* lua) { return execute(lua) ? 1 : lua_error(lua); }
 
-int pcall(lua_State* lua) {
+int redis_pcall(lua_State* lua) {
   execute(lua);
   return 1;
 }
@@ -256,7 +256,7 @@ void open_redis(lua_State* lua) {
                {"call", call},
                {"debug", without_debugger},
                {"error_reply", error_reply},
-               {"pcall", pcall},
+               {"pcall", redis_pcall},
                {"replicate_commands", answer_true},
                {"set_repl", set_repl},
                {"setresp", setresp},

@@ -88,7 +88,7 @@ double number_of(const Field& field, uint64_t bits) {
   return static_cast<double>(with_sign(bits, field.bytes));
 }
 
-int pack(lua_State* lua) {
+int struct_pack(lua_State* lua) {
   Format format(lua);
   lua_pushnil(lua);  // what a missing argument is, rather than the buffer
   Buffer out(lua);
@@ -108,7 +108,7 @@ int pack(lua_State* lua) {
   return out.push_result();
 }
 
-int unpack(lua_State* lua) {
+int struct_unpack(lua_State* lua) {
   Format format(lua);
   const std::string_view data = string_argument(lua, 2);
   auto at = static_cast<size_t>(luaL_optinteger(lua, 3, 1));
@@ -161,7 +161,7 @@ int size(lua_State* lua) {
 }  // namespace
 
 void open_struct(lua_State* lua) {
-  new_library(lua, "struct", {{"pack", pack}, {"size", size}, {"unpack", unpack}});
+  new_library(lua, "struct", {{"pack", struct_pack}, {"size", size}, {"unpack", struct_unpack}});
 }
 
 }  // namespace coterie::script

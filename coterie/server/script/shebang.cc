@@ -10,7 +10,7 @@ namespace coterie::script {
 
 namespace {
 
-auto refuse(const std::string& text) { return fail(Fault::invalid, "ERR " + text); }
+auto refuse_shebang(const std::string& text) { return fail(Fault::invalid, "ERR " + text); }
 
 // The words of the first line, without their quotes. None: the line or a quotation has no end.
 std::optional<std::vector<std::string>> first_words(std::string_view source) {
@@ -37,7 +37,7 @@ Result<uint8_t> listed_flags(std::string_view list) {
   for (size_t at = 0; !list.empty() && at <= list.size();) {
     const std::string_view name = list.substr(at, list.find(',', at) - at);
     const uint8_t flag = flag_named(name);
-    if (flag == 0) return refuse("Unexpected flag in script shebang: " + std::string(name));
+    if (flag == 0) return refuse_shebang("Unexpected flag in script shebang: " + std::string(name));
     flags |= flag;
     at += name.size() + 1;
   }
@@ -56,13 +56,13 @@ uint8_t flag_named(std::string_view name) {
 Result<std::optional<uint8_t>> script_flags(std::string_view source) {
   if (!source.starts_with("#!")) return std::nullopt;
   const auto words = first_words(source);
-  if (!words) return refuse("Invalid script shebang");
+  if (!words) return refuse_shebang("Invalid script shebang");
   if (words->front() != "#!lua")
-    return refuse("Unexpected engine in script shebang: " + words->front());
+    return refuse_shebang("Unexpected engine in script shebang: " + words->front());
   constexpr std::string_view option = "flags=";
   uint8_t flags = 0;
   for (auto word = words->begin() + 1; word != words->end(); ++word) {
-    if (!word->starts_with(option)) return refuse("Unknown lua shebang option: " + *word);
+    if (!word->starts_with(option)) return refuse_shebang("Unknown lua shebang option: " + *word);
     COTERIE_TRY(listed, listed_flags(word->substr(option.size())));
     flags |= listed;
   }
@@ -70,21 +70,22 @@ Result<std::optional<uint8_t>> script_flags(std::string_view source) {
 }
 
 Result<std::string> library_name(std::string_view source) {
-  if (!source.starts_with("#!")) return refuse("Missing library metadata");
+  if (!source.starts_with("#!")) return refuse_shebang("Missing library metadata");
   const auto words = first_words(source);
-  if (!words) return refuse("Invalid library metadata");
+  if (!words) return refuse_shebang("Invalid library metadata");
   constexpr std::string_view option = "name=";
   std::optional<std::string> name;
   for (auto word = words->begin() + 1; word != words->end(); ++word) {
     if (!is_word(word->substr(0, option.size()), option))
-      return refuse("Invalid metadata value given: " + *word);
-    if (name) return refuse("Invalid metadata value, name argument was given multiple times");
+      return refuse_shebang("Invalid metadata value given: " + *word);
+    if (name)
+      return refuse_shebang("Invalid metadata value, name argument was given multiple times");
     name = word->substr(option.size());
   }
-  if (!name) return refuse("Library name was not given");
-  if (!is_valid_name(*name)) return refuse(invalid_name_text);
+  if (!name) return refuse_shebang("Library name was not given");
+  if (!is_valid_name(*name)) return refuse_shebang(invalid_name_text);
   const std::string engine = words->front().substr(2);
-  if (!is_word(engine, "lua")) return refuse("Engine '" + engine + "' not found");
+  if (!is_word(engine, "lua")) return refuse_shebang("Engine '" + engine + "' not found");
   return *name;
 }
 

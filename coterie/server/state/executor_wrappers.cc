@@ -276,7 +276,7 @@ void Executor::cancel(SessionId session, std::span<const std::string_view> args,
 
 namespace {
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition core_definitions[] = {
     {.number = 1,
      .name = "open-session",
      .arity = 4,
@@ -403,6 +403,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> core_commands() { return definitions; }
+std::span<const CommandDefinition> core_commands() { return core_definitions; }
 
 }  // namespace coterie::state

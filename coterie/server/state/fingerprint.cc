@@ -74,8 +74,8 @@ constexpr Probe probes[] = {
 };
 
 // One command a line. They read, compute or print floating-point numbers.
-constexpr Probe commands = {"commands", 0xb20fe1a2f350fc6e,
-                            R"(geoadd g 13.361389 38.115556 a 15.087269 37.502669 b
+constexpr Probe commands_probe = {"commands", 0xb20fe1a2f350fc6e,
+                                  R"(geoadd g 13.361389 38.115556 a 15.087269 37.502669 b
 geodist g a b
 geopos g a b
 geosearch g fromlonlat 15 37 bybox 400 400 km asc withdist
@@ -164,7 +164,7 @@ const Findings& findings() {
         all.deviations.push_back(fmt::format("{} ({:#018x})", probe.subject, digest));
     };
     for (const Probe& probe : probes) note(probe, digest_of_script(probe.source));
-    note(commands, digest_of_commands(commands.source));
+    note(commands_probe, digest_of_commands(commands_probe.source));
     script::forget_images();
     all.fingerprint = fingerprint.value();
     return all;
@@ -178,12 +178,11 @@ uint64_t behaviour_fingerprint() { return findings().fingerprint; }
 
 Result<void> check_behaviour() {
   if (findings().deviations.empty()) return {};
-  return fail(
-      Fault::refused,
-      fmt::format("this build of Coterie gives other results than it must, in: {}. Its data "
-                  "would come to differ from those of other nodes. Build it with Debian's "
-                  "liblua5.1-0-dev and the compiler flags that the project sets",
-                  fmt::join(findings().deviations, ", ")));
+  return fail(Fault::refused,
+              fmt::format("this build of Coterie computes wrong results in: {}. Its data "
+                          "would come to differ from those of other nodes. Build it with Debian's "
+                          "liblua5.1-0-dev and the compiler flags that the project sets",
+                          fmt::join(findings().deviations, ", ")));
 }
 
 }  // namespace coterie::state

@@ -454,7 +454,7 @@ constexpr KeySpecification written_keys[] = {
 constexpr KeySpecification read_keys[] = {
     {.flags = key_ro | key_access, .begin = 2, .counted = true}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition script_definitions[] = {
     {.number = 1300,
      .name = "eval",
      .arity = -3,
@@ -537,7 +537,7 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> script_commands() { return definitions; }
+std::span<const CommandDefinition> script_commands() { return script_definitions; }
 
 bool is_read_only_script(const State& state, const CommandDefinition& command,
                          std::span<const std::string_view> args) {

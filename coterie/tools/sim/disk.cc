@@ -16,7 +16,7 @@ uint64_t bytes_of(const std::vector<Payload>& parts) {
   return bytes;
 }
 
-Result<Payload> missing(std::string_view name) {
+Result<Payload> missing_file(std::string_view name) {
   return fail(Fault::not_found, "there is no file " + std::string(name));
 }
 
@@ -41,7 +41,7 @@ Result<std::vector<world::FileInfo>> SimDisk::list() {
 Result<Payload> SimDisk::load(std::string_view name) {
   COTERIE_ASSERT(recovering_);
   const FileImage* file = find(name);
-  if (file == nullptr) return missing(name);
+  if (file == nullptr) return missing_file(name);
   if (file->size_bytes() > payload_bytes_max) {
     return fail(Fault::invalid, "file too large to load: " + std::string(name));
   }

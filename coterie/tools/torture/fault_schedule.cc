@@ -125,19 +125,19 @@ ScheduledFault draw_fault(FaultKind kind, Random& random, uint64_t nodes, uint64
   return fault;
 }
 
-struct Span {
+struct CalmPeriod {
   Duration start, end;
 };
 
 // The part of the time in which nothing but this wipe may happen.
-Span calm_around(const ScheduledFault& wipe) {
+CalmPeriod calm_around(const ScheduledFault& wipe) {
   return {wipe.start - calm_before_wipe, wipe.start + wipe.length + calm_after_wipe};
 }
 
 // Where a fault of that length may begin, at `start` or later, so that it is over before a calm
 // span begins or begins after it.
-Duration outside(const std::vector<Span>& calm, Duration start, Duration length) {
-  for (const Span& one : calm) {
+Duration outside(const std::vector<CalmPeriod>& calm, Duration start, Duration length) {
+  for (const CalmPeriod& one : calm) {
     if (start < one.end && start + length > one.start) {
       COTERIE_COVERAGE_MARK("a fault of links waits until a wiped node is back");
       start = one.end;
@@ -149,7 +149,7 @@ Duration outside(const std::vector<Span>& calm, Duration start, Duration length)
 // One row of faults, from the beginning to the end.
 std::vector<ScheduledFault> draw_row(const std::vector<FaultKind>& kinds,
                                      const ScheduleOptions& options, uint64_t disk_node,
-                                     Random random, const std::vector<Span>& calm) {
+                                     Random random, const std::vector<CalmPeriod>& calm) {
   std::vector<ScheduledFault> row;
   if (kinds.empty()) return row;
   Deck deck(kinds);
@@ -307,7 +307,7 @@ std::vector<ScheduledFault> draw_schedule(const ScheduleOptions& options) {
   const uint64_t disk_node = 1 + random.below(options.nodes);
   std::vector<ScheduledFault> all =
       draw_row(of_nodes, options, disk_node, Random(mix_seed(options.seed, 1)), {});
-  std::vector<Span> calm;
+  std::vector<CalmPeriod> calm;
   for (const ScheduledFault& fault : all) {
     if (fault.kind == FaultKind::wipe) calm.push_back(calm_around(fault));
   }

@@ -23,8 +23,8 @@ namespace {
 
 using process::monotonic_now;
 
-constexpr Duration connect_patience = seconds(1);
-constexpr Duration look_interval = milliseconds(100);  // how soon it is noticed that we stop
+constexpr Duration http_connect_patience = seconds(1);
+constexpr Duration http_look_interval = milliseconds(100);  // how soon it is noticed that we stop
 constexpr std::string_view line_end = "\r\n";
 
 bool wait_for(int socket, int16_t events, Duration patience) {
@@ -148,7 +148,7 @@ Result<void> HttpConnection::connect(Instant deadline) {
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   if (::connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) return {};
   if (errno != EINPROGRESS) return failed();
-  const Duration patience = std::min(connect_patience, deadline - monotonic_now());
+  const Duration patience = std::min(http_connect_patience, deadline - monotonic_now());
   socklen_t size = sizeof errno;
   if (!wait_for(socket_, POLLOUT, patience)) {
     errno = ETIMEDOUT;
@@ -184,7 +184,7 @@ Result<HttpAnswer> HttpConnection::receive(Instant deadline,
   while (!stopping()) {
     const Duration left = deadline - monotonic_now();
     if (left <= Duration{}) return fail(Fault::outcome_unknown, "no answer in time");
-    if (!wait_for(socket_, POLLIN, std::min(left, look_interval))) continue;
+    if (!wait_for(socket_, POLLIN, std::min(left, http_look_interval))) continue;
     const ssize_t count = ::recv(socket_, bytes, sizeof bytes, 0);
     if (count < 0 && (errno == EAGAIN || errno == EINTR)) continue;
     if (count <= 0) return fail(Fault::outcome_unknown, "the server closed the connection");

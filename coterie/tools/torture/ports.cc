@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t first_port = 20'000, last_port = 31'000;
 constexpr int tries = 500;
-constexpr int waiting_max = 64;  // connections that were not yet accepted
+constexpr int listen_backlog = 64;  // connections that were not yet accepted
 
 }  // namespace
 
@@ -20,7 +20,7 @@ Result<Listener> Ports::listen() {
   for (int i = 0; i < tries; ++i) {
     const auto port = static_cast<uint16_t>(random_.between(first_port, last_port));
     if (given_.contains(port)) continue;
-    const auto socket = process::listen_on_loopback(port, waiting_max);
+    const auto socket = process::listen_on_loopback(port, listen_backlog);
     if (!socket) continue;
     given_.insert(port);
     return Listener{.socket = *socket, .port = port};

@@ -14,8 +14,8 @@ namespace {
 using process::monotonic_now;
 
 constexpr Duration connect_patience = seconds(1);
-constexpr Duration look_interval = milliseconds(100);  // how soon stop() is noticed
-constexpr size_t pushed_max = 10'000;                  // messages kept until the next answer
+constexpr Duration redis_look_interval = milliseconds(100);  // how soon stop() is noticed
+constexpr size_t pushed_max = 10'000;                        // messages kept until the next answer
 
 }  // namespace
 
@@ -58,7 +58,7 @@ std::optional<resp::Value> RedisDriver::receive(Instant deadline,
   while (!stopping()) {
     const Duration left = deadline - monotonic_now();
     if (left <= Duration{}) return std::nullopt;
-    Result<resp::Value> value = link_->receive(std::min(left, look_interval));
+    Result<resp::Value> value = link_->receive(std::min(left, redis_look_interval));
     if (!value) {
       if (value.error().fault == Fault::timed_out) continue;
       return std::nullopt;

@@ -12,7 +12,7 @@ namespace coterie::trial {
 
 namespace {
 
-constexpr std::array<std::string_view, all_fault_kinds> names = {
+constexpr std::array<std::string_view, all_fault_kinds> fault_kind_names = {
     "crash",        "kill",         "crash-all",   "kill-all",  "stop",      "storm",
     "depose",       "lag",          "pause",       "slow",      "wipe",      "rot",
     "rot-state",    "rot-snapshot", "unreadable",  "misdirect", "fail-sync", "fail-read",
@@ -34,7 +34,9 @@ bool parse_side(std::string_view text, uint32_t& side) {
 
 }  // namespace
 
-std::string_view fault_kind_name(FaultKind kind) { return names[static_cast<size_t>(kind)]; }
+std::string_view fault_kind_name(FaultKind kind) {
+  return fault_kind_names[static_cast<size_t>(kind)];
+}
 
 std::string describe(const PlannedFault& fault) {
   std::string text = fmt::format("at {} {}", write_ms(fault.at), fault_kind_name(fault.kind));
@@ -64,8 +66,8 @@ Result<PlannedFault> parse_fault(std::string_view line) {
   if (words.size() < 3 || words[0] != "at" || !parse_ms(words[1], fault.at))
     return bad("a fault begins with `at <n>ms <kind>`");
   size_t kind = 0;
-  while (kind < names.size() && names[kind] != words[2]) ++kind;
-  if (kind == names.size()) return bad("there is no such kind of fault");
+  while (kind < fault_kind_names.size() && fault_kind_names[kind] != words[2]) ++kind;
+  if (kind == fault_kind_names.size()) return bad("there is no such kind of fault");
   fault.kind = static_cast<FaultKind>(kind);
   if (words.size() % 2 == 0) return bad("a word has no value");
   for (size_t i = 3; i < words.size(); i += 2) {

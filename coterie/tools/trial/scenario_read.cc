@@ -82,7 +82,7 @@ bool read_failure(std::string_view word, Scenario& scenario) {
   return false;
 }
 
-const std::vector<Setting>& settings() {
+const std::vector<Setting>& scenario_settings() {
   static const std::vector<Setting> all = {
       {"mutant", "the name of a planted bug",
        [](std::string_view value, Scenario& scenario) {
@@ -263,11 +263,11 @@ class Reader {
 
   Result<void> setting() {
     const std::string_view name = words_[0];
-    const auto setting = std::find_if(settings().begin(), settings().end(),
+    const auto setting = std::find_if(scenario_settings().begin(), scenario_settings().end(),
                                       [&](const Setting& one) { return one.name == name; });
-    if (setting == settings().end()) {
+    if (setting == scenario_settings().end()) {
       std::vector<std::string> names{"client", "knob"};
-      for (const Setting& one : settings()) names.emplace_back(one.name);
+      for (const Setting& one : scenario_settings()) names.emplace_back(one.name);
       return bad(fmt::format("`{}` is not understood{}", name, did_you_mean(name, names)));
     }
     if (words_.size() != 2) return bad(fmt::format("`{}` takes {}", name, setting->takes));

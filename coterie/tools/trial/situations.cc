@@ -12,7 +12,8 @@ namespace coterie::trial {
 
 namespace {
 // A situation is a path or a condition (`what`), and a fault or another condition (`with`).
-constexpr uint32_t with_bits = 8, alone = 255, conditions_from = 1 << 12, other_conditions = 128;
+constexpr uint32_t with_bits = 8, with_nothing = 255, conditions_from = 1 << 12,
+                   other_conditions = 128;
 
 template <class Visit>
 void each_bit(uint64_t bits, Visit visit) {
@@ -66,13 +67,13 @@ void Situations::look(sim::Simulation& simulation, const std::vector<const raft:
                       uint64_t faults) {
   for (uint32_t i = 0; i < paths_.size(); ++i) {
     const uint64_t now = paths_[i].count->load(std::memory_order_relaxed);
-    if (std::exchange(paths_[i].before, now) != now) add(i, alone, faults);
+    if (std::exchange(paths_[i].before, now) != now) add(i, with_nothing, faults);
   }
   for (const raft::Raft* machine : machines) {
     const uint32_t conditions = conditions_of(simulation, *machine);
     nodes_[machine->node()].conditions = conditions;
     each_bit(conditions, [&](uint32_t one) {
-      add(conditions_from + one, alone, faults);
+      add(conditions_from + one, with_nothing, faults);
       for (const auto& [id, node] : nodes_) {
         if (id == machine->node() || !simulation.running(id)) continue;
         each_bit(node.conditions, [&, one](uint32_t other) {

@@ -16,7 +16,7 @@ struct Read {
   checker::Value (*reading)(const resp::Value&);
 };
 
-Read get(const std::string& key) { return {{"GET", key}, {"get", key, {}}, as_text}; }
+Read read_of(const std::string& key) { return {{"GET", key}, {"get", key, {}}, as_text}; }
 
 std::vector<Read> all_reads(const ScriptOptions& options, uint32_t clients) {
   std::vector<Read> reads;
@@ -24,12 +24,13 @@ std::vector<Read> all_reads(const ScriptOptions& options, uint32_t clients) {
     return fmt::format("{}{}", prefix, n);
   };
   reads.reserve(options.keys);
-  for (uint64_t n = 0; n < options.keys; ++n) reads.push_back(get(named(string_prefix, n)));
-  reads.push_back(get(fmt::format("{}cell", string_prefix)));
-  for (uint64_t n = 0; n < 2; ++n) reads.push_back(get(named(counter_prefix, n)));
-  reads.push_back(get(std::string(visits_key)));
-  for (uint64_t n = 0; n < 3; ++n) reads.push_back(get(named(account_prefix, n)));
-  for (uint32_t client = 0; client < clients; ++client) reads.push_back(get(once_counter(client)));
+  for (uint64_t n = 0; n < options.keys; ++n) reads.push_back(read_of(named(string_prefix, n)));
+  reads.push_back(read_of(fmt::format("{}cell", string_prefix)));
+  for (uint64_t n = 0; n < 2; ++n) reads.push_back(read_of(named(counter_prefix, n)));
+  reads.push_back(read_of(std::string(visits_key)));
+  for (uint64_t n = 0; n < 3; ++n) reads.push_back(read_of(named(account_prefix, n)));
+  for (uint32_t client = 0; client < clients; ++client)
+    reads.push_back(read_of(once_counter(client)));
   for (uint64_t n = 0; n < 2; ++n) {
     const std::string set = named(set_prefix, n), hash = named(hash_prefix, n),
                       queue = named(queue_prefix, n);
@@ -54,7 +55,8 @@ void add_reads_of(Kind kind, std::vector<Read>& reads) {
   if (kind == Kind::priorities)
     reads.push_back({{"ZRANGE", queue, "0", "-1"}, {"zrange", queue, {}}, as_list});
   if (kind != Kind::lua) return;
-  for (const std::string_view counter : lua_counters) reads.push_back(get(std::string(counter)));
+  for (const std::string_view counter : lua_counters)
+    reads.push_back(read_of(std::string(counter)));
 }
 
 class ClosingReads final : public Conversation {

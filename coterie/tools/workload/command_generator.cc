@@ -39,7 +39,7 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
 }
 
 // The parts of a braced list are drawn in their order with every compiler; operands of + are not.
-std::string joined(std::initializer_list<std::string> parts) {
+std::string concatenated(std::initializer_list<std::string> parts) {
   std::string text;
   for (const std::string& part : parts) text += part;
   return text;
@@ -182,7 +182,7 @@ class CommandGenerator::Draft {
     if (name == "id" && command_.name == "xadd" && random_.chance(0.7)) return "*";
     if (is_one_of(name, {"start", "end"})) {
       if (random_.chance(0.6)) return name == "start" ? "-" : "+";
-      return joined({random_.chance(0.2) ? "(" : "", id()});
+      return concatenated({random_.chance(0.2) ? "(" : "", id()});
     }
     if (is_one_of(name, {"id", "threshold"})) return id();
     if (name == "min-idle-time") return random_.chance(0.5) ? "0" : number(1, 300);
@@ -192,7 +192,7 @@ class CommandGenerator::Draft {
 
   std::string id() {
     if (random_.chance(0.25))
-      return random_.chance(0.5) ? "0" : joined({number(1, 9), "-", small(3)});
+      return random_.chance(0.5) ? "0" : concatenated({number(1, 9), "-", small(3)});
     return heard("id", "1-1");
   }
 
@@ -224,8 +224,8 @@ class CommandGenerator::Draft {
     if (name == "offset" && !has_word("LIMIT")) return number(0, random_.chance(0.05) ? 5'000 : 40);
     if (name == "vertices") return "3";
     if (name == "database") return small(2);
-    if (name == "longitude") return joined({number(10, 13), ".", number(100, 999)});
-    if (name == "latitude") return joined({number(50, 53), ".", number(100, 999)});
+    if (name == "longitude") return concatenated({number(10, 13), ".", number(100, 999)});
+    if (name == "latitude") return concatenated({number(50, 53), ".", number(100, 999)});
     if (is_one_of(name, {"radius", "width", "height"})) return number(20, 400);
     if (name == "token") return std::to_string(generator_.now_ms_ / 100 % 100'000);
     if (name == "number") return std::to_string(generator_.once_number_ += random_.below(2));
@@ -238,14 +238,17 @@ class CommandGenerator::Draft {
     const bool lower = name == "min" || name == "start";
     if (undecided && keys_ > 0 && !bounds_by_name_) bounds_by_name_ = random_.chance(0.15);
     if (bounds_by_name_.value_or(contains(command_.name, "lex")))
-      return random_.chance(0.3) ? (lower ? "-" : "+") : joined({one_of({"[", "("}), element()});
+      return random_.chance(0.3) ? (lower ? "-" : "+")
+                                 : concatenated({one_of({"[", "("}), element()});
     if (undecided) return number(-6, 8);
-    return random_.chance(0.3) ? (lower ? "-inf" : "+inf") : joined({one_of({"", "("}), score()});
+    return random_.chance(0.3) ? (lower ? "-inf" : "+inf")
+                               : concatenated({one_of({"", "("}), score()});
   }
 
   std::string score() {
     if (random_.chance(0.02)) return one_of({"inf", "-inf"});
-    return random_.chance(0.7) ? number(-4, 8) : joined({number(0, 8), one_of({".5", ".25"})});
+    return random_.chance(0.7) ? number(-4, 8)
+                               : concatenated({number(0, 8), one_of({".5", ".25"})});
   }
 
   std::optional<std::string> text_value(std::string_view name) {
@@ -254,7 +257,7 @@ class CommandGenerator::Draft {
       return generator_.some_value(random_, bulk_ ? 0 : command_.group == "string" ? 0.5 : 0.05);
     if (name == "pattern") return one_of({"*", "*1", "m?", "*:0", "s*", "#"});
     if (name == "type" && command_.group == "bitmap")
-      return joined({one_of({"u", "i"}), number(1, 20)});
+      return concatenated({one_of({"u", "i"}), number(1, 20)});
     if (name == "type") return one_of({"string", "list", "hash", "set", "zset", "stream"});
     if (name == "unit") return one_of({"km", "km", "mi", "m", "ft"});
     if (name.ends_with("channel")) return "channel:" + small(3);
@@ -277,9 +280,9 @@ class CommandGenerator::Draft {
   }
 
   std::string element() {
-    if (bulk_) return joined({one_of({"m", ""}), number(0, 2 * bulk_max)});
+    if (bulk_) return concatenated({one_of({"m", ""}), number(0, 2 * bulk_max)});
     if (random_.chance(0.02)) return std::string(random_.below(2) * 100, 'w');
-    return joined({random_.chance(0.6) ? "m" : "", small(5)});
+    return concatenated({random_.chance(0.6) ? "m" : "", small(5)});
   }
 
   std::string heard(std::string_view what, const std::string& otherwise) {

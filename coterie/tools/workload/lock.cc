@@ -9,7 +9,7 @@ namespace coterie::workload {
 namespace {
 
 constexpr std::string_view lock_key = "lock", resource = "resource";
-constexpr std::string_view ttl_ms = "300";
+constexpr std::string_view lock_ttl_ms = "300";
 
 class Lock final : public Conversation {
  public:
@@ -19,13 +19,14 @@ class Lock final : public Conversation {
   Words begin() override {
     phase_ = Phase::acquire;
     owner_ = own_value();
-    return {"SET", std::string(lock_key), owner_, "NX", "PX", std::string(ttl_ms), "TOKEN"};
+    return {"SET", std::string(lock_key), owner_, "NX", "PX", std::string(lock_ttl_ms), "TOKEN"};
   }
 
   Words heard(const Heard& heard) override {
     switch (phase_) {
       case Phase::acquire:
-        record(operation(heard, {{"acquire", std::string(lock_key), {owner_, std::string(ttl_ms)}}},
+        record(operation(heard,
+                         {{"acquire", std::string(lock_key), {owner_, std::string(lock_ttl_ms)}}},
                          as_text(heard.value)));
         if (heard.value.kind != resp::Value::Kind::integer) return {};
         token_ = std::to_string(heard.value.integer);

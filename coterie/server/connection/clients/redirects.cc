@@ -15,8 +15,8 @@ namespace coterie::server {
 namespace {
 
 constexpr uint16_t feature_level_of_redirects = 5;
-constexpr Duration answer_timeout = seconds(1), retry_interval = milliseconds(500);
-constexpr std::string_view all_keys = "_\r\n";
+constexpr Duration redirect_timeout = seconds(1), redirect_retry_interval = milliseconds(500);
+constexpr std::string_view invalidate_all = "_\r\n";
 
 // The node that gives out the client's id answers with a number, the others with null.
 std::optional<int64_t> number_among(const std::vector<Payload>& answers) {
@@ -55,7 +55,7 @@ void Redirects::look_up(Client& client, ClientId id, Found found) {
                     id)));
   }
   const node::Ticket ticket =
-      services_.gateway().ask_others({"redirect-target", std::to_string(id)}, answer_timeout);
+      services_.gateway().ask_others({"redirect-target", std::to_string(id)}, redirect_timeout);
   if (ticket == 0) return client.pipeline().answer(no_answer_error(id));
   look_ups_.emplace(
       ticket, LookUp{client.info().id, client.pipeline().answer_later(), id, std::move(found)});
@@ -72,9 +72,9 @@ void Redirects::end_look_up(const LookUp& look_up, std::optional<int64_t> token)
 
 void Redirects::send(RedirectTarget target, const Reply& keys) {
   std::string& waiting = deliveries_[target].waiting;
-  if (waiting == all_keys) return;  // it arrives after this change, too
-  if (keys.view() == all_keys || waiting.size() + keys.size() > waiting_bytes_max) {
-    waiting = all_keys;
+  if (waiting == invalidate_all) return;  // it arrives after this change, too
+  if (keys.view() == invalidate_all || waiting.size() + keys.size() > waiting_bytes_max) {
+    waiting = invalidate_all;
   } else {
     waiting += keys.view();
   }
@@ -88,7 +88,7 @@ void Redirects::start_deliveries() {
     delivery.ticket = services_.gateway().ask_others(
         {"invalidate", std::to_string(target.id), std::to_string(target.token),
          std::exchange(delivery.waiting, {})},
-        answer_timeout);
+        redirect_timeout);
     if (delivery.ticket == 0) {
       unreachable.push_back(target);
     } else {
@@ -103,8 +103,8 @@ void Redirects::end_delivery(RedirectTarget target, std::optional<int64_t> deliv
   delivery.ticket = 0;
   delivery.failures = delivered ? 0 : delivery.failures + 1;
   if (!delivered && delivery.failures < attempts_max) {
-    delivery.waiting = all_keys;
-    delivery.retry_at = services_.now().monotonic + retry_interval;
+    delivery.waiting = invalidate_all;
+    delivery.retry_at = services_.now().monotonic + redirect_retry_interval;
   } else if (delivered == 1 && !delivery.waiting.empty()) {
     if (services_.settings().want_turn) services_.settings().want_turn();
   } else {

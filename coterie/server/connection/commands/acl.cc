@@ -181,7 +181,7 @@ constexpr CommandDefinition acl_subcommands[] = {
     state::help_of("acl|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition acl_definitions[] = {
     {.number = 1127,
      .name = "acl",
      .arity = -2,
@@ -194,6 +194,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> acl_commands() { return definitions; }
+std::span<const CommandDefinition> acl_commands() { return acl_definitions; }
 
 }  // namespace coterie::server

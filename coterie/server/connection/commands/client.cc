@@ -482,7 +482,7 @@ constexpr CommandDefinition client_subcommands[] = {
     state::help_of("client|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition client_definitions[] = {
     {.number = 1007,
      .name = "client",
      .arity = -2,
@@ -504,6 +504,6 @@ std::string client_name_error(const Services& services, std::string_view name,
   return fmt::format("ERR {} cannot contain spaces, newlines or special characters.", what);
 }
 
-std::span<const CommandDefinition> client_commands() { return definitions; }
+std::span<const CommandDefinition> client_commands() { return client_definitions; }
 
 }  // namespace coterie::server

@@ -255,15 +255,15 @@ Outcome by_name(LocalCall& call) {
   return is_our_name(call) ? function(call) : call.refuse("ERR No such master with that name");
 }
 
-using Fields = std::vector<std::pair<std::string_view, std::string>>;
+using NodeFields = std::vector<std::pair<std::string_view, std::string>>;
 
 void describe_instance(const std::string& name, const Endpoint& node, const std::string& role,
-                       const Fields& more, ReplyBuilder& reply) {
-  Fields fields = {{"name", name},
-                   {"ip", node.host},
-                   {"port", std::to_string(node.port)},
-                   {"runid", node.id},
-                   {"flags", node.online ? role : "s_down," + role + ",disconnected"}};
+                       const NodeFields& more, ReplyBuilder& reply) {
+  NodeFields fields = {{"name", name},
+                       {"ip", node.host},
+                       {"port", std::to_string(node.port)},
+                       {"runid", node.id},
+                       {"flags", node.online ? role : "s_down," + role + ",disconnected"}};
   fields.insert(fields.end(), more.begin(), more.end());
   reply.map(fields.size());
   for (const auto& [field, value] : fields) {
@@ -471,7 +471,7 @@ constexpr CommandDefinition sentinel_subcommands[] = {
 
 constexpr auto local_failover = LocalCommand(run_failover).merged_by(merge_rules::outcomes);
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition cluster_definitions[] = {
     {.number = 1602,
      .name = "cluster",
      .arity = -2,
@@ -510,6 +510,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> cluster_commands() { return definitions; }
+std::span<const CommandDefinition> cluster_commands() { return cluster_definitions; }
 
 }  // namespace coterie::server

@@ -334,7 +334,7 @@ constexpr CommandDefinition command_subcommands[] = {
     state::help_of("command|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition command_definitions[] = {
     {.number = 1106,
      .name = "command",
      .arity = -1,
@@ -352,6 +352,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> command_commands() { return definitions; }
+std::span<const CommandDefinition> command_commands() { return command_definitions; }
 
 }  // namespace coterie::server

@@ -197,7 +197,7 @@ constexpr CommandDefinition config_subcommands[] = {
     state::help_of("config|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition config_definitions[] = {
     {.number = 1105,
      .name = "config",
      .arity = -2,
@@ -210,6 +210,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> config_commands() { return definitions; }
+std::span<const CommandDefinition> config_commands() { return config_definitions; }
 
 }  // namespace coterie::server

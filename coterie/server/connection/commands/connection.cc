@@ -264,7 +264,7 @@ void queue_select(Transaction& transaction, Words words) {
 
 constexpr auto local_select = LocalCommand(run_select).queued_by(queue_select);
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition connection_definitions[] = {
     {.number = 1000,
      .name = "ping",
      .arity = -1,
@@ -344,6 +344,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> connection_commands() { return definitions; }
+std::span<const CommandDefinition> connection_commands() { return connection_definitions; }
 
 }  // namespace coterie::server

@@ -66,7 +66,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
     state::help_of("coterie|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition coterie_definitions[] = {
     {.number = 1201,
      .name = "coterie",
      .arity = -2,
@@ -80,6 +80,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> coterie_commands() { return definitions; }
+std::span<const CommandDefinition> coterie_commands() { return coterie_definitions; }
 
 }  // namespace coterie::server

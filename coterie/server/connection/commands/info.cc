@@ -382,7 +382,7 @@ Outcome run_role(LocalCall& call) {
   return Outcome::done;
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition info_definitions[] = {
     {.number = 1103,
      .name = "info",
      .arity = -1,
@@ -427,6 +427,6 @@ NodeFacts::NodeFacts(Services& of)
   }
 }
 
-std::span<const CommandDefinition> info_commands() { return definitions; }
+std::span<const CommandDefinition> info_commands() { return info_definitions; }
 
 }  // namespace coterie::server

@@ -251,7 +251,7 @@ constexpr CommandDefinition latency_subcommands[] = {
     state::help_of("latency|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition latency_definitions[] = {
     {.number = 1110,
      .name = "slowlog",
      .arity = -2,
@@ -277,6 +277,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> latency_commands() { return definitions; }
+std::span<const CommandDefinition> latency_commands() { return latency_definitions; }
 
 }  // namespace coterie::server

@@ -107,7 +107,7 @@ constexpr CommandDefinition memory_subcommands[] = {
     state::help_of("memory|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition memory_definitions[] = {
     {.number = 1108,
      .name = "memory",
      .arity = -2,
@@ -119,6 +119,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> memory_commands() { return definitions; }
+std::span<const CommandDefinition> memory_commands() { return memory_definitions; }
 
 }  // namespace coterie::server

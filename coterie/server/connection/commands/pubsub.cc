@@ -160,7 +160,7 @@ constexpr uint32_t subscription_flags = flag_pubsub | flag_noscript | flag_loadi
                                         flag_refused_in_multi | flag_runs_subscribed |
                                         flag_changes_subscriptions | flag_also_of_sentinel;
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition pubsub_definitions[] = {
     {.number = 800,
      .name = "subscribe",
      .arity = -2,
@@ -223,6 +223,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> pubsub_commands() { return definitions; }
+std::span<const CommandDefinition> pubsub_commands() { return pubsub_definitions; }
 
 }  // namespace coterie::server

@@ -265,7 +265,7 @@ bool is_secret_of_migrate(Words args, size_t i) {
 
 constexpr auto local_migrate = LocalCommand(refuse_migrate).hiding(is_secret_of_migrate);
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition server_definitions[] = {
     {.number = 1113,
      .name = "save",
      .arity = 1,
@@ -349,6 +349,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> server_commands() { return definitions; }
+std::span<const CommandDefinition> server_commands() { return server_definitions; }
 
 }  // namespace coterie::server

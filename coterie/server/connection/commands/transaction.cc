@@ -146,7 +146,7 @@ Outcome run_unwatch(LocalCall& call) {
   return Outcome::done;
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition transaction_definitions[] = {
     {.number = 900,
      .name = "multi",
      .arity = 1,
@@ -189,6 +189,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> transaction_commands() { return definitions; }
+std::span<const CommandDefinition> transaction_commands() { return transaction_definitions; }
 
 }  // namespace coterie::server

@@ -55,7 +55,7 @@ Outcome run_waitaof(LocalCall& call) {
   return await(call, {.others = *others, .synced = true, .synced_here = *here == 1});
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition wait_definitions[] = {
     {.number = 1600,
      .name = "wait",
      .arity = 3,
@@ -82,6 +82,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> wait_commands() { return definitions; }
+std::span<const CommandDefinition> wait_commands() { return wait_definitions; }
 
 }  // namespace coterie::server

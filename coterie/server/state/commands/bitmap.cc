@@ -413,7 +413,7 @@ constexpr KeySpecification key_of_bitfield[] = {
     {.flags = key_rw | key_access | key_update | key_variable_flags,
      .lesser_flags = lesser_flags_of_bitfield}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition bitmap_definitions[] = {
     {.number = 121,
      .name = "setbit",
      .arity = 4,
@@ -481,6 +481,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> bitmap_commands() { return definitions; }
+std::span<const CommandDefinition> bitmap_commands() { return bitmap_definitions; }
 
 }  // namespace coterie::state

@@ -50,8 +50,8 @@ constexpr Operation operations[] = {
 
 // Calls write(offset, bytes) for one page of the result after the other.
 template <class Write>
-void combine(const Operation& operation, const std::vector<StringText>& sources, uint64_t size,
-             Write&& write) {
+void combine_bits(const Operation& operation, const std::vector<StringText>& sources, uint64_t size,
+                  Write&& write) {
   std::vector<uint64_t> words;
   std::vector<Tally> tallies;
   for (uint64_t offset = 0; offset < size; offset += PagedString::page_bytes) {
@@ -74,18 +74,19 @@ void combine(const Operation& operation, const std::vector<StringText>& sources,
   }
 }
 
-void store_combined(Execution& x, const Operation& operation,
-                    const std::vector<StringText>& sources, uint64_t size) {
+void store_combined_bits(Execution& x, const Operation& operation,
+                         const std::vector<StringText>& sources, uint64_t size) {
   if (size > Limits::value_bytes_max && x.feature_level() >= 5) {
     Value result(ValueType::paged_string);
-    combine(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
+    combine_bits(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
       result.as<PagedString>().overwrite(offset, bytes);
     });
     return x.put(x.arg(1), std::move(result));
   }
   std::string result;
   result.reserve(size);
-  combine(operation, sources, size, [&](uint64_t, std::string_view bytes) { result += bytes; });
+  combine_bits(operation, sources, size,
+               [&](uint64_t, std::string_view bytes) { result += bytes; });
   x.put(x.arg(1), result);
 }
 
@@ -114,7 +115,7 @@ void bitop(Execution& x) {
     // A result in one piece is made first, and then copied into its key.
     if (!x.may_grow(estimate_of_string(size))) return;
     if (size <= Limits::value_bytes_max && !x.may_use(size)) return;
-    store_combined(x, *operation, sources, size);
+    store_combined_bits(x, *operation, sources, size);
     x.notify(EventClass::string, "set", x.arg(1));
   }
   x.reply().integer(static_cast<int64_t>(size));
@@ -124,7 +125,7 @@ constexpr KeySpecification keys_of_bitop[] = {
     {.flags = key_ow | key_update, .begin = 2},
     {.flags = key_ro | key_access, .begin = 3, .last = -1}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition bitop_definitions[] = {
     {.number = 125,
      .name = "bitop",
      .arity = -4,
@@ -140,6 +141,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> bitop_commands() { return definitions; }
+std::span<const CommandDefinition> bitop_commands() { return bitop_definitions; }
 
 }  // namespace coterie::state

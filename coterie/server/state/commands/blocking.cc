@@ -35,20 +35,20 @@ std::optional<int64_t> wait_deadline(Execution& x, size_t i) {
 }
 
 // Of a list the left or right end, of a sorted set the lowest or highest score.
-enum class End : uint8_t { first, last };
+enum class PopEnd : uint8_t { first, last };
 
-Bytes pop_element(ListValue& list, End end) {
-  return end == End::first ? list.pop_front() : list.pop_back();
+Bytes pop_element(ListValue& list, PopEnd end) {
+  return end == PopEnd::first ? list.pop_front() : list.pop_back();
 }
-ScoredMember pop_element(SortedSetValue& set, End end) {
-  return set.erase_at(end == End::first ? 0 : set.size() - 1);
+ScoredMember pop_element(SortedSetValue& set, PopEnd end) {
+  return set.erase_at(end == PopEnd::first ? 0 : set.size() - 1);
 }
 
 // What is taken from which keys.
 struct Taking {
   std::span<const std::string_view> keys;
   ValueType type = ValueType::list;
-  End end = End::first;
+  PopEnd end = PopEnd::first;
   std::optional<uint64_t> count;  // none: one, answered without an array around it
 };
 
@@ -69,7 +69,7 @@ void take_from(Execution& x, Edit& edit, std::string_view key, const Taking& tak
     x.reply().bulk(gone.member.view());
     x.reply().real(gone.score);
   }
-  const bool first = taking.end == End::first;
+  const bool first = taking.end == PopEnd::first;
   edit.notify(scores ? (first ? "zpopmin" : "zpopmax") : (first ? "lpop" : "rpop"));
 }
 
@@ -95,22 +95,23 @@ void serve(Execution& x, std::string_view key, const Taking& taking) {
 }
 
 // BLPOP key [key ...] timeout, and its kin.
-void take_one(Execution& x, ValueType type, End end) {
+void take_one(Execution& x, ValueType type, PopEnd end) {
   const Taking taking{x.args().first(x.argc() - 1), type, end, {}};
   if (const auto key = x.serving_key()) return serve(x, *key, taking);
   if (const auto deadline = wait_deadline(x, x.argc() - 1)) take_now_or_wait(x, taking, deadline);
 }
-void blpop(Execution& x) { take_one(x, ValueType::list, End::first); }
-void brpop(Execution& x) { take_one(x, ValueType::list, End::last); }
+void blpop(Execution& x) { take_one(x, ValueType::list, PopEnd::first); }
+void brpop(Execution& x) { take_one(x, ValueType::list, PopEnd::last); }
 void bzpopmin(Execution& x) {
   take_one(x, ValueType::sorted_set,
-           COTERIE_MUTANT("bzpopmin-takes-highest") ? End::last : End::first);
+           COTERIE_MUTANT("bzpopmin-takes-highest") ? PopEnd::last : PopEnd::first);
 }
-void bzpopmax(Execution& x) { take_one(x, ValueType::sorted_set, End::last); }
+void bzpopmax(Execution& x) { take_one(x, ValueType::sorted_set, PopEnd::last); }
 
-std::optional<End> parse_end(std::string_view word, std::string_view first, std::string_view last) {
-  if (same_word(word, first)) return End::first;
-  if (same_word(word, last)) return End::last;
+std::optional<PopEnd> parse_end(std::string_view word, std::string_view first,
+                                std::string_view last) {
+  if (same_word(word, first)) return PopEnd::first;
+  if (same_word(word, last)) return PopEnd::last;
   return std::nullopt;
 }
 
@@ -127,7 +128,7 @@ std::optional<Taking> parse_taking(Execution& x, size_t first, ValueType type) {
   if (!keys) return std::nullopt;
   if (*keys < 1) return refuse(too_few);
   if (static_cast<uint64_t>(*keys) >= x.argc() - first - 1) return refuse(errors::syntax);
-  Taking taking{x.args().subspan(first + 1, static_cast<size_t>(*keys)), type, End::first, 1};
+  Taking taking{x.args().subspan(first + 1, static_cast<size_t>(*keys)), type, PopEnd::first, 1};
   const size_t end_at = first + 1 + taking.keys.size();
   const bool list = type == ValueType::list;
   const auto end = parse_end(x.arg(end_at), list ? "LEFT" : "MIN", list ? "RIGHT" : "MAX");
@@ -159,7 +160,7 @@ void blmpop(Execution& x) { wait_for_several(x, ValueType::list); }
 void bzmpop(Execution& x) { wait_for_several(x, ValueType::sorted_set); }
 
 struct Moving {
-  End from = End::last, to = End::first;
+  PopEnd from = PopEnd::last, to = PopEnd::first;
 };
 
 // The element of the first list goes to the second one, which may be the same.
@@ -168,15 +169,15 @@ void move_element(Execution& x, const Moving& moving) {
   if (!find_typed(x, to, ValueType::list)) return;
   const auto push = [&](Edit& edit, const Bytes& element) {
     ListValue& list = edit.change().list();
-    list.insert(moving.to == End::first ? 0 : list.size(), element.view());
-    edit.notify(moving.to == End::first ? "lpush" : "rpush");
+    list.insert(moving.to == PopEnd::first ? 0 : list.size(), element.view());
+    edit.notify(moving.to == PopEnd::first ? "lpush" : "rpush");
   };
   Bytes element;
   {
     Edit edit = x.edit(from);
     element = pop_element(edit.change().list(), moving.from);
     if (from == to) push(edit, element);
-    edit.notify(moving.from == End::first ? "lpop" : "rpop");
+    edit.notify(moving.from == PopEnd::first ? "lpop" : "rpop");
   }
   if (from != to) {
     Edit edit = x.edit_or_create(to, ValueType::list);
@@ -228,7 +229,7 @@ constexpr KeySpecification keys_of_lmove[] = {{.flags = key_rw | key_access | ke
 constexpr KeySpecification keys_of_blmpop[] = {
     {.flags = key_rw | key_access | key_delete, .begin = 2, .counted = true}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition blocking_definitions[] = {
     {.number = 312,
      .name = "blpop",
      .arity = -3,
@@ -356,6 +357,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> blocking_commands() { return definitions; }
+std::span<const CommandDefinition> blocking_commands() { return blocking_definitions; }
 
 }  // namespace coterie::state

@@ -7,7 +7,7 @@ namespace coterie::state {
 
 namespace {
 
-void add(Execution& x, int64_t amount) {
+void add_to_counter(Execution& x, int64_t amount) {
   int64_t value = 0;
   Edit edit = x.edit(x.arg(0));
   if (edit.is(ValueType::paged_string)) return x.reply().error(errors::not_an_integer);
@@ -50,21 +50,21 @@ void incrbyfloat(Execution& x) {
   x.notify(EventClass::string, "incrbyfloat", x.arg(0));
 }
 
-void incr(Execution& x) { add(x, 1); }
-void decr(Execution& x) { add(x, -1); }
+void incr(Execution& x) { add_to_counter(x, 1); }
+void decr(Execution& x) { add_to_counter(x, -1); }
 
 void incrby(Execution& x) {
-  if (const auto amount = integer_arg(x, 1)) add(x, *amount);
+  if (const auto amount = integer_arg(x, 1)) add_to_counter(x, *amount);
 }
 
 void decrby(Execution& x) {
   const auto amount = integer_arg(x, 1);
   if (!amount) return;
   if (*amount == INT64_MIN) return x.reply().error(errors::decrement_would_overflow);
-  add(x, -*amount);
+  add_to_counter(x, -*amount);
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition counter_definitions[] = {
     {.number = 109,
      .name = "incr",
      .arity = 2,
@@ -115,6 +115,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> counter_commands() { return definitions; }
+std::span<const CommandDefinition> counter_commands() { return counter_definitions; }
 
 }  // namespace coterie::state

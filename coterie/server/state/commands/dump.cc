@@ -74,7 +74,7 @@ Result<RestoreOptions> parse_restore_options(std::span<const std::string_view> w
   return options;
 }
 
-Result<int64_t> deadline_of(const Execution& x, DeadlineBase base) {
+Result<int64_t> restored_deadline(const Execution& x, DeadlineBase base) {
   COTERIE_TRY(ttl, parse_up_to(x.arg(1), INT64_MAX, "ERR Invalid TTL value, must be >= 0"));
   if (ttl == 0) return no_deadline;
   return parse_deadline(x.arg(1), DeadlineUnit::milliseconds, base, true, x.now_ms(),
@@ -88,7 +88,7 @@ Result<bool> restore_key(Execution& x) {
   COTERIE_TRY(options, parse_restore_options(x.args().subspan(3)));
   if (!options.replace && x.find(key) != nullptr)
     return fail(Fault::refused, "BUSYKEY Target key name already exists.");
-  COTERIE_TRY(deadline_ms, deadline_of(x, options.base));
+  COTERIE_TRY(deadline_ms, restored_deadline(x, options.base));
   bool has_memory = true;
   const rdb::Reader::Allowance allowance = [&](uint64_t bytes) {
     return has_memory = x.may_grow(bytes);
@@ -117,7 +117,7 @@ void restore(Execution& x) {
   if (*restored) x.reply().simple("OK");
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition dump_definitions[] = {
     {.number = 223,
      .name = "dump",
      .arity = 2,
@@ -157,6 +157,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> dump_commands() { return definitions; }
+std::span<const CommandDefinition> dump_commands() { return dump_definitions; }
 
 }  // namespace coterie::state

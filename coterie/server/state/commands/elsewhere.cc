@@ -6,7 +6,7 @@
 namespace coterie::state {
 
 std::span<const CommandDefinition> commands_elsewhere() {
-  static constexpr CommandDefinition definitions[] = {
+  static constexpr CommandDefinition elsewhere_definitions[] = {
       {.number = 800, .name = "subscribe", .arity = -2},
       {.number = 801, .name = "unsubscribe", .arity = -1},
       {.number = 803, .name = "psubscribe", .arity = -2},
@@ -33,7 +33,7 @@ std::span<const CommandDefinition> commands_elsewhere() {
       {.number = 1106, .name = "command", .arity = -1},
       {.number = 1201, .name = "coterie", .arity = -2},
   };
-  return definitions;
+  return elsewhere_definitions;
 }
 
 }  // namespace coterie::state

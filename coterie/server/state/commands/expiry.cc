@@ -51,7 +51,7 @@ void persist(Execution& x) {
   x.reply().integer(1);
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition expiry_definitions[] = {
     {.number = 204,
      .name = "expire",
      .arity = -3,
@@ -139,6 +139,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> expiry_commands() { return definitions; }
+std::span<const CommandDefinition> expiry_commands() { return expiry_definitions; }
 
 }  // namespace coterie::state

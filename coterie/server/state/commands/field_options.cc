@@ -15,9 +15,11 @@ namespace {
 
 using Words = std::span<const std::string_view>;
 
-auto refuse(std::string_view text) { return fail(Fault::invalid, fmt::format("ERR {}", text)); }
+auto refuse_fields(std::string_view text) {
+  return fail(Fault::invalid, fmt::format("ERR {}", text));
+}
 auto refuse_unknown(std::string_view word) {
-  return refuse(fmt::format("unknown argument: {}", word));
+  return refuse_fields(fmt::format("unknown argument: {}", word));
 }
 constexpr std::string_view fields_twice = "FIELDS keyword specified multiple times";
 constexpr std::string_view fields_missing = "missing FIELDS argument";
@@ -31,18 +33,19 @@ std::string_view take_word(Words& words) {
 // Takes the count, and `each` words for each that it counts.
 Result<Words> take_fields(Words& words, size_t each, std::string_view bad_count) {
   const auto count = parse_integer(take_word(words));
-  if (!count || *count < 1 || *count > INT32_MAX) return refuse(bad_count);
+  if (!count || *count < 1 || *count > INT32_MAX) return refuse_fields(bad_count);
   const size_t size = static_cast<size_t>(*count) * each;
-  if (size > words.size()) return refuse("wrong number of arguments");
+  if (size > words.size()) return refuse_fields("wrong number of arguments");
   return std::exchange(words, words.subspan(size)).first(size);
 }
 
 Result<int64_t> parse_field_deadline(std::string_view text, DeadlineUnit unit, DeadlineBase base,
                                      int64_t now_ms, std::string_view command) {
-  if (parse_integer(text).value_or(0) < 0) return refuse("invalid expire time, must be >= 0");
+  if (parse_integer(text).value_or(0) < 0)
+    return refuse_fields("invalid expire time, must be >= 0");
   auto deadline = parse_deadline(text, unit, base, false, now_ms, command);
   if (deadline && *deadline > HashValue::deadline_ms_max)
-    return refuse(fmt::format("invalid expire time in '{}' command", command));
+    return refuse_fields(fmt::format("invalid expire time in '{}' command", command));
   return deadline;
 }
 
@@ -54,10 +57,10 @@ class GetOrSetParser {
 
   Result<FieldOptions> parse() {
     while (!rest_.empty()) COTERIE_CHECK(take_option(take_word(rest_)));
-    if (options_.fields.empty()) return refuse(fields_missing);
+    if (options_.fields.empty()) return refuse_fields(fields_missing);
     const bool of_hgetex = options_.deadline_ms == no_deadline;
     const bool of_hsetex = options_.keep_ttl || options_.must_exist.has_value();
-    if (sets_ ? of_hgetex : of_hsetex) return refuse("unknown argument");
+    if (sets_ ? of_hgetex : of_hsetex) return refuse_fields("unknown argument");
     return options_;
   }
 
@@ -80,13 +83,14 @@ class GetOrSetParser {
       return {};
     }
     if (same_word(word, "FXX") || same_word(word, "FNX")) {
-      if (options_.must_exist) return refuse("Only one of FXX or FNX arguments can be specified");
+      if (options_.must_exist)
+        return refuse_fields("Only one of FXX or FNX arguments can be specified");
       options_.must_exist = same_word(word, "FXX");
       return {};
     }
     if (asks_about_key_ && (same_word(word, "XX") || same_word(word, "NX"))) {
       const bool exists = same_word(word, "XX");
-      if (options_.key_must_exist == !exists) return refuse("syntax error");
+      if (options_.key_must_exist == !exists) return refuse_fields("syntax error");
       options_.key_must_exist = exists;
       return {};
     }
@@ -94,9 +98,9 @@ class GetOrSetParser {
   }
 
   Result<void> take_list() {
-    if (!options_.fields.empty()) return refuse(fields_twice);
+    if (!options_.fields.empty()) return refuse_fields(fields_twice);
     if (rest_.empty())
-      return refuse(fmt::format("wrong number of arguments for '{}' command", command()));
+      return refuse_fields(fmt::format("wrong number of arguments for '{}' command", command()));
     COTERIE_TRY(fields, take_fields(rest_, sets_ ? 2 : 1, "invalid number of fields"));
     options_.fields = fields;
     return {};
@@ -104,7 +108,7 @@ class GetOrSetParser {
 
   Result<void> take_time(DeadlineUnit unit, DeadlineBase base) {
     COTERIE_CHECK(check_no_time_yet());
-    if (rest_.empty()) return refuse("missing expire time");
+    if (rest_.empty()) return refuse_fields("missing expire time");
     COTERIE_TRY(deadline_ms,
                 parse_field_deadline(take_word(rest_), unit, base, now_ms_, command()));
     options_.deadline_ms = deadline_ms;
@@ -113,8 +117,8 @@ class GetOrSetParser {
 
   Result<void> check_no_time_yet() const {
     if (!options_.deadline_ms && !options_.keep_ttl) return {};
-    return refuse(fmt::format("Only one of EX, PX, EXAT, PXAT or {} arguments can be specified",
-                              word_without_time()));
+    return refuse_fields(fmt::format(
+        "Only one of EX, PX, EXAT, PXAT or {} arguments can be specified", word_without_time()));
   }
 
   Words rest_;
@@ -128,11 +132,11 @@ class GetOrSetParser {
 
 Result<FieldOptions> parse_field_list(Words words) {
   if (!same_word(take_word(words), "FIELDS"))
-    return refuse("Mandatory argument FIELDS is missing or not at the right position");
+    return refuse_fields("Mandatory argument FIELDS is missing or not at the right position");
   const auto count = parse_integer(take_word(words));
-  if (!count || *count < 1) return refuse("Number of fields must be a positive integer");
+  if (!count || *count < 1) return refuse_fields("Number of fields must be a positive integer");
   if (static_cast<uint64_t>(*count) != words.size())
-    return refuse("The `numfields` parameter must match the number of arguments");
+    return refuse_fields("The `numfields` parameter must match the number of arguments");
   FieldOptions options;
   options.fields = words;
   return options;
@@ -147,18 +151,18 @@ Result<FieldOptions> parse_hexpire(Words words, DeadlineUnit unit, DeadlineBase 
   while (!words.empty()) {
     const std::string_view word = take_word(words);
     if (same_word(word, "FIELDS")) {
-      if (!options.fields.empty()) return refuse(fields_twice);
+      if (!options.fields.empty()) return refuse_fields(fields_twice);
       if (words.size() < 2)
-        return refuse("FIELDS requires at least numfields and one field argument");
+        return refuse_fields("FIELDS requires at least numfields and one field argument");
       COTERIE_TRY(fields, take_fields(words, 1, "Parameter `numFields` should be greater than 0"));
       options.fields = fields;
     } else if (!take_expire_option(condition, word)) {
       return refuse_unknown(word);
     }
   }
-  if (options.fields.empty()) return refuse(fields_missing);
+  if (options.fields.empty()) return refuse_fields(fields_missing);
   if (condition.absent + condition.present + condition.greater + condition.less > 1)
-    return refuse("Multiple condition flags specified");
+    return refuse_fields("Multiple condition flags specified");
   return options;
 }
 

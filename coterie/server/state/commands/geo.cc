@@ -249,7 +249,7 @@ constexpr KeySpecification keys_of_radius[3] = {
 constexpr KeySpecification destination_and_source[] = {{.flags = key_ow | key_update},
                                                        {.flags = key_ro | key_access, .begin = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition geo_definitions[] = {
     {.number = 1420,
      .name = "geoadd",
      .arity = -5,
@@ -372,6 +372,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> geo_commands() { return definitions; }
+std::span<const CommandDefinition> geo_commands() { return geo_definitions; }
 
 }  // namespace coterie::state

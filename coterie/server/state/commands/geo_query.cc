@@ -11,7 +11,7 @@ namespace coterie::state::geo {
 
 namespace {
 
-auto refuse(std::string_view error) { return fail(Fault::invalid, std::string(error)); }
+auto refuse_query(std::string_view error) { return fail(Fault::invalid, std::string(error)); }
 
 class QueryParser {
  public:
@@ -69,7 +69,7 @@ class QueryParser {
       }
     }
     if (take_switch()) return {};
-    return refuse(errors::syntax);
+    return refuse_query(errors::syntax);
   }
 
   bool take_switch() {
@@ -85,8 +85,8 @@ class QueryParser {
 
   Result<void> take_count() {
     const auto count = parse_integer(next());
-    if (!count) return refuse(errors::not_an_integer);
-    if (*count <= 0) return refuse("ERR COUNT must be > 0");
+    if (!count) return refuse_query(errors::not_an_integer);
+    if (*count <= 0) return refuse_query("ERR COUNT must be > 0");
     query_.count = static_cast<uint64_t>(*count);
     return {};
   }
@@ -102,7 +102,8 @@ class QueryParser {
   Result<void> take_member() {
     from_member_ = true;
     const auto score = places_.score(next());
-    if (!score && places_.size() > 0) return refuse("ERR could not decode requested zset member");
+    if (!score && places_.size() > 0)
+      return refuse_query("ERR could not decode requested zset member");
     query_.center = point_of(score.value_or(0));
     return {};
   }
@@ -111,27 +112,28 @@ class QueryParser {
     by_radius_ = true;
     const auto radius = parse_double(next());
     const std::string_view unit = next();
-    if (!radius) return refuse("ERR need numeric radius");
-    if (*radius < 0) return refuse("ERR radius cannot be negative");
+    if (!radius) return refuse_query("ERR need numeric radius");
+    if (*radius < 0) return refuse_query("ERR radius cannot be negative");
     return set_size(*radius, *radius, unit);
   }
 
   Result<void> take_box() {
     query_.shape.box = true;
     const auto width = parse_double(next()), height = parse_double(next());
-    if (!width) return refuse("ERR need numeric width");
-    if (!height) return refuse("ERR need numeric height");
-    if (*width < 0 || *height < 0) return refuse("ERR height or width cannot be negative");
+    if (!width) return refuse_query("ERR need numeric width");
+    if (!height) return refuse_query("ERR need numeric height");
+    if (*width < 0 || *height < 0) return refuse_query("ERR height or width cannot be negative");
     return set_size(*width / 2, *height / 2, next());
   }
 
   Result<void> take_polygon() {
     const auto count = parse_integer(next());
-    if (!count) return refuse("ERR invalid number of vertices");
+    if (!count) return refuse_query("ERR invalid number of vertices");
     if (*count < 3 || static_cast<uint64_t>(*count) > words_.size() / 2)
-      return refuse("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+      return refuse_query("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
     if (*count > polygon_vertices_max)
-      return refuse(fmt::format("ERR a polygon has at most {} vertices", polygon_vertices_max));
+      return refuse_query(
+          fmt::format("ERR a polygon has at most {} vertices", polygon_vertices_max));
     query_.shape.vertices.resize(static_cast<size_t>(*count));
     for (Point& vertex : query_.shape.vertices) {
       const std::string_view longitude = next(), latitude = next();
@@ -152,17 +154,18 @@ class QueryParser {
 
   Result<void> check_whole() const {
     if (query_.destination && query_.details() > 0) {
-      return refuse(
+      return refuse_query(
           fmt::format("ERR {} is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
                       by_keywords() ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS"));
     }
     const auto missing = [&](std::string_view options) {
-      return refuse(fmt::format("ERR exactly one of {} can be specified for {}", options,
-                                may_store_ ? "GEOSEARCHSTORE" : "GEOSEARCH"));
+      return refuse_query(fmt::format("ERR exactly one of {} can be specified for {}", options,
+                                      may_store_ ? "GEOSEARCHSTORE" : "GEOSEARCH"));
     };
     if (!by_polygon() && !from_member_ && !from_point_) return missing("FROMMEMBER or FROMLONLAT");
     if (!by_polygon() && !by_radius_ && !query_.shape.box) return missing("BYRADIUS and BYBOX");
-    if (query_.any && !query_.count) return refuse("ERR the ANY argument requires COUNT argument");
+    if (query_.any && !query_.count)
+      return refuse_query("ERR the ANY argument requires COUNT argument");
     return {};
   }
 
@@ -179,9 +182,9 @@ class QueryParser {
 
 Result<Point> parse_point(std::string_view longitude, std::string_view latitude) {
   const auto east = parse_double(longitude), north = parse_double(latitude);
-  if (!east || !north) return refuse(errors::not_a_float);
+  if (!east || !north) return refuse_query(errors::not_a_float);
   if (const Point point{*east, *north}; is_on_map(point)) return point;
-  return refuse(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *east, *north));
+  return refuse_query(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *east, *north));
 }
 
 Result<double> parse_unit(std::string_view name) {
@@ -189,7 +192,7 @@ Result<double> parse_unit(std::string_view name) {
   if (same_word(name, "KM")) return 1000;
   if (same_word(name, "FT")) return 0.3048;
   if (same_word(name, "MI")) return 1609.34;
-  return refuse("ERR unsupported unit provided. please use M, KM, FT, MI");
+  return refuse_query("ERR unsupported unit provided. please use M, KM, FT, MI");
 }
 
 Result<Query> parse_query(Syntax syntax, bool may_store, std::span<const std::string_view> args,

@@ -205,7 +205,7 @@ void hscan(Execution& x) {
   }
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition hash_definitions[] = {
     {.number = 400,
      .name = "hset",
      .arity = -4,
@@ -364,6 +364,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> hash_commands() { return definitions; }
+std::span<const CommandDefinition> hash_commands() { return hash_definitions; }
 
 }  // namespace coterie::state

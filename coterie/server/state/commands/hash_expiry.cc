@@ -146,7 +146,7 @@ void hsetex(Execution& x) {
   x.reply().integer(1);
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition hash_expiry_definitions[] = {
     {.number = 416,
      .name = "hexpire",
      .arity = -6,
@@ -275,6 +275,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> hash_expiry_commands() { return definitions; }
+std::span<const CommandDefinition> hash_expiry_commands() { return hash_expiry_definitions; }
 
 }  // namespace coterie::state

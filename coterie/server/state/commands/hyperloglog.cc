@@ -146,7 +146,7 @@ constexpr KeySpecification keys_of_pfmerge[] = {
     {.flags = key_ro | key_access, .begin = 2, .last = -1}};
 constexpr KeySpecification key_of_pfdebug[] = {{.flags = key_rw | key_access, .begin = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition hyperloglog_definitions[] = {
     {.number = 1400,
      .name = "pfadd",
      .arity = -2,
@@ -196,6 +196,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> hyperloglog_commands() { return definitions; }
+std::span<const CommandDefinition> hyperloglog_commands() { return hyperloglog_definitions; }
 
 }  // namespace coterie::state

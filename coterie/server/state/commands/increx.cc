@@ -20,7 +20,7 @@ namespace {
 
 using Text = std::optional<std::string_view>;
 
-auto refuse(std::string_view text) { return fail(Fault::invalid, std::string(text)); }
+auto refuse_increment(std::string_view text) { return fail(Fault::invalid, std::string(text)); }
 constexpr std::string_view crossed_bounds = "ERR LBOUND can't be greater than UBOUND";
 
 struct Options {
@@ -35,12 +35,13 @@ struct Options {
 Result<void> check_amount(const Options& options) {
   if (!options.by_float) {
     if (parse_integer(*options.amount)) return {};
-    return refuse("ERR Increment is not an integer or out of range");
+    return refuse_increment("ERR Increment is not an integer or out of range");
   }
   const FloatText::Kind kind = parse_float_text(*options.amount).kind;
   if (kind == FloatText::Kind::number) return {};
-  return refuse(kind == FloatText::Kind::infinite ? "ERR BYFLOAT increment cannot be Infinity"
-                                                  : "ERR Increment is not a valid float");
+  return refuse_increment(kind == FloatText::Kind::infinite
+                              ? "ERR BYFLOAT increment cannot be Infinity"
+                              : "ERR Increment is not a valid float");
 }
 
 // `pair`: an option and its value.
@@ -55,14 +56,14 @@ Result<void> take_pair(std::span<const std::string_view> pair, Options& options)
   } else if (!options.highest && same_word(pair[0], "UBOUND")) {
     options.highest = pair[1];
   } else {
-    if (options.expiry || options.persist) return refuse(errors::syntax);
+    if (options.expiry || options.persist) return refuse_increment(errors::syntax);
     options.expiry = parse_set_options(pair);
-    if (!options.expiry || !options.expiry->deadline) return refuse(errors::syntax);
+    if (!options.expiry || !options.expiry->deadline) return refuse_increment(errors::syntax);
   }
   return {};
 }
 
-Result<Options> parse_options(std::span<const std::string_view> words) {
+Result<Options> parse_increx_options(std::span<const std::string_view> words) {
   Options options;
   for (size_t i = 0; i < words.size(); ++i) {
     const bool about_expiry = options.persist || options.only_first_deadline;
@@ -75,7 +76,7 @@ Result<Options> parse_options(std::span<const std::string_view> words) {
     } else if (i + 1 < words.size()) {
       COTERIE_CHECK(take_pair(words.subspan(i++, 2), options));
     } else {
-      return refuse(errors::syntax);
+      return refuse_increment(errors::syntax);
     }
   }
   return options;
@@ -94,10 +95,10 @@ class IntegerStep {
 
   Result<void> set_bounds(const Options& options) {
     const auto lowest = options.lowest ? parse_integer(*options.lowest) : INT64_MIN;
-    if (!lowest) return refuse("ERR LBOUND is not an integer or out of range");
+    if (!lowest) return refuse_increment("ERR LBOUND is not an integer or out of range");
     const auto highest = options.highest ? parse_integer(*options.highest) : INT64_MAX;
-    if (!highest) return refuse("ERR UBOUND is not an integer or out of range");
-    if (*lowest > *highest) return refuse(crossed_bounds);
+    if (!highest) return refuse_increment("ERR UBOUND is not an integer or out of range");
+    if (*lowest > *highest) return refuse_increment(crossed_bounds);
     lowest_ = *lowest;
     highest_ = *highest;
     return {};
@@ -105,13 +106,13 @@ class IntegerStep {
 
   Result<Step> from(std::string_view text, const Options& options, uint16_t) const {
     const auto old = parse_integer(text);
-    if (!old) return refuse(errors::not_an_integer);
+    if (!old) return refuse_increment(errors::not_an_integer);
     const __int128 sum = __int128{*old} + parse_integer(options.amount.value_or("1")).value_or(0);
     const auto value = static_cast<int64_t>(std::clamp<__int128>(sum, lowest_, highest_));
     if (value != sum && !options.saturate) return Step{std::string(text), "0", true};
     int64_t added = 0;
     if (__builtin_sub_overflow(value, *old, &added))
-      return refuse("ERR applied increment would overflow");
+      return refuse_increment("ERR applied increment would overflow");
     return Step{std::to_string(value), std::to_string(added)};
   }
 
@@ -128,22 +129,23 @@ class FloatStep {
   Result<void> set_bounds(const Options& options) {
     using Kind = FloatText::Kind;
     const FloatText lowest = parse_float_text(options.lowest.value_or("-inf"));
-    if (lowest.kind == Kind::invalid) return refuse("ERR LBOUND is not a valid float");
+    if (lowest.kind == Kind::invalid) return refuse_increment("ERR LBOUND is not a valid float");
     const FloatText highest = parse_float_text(options.highest.value_or("inf"));
-    if (highest.kind == Kind::invalid) return refuse("ERR UBOUND is not a valid float");
+    if (highest.kind == Kind::invalid) return refuse_increment("ERR UBOUND is not a valid float");
     if (lowest.kind == Kind::number) lowest_ = lowest.value;
     if (highest.kind == Kind::number) highest_ = highest.value;
     const bool leaves_no_number = (!lowest_ && !lowest.value.minus) ||
                                   (!highest_ && highest.value.minus) ||
                                   (lowest_ && highest_ && is_below(*highest_, *lowest_));
-    if (leaves_no_number) return refuse(crossed_bounds);
+    if (leaves_no_number) return refuse_increment(crossed_bounds);
     return {};
   }
 
   Result<Step> from(std::string_view text, const Options& options, uint16_t level) const {
     const FloatText old = parse_float_text(text);
-    if (old.kind == FloatText::Kind::invalid) return refuse(errors::not_a_float);
-    if (old.kind == FloatText::Kind::infinite) return refuse("ERR value cannot be Infinity");
+    if (old.kind == FloatText::Kind::invalid) return refuse_increment(errors::not_a_float);
+    if (old.kind == FloatText::Kind::infinite)
+      return refuse_increment("ERR value cannot be Infinity");
     Decimal sum = add(old.value, parse_float_text(options.amount.value_or("1")).value);
     const bool too_low = lowest_ && is_below(sum, *lowest_);
     if (too_low || (highest_ && is_below(*highest_, sum))) {
@@ -152,7 +154,7 @@ class FloatStep {
     }
     Step step{decimal_text(sum, level), decimal_text(difference(sum, old.value), level)};
     if (parse_float_text(step.value).kind != FloatText::Kind::number)
-      return refuse(errors::not_finite);
+      return refuse_increment(errors::not_finite);
     return step;
   }
 
@@ -170,8 +172,8 @@ class FloatStep {
 };
 
 // `deadline_ms`: that of EX or its kin.
-void store(Execution& x, const Options& options, std::optional<int64_t> deadline_ms,
-           std::string_view value, std::string_view event) {
+void store_increment(Execution& x, const Options& options, std::optional<int64_t> deadline_ms,
+                     std::string_view value, std::string_view event) {
   const std::string_view key = x.arg(0);
   const Record* old = x.find(key);
   const int64_t old_deadline_ms = old == nullptr ? no_deadline : old->deadline_ms();
@@ -187,7 +189,7 @@ void store(Execution& x, const Options& options, std::optional<int64_t> deadline
 }
 
 template <class Arithmetic>
-Result<void> increment(Execution& x, const Options& options) {
+Result<void> increment_within_bounds(Execution& x, const Options& options) {
   Arithmetic arithmetic;
   COTERIE_CHECK(arithmetic.set_bounds(options));
   std::optional<int64_t> deadline_ms;
@@ -196,13 +198,14 @@ Result<void> increment(Execution& x, const Options& options) {
                                        x.now_ms(), x.command().name));
     deadline_ms = parsed;
   } else if (options.only_first_deadline) {
-    return refuse("ERR ENX flag requires an expiration");
+    return refuse_increment("ERR ENX flag requires an expiration");
   }
   const Record* record = x.find(x.arg(0));
-  if (record != nullptr && !holds_string(record->value)) return refuse(errors::wrong_type);
+  if (record != nullptr && !holds_string(record->value))
+    return refuse_increment(errors::wrong_type);
   COTERIE_TRY(step, arithmetic.from(record == nullptr ? "0" : text_as_number(record->value),
                                     options, x.feature_level()));
-  if (!step.refused) store(x, options, deadline_ms, step.value, Arithmetic::event);
+  if (!step.refused) store_increment(x, options, deadline_ms, step.value, Arithmetic::event);
   x.reply().array(2);
   x.reply().raw(
       fmt::format("{0}{1}\r\n{0}{2}\r\n", Arithmetic::reply_type, step.value, step.added));
@@ -210,14 +213,14 @@ Result<void> increment(Execution& x, const Options& options) {
 }
 
 void increx(Execution& x) {
-  const auto options = parse_options(x.args().subspan(1));
+  const auto options = parse_increx_options(x.args().subspan(1));
   if (!options) return reply_error(x, options.error());
-  const Result<void> done =
-      options->by_float ? increment<FloatStep>(x, *options) : increment<IntegerStep>(x, *options);
+  const Result<void> done = options->by_float ? increment_within_bounds<FloatStep>(x, *options)
+                                              : increment_within_bounds<IntegerStep>(x, *options);
   if (!done) reply_error(x, done.error());
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition increx_definitions[] = {
     {.number = 132,
      .name = "increx",
      .arity = -2,
@@ -234,6 +237,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> increx_commands() { return definitions; }
+std::span<const CommandDefinition> increx_commands() { return increx_definitions; }
 
 }  // namespace coterie::state

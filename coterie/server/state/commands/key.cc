@@ -263,7 +263,7 @@ constexpr KeySpecification old_and_absent_key[] = {{.flags = key_rw | key_access
 constexpr KeySpecification keys_of_copy[] = {{.flags = key_ro | key_access},
                                              {.flags = key_ow | key_update, .begin = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition key_definitions[] = {
     {.number = number::count_subscribers,
      .name = "count-subscribers",
      .arity = -2,
@@ -467,6 +467,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> key_commands() { return definitions; }
+std::span<const CommandDefinition> key_commands() { return key_definitions; }
 
 }  // namespace coterie::state

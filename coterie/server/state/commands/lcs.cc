@@ -146,7 +146,7 @@ void lcs(Execution& x) {
 
 constexpr KeySpecification two_keys[] = {{.flags = key_ro | key_access, .last = 1}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition lcs_definitions[] = {
     {.number = 128,
      .name = "lcs",
      .arity = -3,
@@ -162,6 +162,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> lcs_commands() { return definitions; }
+std::span<const CommandDefinition> lcs_commands() { return lcs_definitions; }
 
 }  // namespace coterie::state

@@ -286,7 +286,7 @@ void ltrim(Execution& x) {
   while (value.list().size() > kept.count) value.list().pop_front();
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition list_definitions[] = {
     {.number = 300,
      .name = "lpush",
      .arity = -3,
@@ -422,6 +422,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> list_commands() { return definitions; }
+std::span<const CommandDefinition> list_commands() { return list_definitions; }
 
 }  // namespace coterie::state

@@ -23,13 +23,13 @@ void memory_usage(Execution& x) {
 }
 
 std::span<const CommandDefinition> memory_commands() {
-  static constexpr CommandDefinition definitions[] = {
+  static constexpr CommandDefinition memory_definitions[] = {
       {.number = 1108,
        .name = "memory",
        .arity = -2,
        .feature_level = 4,
        .subcommands = {&memory_usage_definition, 1}}};
-  return definitions;
+  return memory_definitions;
 }
 
 }  // namespace coterie::state

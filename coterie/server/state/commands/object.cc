@@ -139,7 +139,7 @@ constexpr CommandDefinition subcommands[] = {
     help_of("object|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition object_definitions[] = {
     {.number = 230,
      .name = "object",
      .arity = -2,
@@ -151,6 +151,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> object_commands() { return definitions; }
+std::span<const CommandDefinition> object_commands() { return object_definitions; }
 
 }  // namespace coterie::state

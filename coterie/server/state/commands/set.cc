@@ -170,7 +170,7 @@ void sscan(Execution& x) {
 constexpr KeySpecification keys_of_smove[] = {{.flags = key_rw | key_access | key_delete},
                                               {.flags = key_rw | key_insert, .begin = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition set_definitions[] = {
     {.number = 500,
      .name = "sadd",
      .arity = -3,
@@ -274,6 +274,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> set_commands() { return definitions; }
+std::span<const CommandDefinition> set_commands() { return set_definitions; }
 
 }  // namespace coterie::state

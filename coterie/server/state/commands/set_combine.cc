@@ -10,7 +10,7 @@ namespace coterie::state {
 
 namespace {
 
-enum class Combination : uint8_t { all, common, difference };
+enum class SetCombination : uint8_t { all, common, difference };
 
 // The sets of these keys, nullptr for absent ones. None: the error has been answered.
 std::optional<std::vector<const SetValue*>> find_sets(Execution& x,
@@ -50,10 +50,11 @@ Value intersection(const Execution& x, std::vector<const SetValue*> sets, uint64
   return result;
 }
 
-Value combined(const Execution& x, Combination how, const std::vector<const SetValue*>& sets) {
-  if (how == Combination::common) return intersection(x, sets, 0);
+Value combined_sets(const Execution& x, SetCombination how,
+                    const std::vector<const SetValue*>& sets) {
+  if (how == SetCombination::common) return intersection(x, sets, 0);
   Value result(ValueType::set);
-  if (how == Combination::all) {
+  if (how == SetCombination::all) {
     for (const SetValue* set : sets)
       visit_members(set, [&](std::string_view member) { return result.set().add(member), true; });
     return result;
@@ -67,25 +68,25 @@ Value combined(const Execution& x, Combination how, const std::vector<const SetV
   return result;
 }
 
-void read_combined(Execution& x, Combination how) {
+void read_combined_sets(Execution& x, SetCombination how) {
   const auto sets = find_sets(x, x.args());
   if (!sets) return;
-  const Value result = combined(x, how, *sets);
+  const Value result = combined_sets(x, how, *sets);
   x.reply().set(result.set().size());
   visit_members(&result.set(),
                 [&](std::string_view member) { return x.reply().bulk(member), true; });
 }
-void sinter(Execution& x) { read_combined(x, Combination::common); }
-void sunion(Execution& x) { read_combined(x, Combination::all); }
-void sdiff(Execution& x) { read_combined(x, Combination::difference); }
+void sinter(Execution& x) { read_combined_sets(x, SetCombination::common); }
+void sunion(Execution& x) { read_combined_sets(x, SetCombination::all); }
+void sdiff(Execution& x) { read_combined_sets(x, SetCombination::difference); }
 
-void store_combined(Execution& x, Combination how) {
+void store_combined_sets(Execution& x, SetCombination how) {
   const auto sets = find_sets(x, x.args().subspan(1));
-  if (sets) store_result(x, x.arg(0), combined(x, how, *sets));
+  if (sets) store_result(x, x.arg(0), combined_sets(x, how, *sets));
 }
-void sinterstore(Execution& x) { store_combined(x, Combination::common); }
-void sunionstore(Execution& x) { store_combined(x, Combination::all); }
-void sdiffstore(Execution& x) { store_combined(x, Combination::difference); }
+void sinterstore(Execution& x) { store_combined_sets(x, SetCombination::common); }
+void sunionstore(Execution& x) { store_combined_sets(x, SetCombination::all); }
+void sdiffstore(Execution& x) { store_combined_sets(x, SetCombination::difference); }
 
 void sintercard(Execution& x) {
   const auto keys = counted_keys_at(x, 0);
@@ -107,7 +108,7 @@ constexpr KeySpecification keys_of_sinterstore[] = {
 constexpr KeySpecification keys_of_sunionstore[] = {
     {.flags = key_ow | key_update}, {.flags = key_ro | key_access, .begin = 2, .last = -1}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition set_combine_definitions[] = {
     {.number = 510,
      .name = "sinter",
      .arity = -2,
@@ -192,6 +193,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> set_combine_commands() { return definitions; }
+std::span<const CommandDefinition> set_combine_commands() { return set_combine_definitions; }
 
 }  // namespace coterie::state

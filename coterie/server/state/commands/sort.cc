@@ -258,7 +258,7 @@ constexpr KeySpecification keys_of_sort[] = {
     {.flags = key_ro | key_access, .find = not_among},
     {.flags = key_ow | key_update, .find = find_destination}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition sort_definitions[] = {
     {.number = 221,
      .name = "sort",
      .arity = -2,
@@ -288,6 +288,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> sort_commands() { return definitions; }
+std::span<const CommandDefinition> sort_commands() { return sort_definitions; }
 
 }  // namespace coterie::state

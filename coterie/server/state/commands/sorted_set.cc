@@ -64,7 +64,7 @@ bool allowed(const AddOptions& options, std::optional<double> old, double score)
   return !options.absent && !(options.greater && score <= *old) && !(options.less && score >= *old);
 }
 
-void store(Edit& edit, bool present, std::string_view member, double score) {
+void store_member(Edit& edit, bool present, std::string_view member, double score) {
   SortedSetValue& set = edit.change().sorted_set();
   present ? set.update(member, score) : set.insert(member, score);
 }
@@ -75,7 +75,7 @@ void increment(Execution& x, Edit& edit, const AddOptions& options, double amoun
   const double score = old ? *old + amount : amount;
   if (std::isnan(score)) return x.reply().error("ERR resulting score is not a number (NaN)");
   if (!allowed(options, old, score)) return x.reply().null();
-  if (old != score) store(edit, old.has_value(), member, score);
+  if (old != score) store_member(edit, old.has_value(), member, score);
   x.reply().real(score);
   edit.notify("zincr");
 }
@@ -88,7 +88,7 @@ void add_pairs(Execution& x, Edit& edit, const AddOptions& options,
     const auto old = edit.record().value.sorted_set().score(member);
     if (!allowed(options, old, scores[i]) || old == scores[i]) continue;
     (old ? updated : added) += 1;
-    store(edit, old.has_value(), member, scores[i]);
+    store_member(edit, old.has_value(), member, scores[i]);
   }
   x.reply().integer(options.changed ? added + updated : added);
   edit.notify("zadd");
@@ -190,7 +190,7 @@ void zrank(Execution& x) { reply_rank(x, false); }
 void zrevrank(Execution& x) { reply_rank(x, true); }
 
 // Without a count one pair is answered flat, with one the pairs are arrays of RESP3.
-void pop(Execution& x, bool highest) {
+void pop_members(Execution& x, bool highest) {
   if (x.argc() > 2) return x.reply().error(errors::syntax);
   const auto asked = count_to_pop(x);
   if (!asked) return;
@@ -214,8 +214,8 @@ void pop(Execution& x, bool highest) {
   }
   edit.notify(highest ? "zpopmax" : "zpopmin");
 }
-void zpopmin(Execution& x) { pop(x, false); }
-void zpopmax(Execution& x) { pop(x, true); }
+void zpopmin(Execution& x) { pop_members(x, false); }
+void zpopmax(Execution& x) { pop_members(x, true); }
 
 void zrandmember(Execution& x) {
   const auto options = parse_pick_options(x, "WITHSCORES");
@@ -248,7 +248,7 @@ void zscan(Execution& x) {
   }
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition sorted_set_definitions[] = {
     {.number = 600,
      .name = "zadd",
      .arity = -4,
@@ -378,6 +378,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> sorted_set_commands() { return definitions; }
+std::span<const CommandDefinition> sorted_set_commands() { return sorted_set_definitions; }
 
 }  // namespace coterie::state

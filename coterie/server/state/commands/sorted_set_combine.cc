@@ -255,7 +255,7 @@ void zintercard(Execution& x) {
 constexpr KeySpecification keys_of_zunionstore[] = {
     {.flags = key_ow | key_update}, {.flags = key_ro | key_access, .begin = 2, .counted = true}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition sorted_set_combine_definitions[] = {
     {.number = 624,
      .name = "zunion",
      .arity = -3,
@@ -341,6 +341,8 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> sorted_set_combine_commands() { return definitions; }
+std::span<const CommandDefinition> sorted_set_combine_commands() {
+  return sorted_set_combine_definitions;
+}
 
 }  // namespace coterie::state

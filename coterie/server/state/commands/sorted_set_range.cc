@@ -216,7 +216,7 @@ void write_backwards(const Value& value, const Range& range, ReplyBuilder& reply
     write_member({one->member.view(), one->score}, scores, reply);
 }
 
-void reply_range(Execution& x, RangeQuery query) {
+void reply_members(Execution& x, RangeQuery query) {
   if (!parse_query(x, 0, query)) return;
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
@@ -239,12 +239,12 @@ RangeQuery fixed_query(RangeBy by, bool reverse) {
   return query;
 }
 
-void zrange(Execution& x) { reply_range(x, {}); }
-void zrevrange(Execution& x) { reply_range(x, fixed_query(RangeBy::rank, true)); }
-void zrangebyscore(Execution& x) { reply_range(x, fixed_query(RangeBy::score, false)); }
-void zrevrangebyscore(Execution& x) { reply_range(x, fixed_query(RangeBy::score, true)); }
-void zrangebylex(Execution& x) { reply_range(x, fixed_query(RangeBy::member, false)); }
-void zrevrangebylex(Execution& x) { reply_range(x, fixed_query(RangeBy::member, true)); }
+void zrange(Execution& x) { reply_members(x, {}); }
+void zrevrange(Execution& x) { reply_members(x, fixed_query(RangeBy::rank, true)); }
+void zrangebyscore(Execution& x) { reply_members(x, fixed_query(RangeBy::score, false)); }
+void zrevrangebyscore(Execution& x) { reply_members(x, fixed_query(RangeBy::score, true)); }
+void zrangebylex(Execution& x) { reply_members(x, fixed_query(RangeBy::member, false)); }
+void zrevrangebylex(Execution& x) { reply_members(x, fixed_query(RangeBy::member, true)); }
 
 void zrangestore(Execution& x) {
   RangeQuery query;
@@ -296,7 +296,7 @@ void zlexcount(Execution& x) { count_range(x, RangeBy::member); }
 constexpr KeySpecification keys_of_zrangestore[] = {{.flags = key_ow | key_update},
                                                     {.flags = key_ro | key_access, .begin = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition sorted_set_range_definitions[] = {
     {.number = 612,
      .name = "zrange",
      .arity = -4,
@@ -422,6 +422,8 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> sorted_set_range_commands() { return definitions; }
+std::span<const CommandDefinition> sorted_set_range_commands() {
+  return sorted_set_range_definitions;
+}
 
 }  // namespace coterie::state

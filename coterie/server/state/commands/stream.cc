@@ -384,7 +384,7 @@ Result<void> xidmprecord(Execution& x) {
   return {};
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition stream_definitions[] = {
     {.number = 700,
      .name = "xadd",
      .arity = -5,
@@ -485,6 +485,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace streams
 
-std::span<const CommandDefinition> stream_commands() { return streams::definitions; }
+std::span<const CommandDefinition> stream_commands() { return streams::stream_definitions; }
 
 }  // namespace coterie::state

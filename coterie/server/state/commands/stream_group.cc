@@ -346,7 +346,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
     help_of("xgroup|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition stream_group_definitions[] = {
     {.number = 710,
      .name = "xack",
      .arity = -4,
@@ -394,6 +394,8 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace streams
 
-std::span<const CommandDefinition> stream_group_commands() { return streams::definitions; }
+std::span<const CommandDefinition> stream_group_commands() {
+  return streams::stream_group_definitions;
+}
 
 }  // namespace coterie::state

@@ -344,7 +344,7 @@ constexpr CommandDefinition xinfo_subcommands[] = {
     help_of("xinfo|help"),
 };
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition stream_info_definitions[] = {
     {.number = 713,
      .name = "xpending",
      .arity = -3,
@@ -370,6 +370,8 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace streams
 
-std::span<const CommandDefinition> stream_info_commands() { return streams::definitions; }
+std::span<const CommandDefinition> stream_info_commands() {
+  return streams::stream_info_definitions;
+}
 
 }  // namespace coterie::state

@@ -388,7 +388,7 @@ constexpr KeySpecification keys_after_streams[1] = {{.flags = key_ro | key_acces
                                                      .last = -1,
                                                      .limit = 2}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition stream_read_definitions[] = {
     {.number = 708,
      .name = "xread",
      .arity = -4,
@@ -438,6 +438,8 @@ int64_t next_claim_ms(const Execution& x) { return next_attempt_ms(x, *parse_rea
 
 }  // namespace streams
 
-std::span<const CommandDefinition> stream_read_commands() { return streams::definitions; }
+std::span<const CommandDefinition> stream_read_commands() {
+  return streams::stream_read_definitions;
+}
 
 }  // namespace coterie::state

@@ -157,7 +157,7 @@ Result<void> xnack(Execution& x) {
   return {};
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition stream_release_definitions[] = {
     {.number = 714,
      .name = "xdelex",
      .arity = -5,
@@ -195,6 +195,8 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace streams
 
-std::span<const CommandDefinition> stream_release_commands() { return streams::definitions; }
+std::span<const CommandDefinition> stream_release_commands() {
+  return streams::stream_release_definitions;
+}
 
 }  // namespace coterie::state

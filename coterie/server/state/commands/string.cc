@@ -317,7 +317,7 @@ constexpr KeySpecification key_of_set[] = {
     {.flags = key_rw | key_access | key_update | key_variable_flags,
      .lesser_flags = lesser_flags_of_set}};
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition string_definitions[] = {
     {.number = 100,
      .name = "get",
      .arity = 2,
@@ -487,6 +487,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> string_commands() { return definitions; }
+std::span<const CommandDefinition> string_commands() { return string_definitions; }
 
 }  // namespace coterie::state

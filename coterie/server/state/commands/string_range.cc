@@ -37,7 +37,7 @@ void setrange(Execution& x) {
   x.notify(EventClass::string, "setrange", x.arg(0));
 }
 
-constexpr CommandDefinition definitions[] = {
+constexpr CommandDefinition string_range_definitions[] = {
     {.number = 118,
      .name = "getrange",
      .arity = 4,
@@ -72,6 +72,6 @@ constexpr CommandDefinition definitions[] = {
 
 }  // namespace
 
-std::span<const CommandDefinition> string_range_commands() { return definitions; }
+std::span<const CommandDefinition> string_range_commands() { return string_range_definitions; }
 
 }  // namespace coterie::state

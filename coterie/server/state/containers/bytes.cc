@@ -11,7 +11,7 @@ namespace coterie::state {
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
-constexpr size_t bytes_max = size_t{1} << 30;
+constexpr size_t length_max = size_t{1} << 30;
 constexpr size_t first_line_room = 16;  // "$", ten digits and the line end
 
 // Writes the first line of a bulk string so that it ends at `end`.
@@ -53,7 +53,7 @@ size_t Bytes::own_room() const {
 
 // The bytes then end with these. REQUIRES: first + bytes.size() <= own_room()
 void Bytes::write_from(size_t first, std::string_view bytes) {
-  COTERIE_ASSERT(first + bytes.size() <= bytes_max);
+  COTERIE_ASSERT(first + bytes.size() <= length_max);
   const auto size = static_cast<uint32_t>(first + bytes.size());
   if (!bytes.empty()) std::memmove(long_data() + first, bytes.data(), bytes.size());
   std::memcpy(raw_ + 8, &size, sizeof size);

@@ -47,7 +47,7 @@ thread_local Backlog backlog;
 
 // So a backlog of n pieces is gone after about this many times log(n) entries, however fast it
 // grows.
-constexpr size_t share = 64;
+constexpr size_t backlog_share = 64;
 
 }  // namespace
 
@@ -69,7 +69,8 @@ void reclaim_in_steps(void* garbage, bool (*step)(void* garbage)) {
 void note_freed(size_t elements) { work += elements; }
 
 void reclaim_some() {
-  for (size_t count = 1 + backlog.pieces.size() / share; count > 0 && backlog.free_one(); --count)
+  for (size_t count = 1 + backlog.pieces.size() / backlog_share; count > 0 && backlog.free_one();
+       --count)
     continue;
 }
 

@@ -24,7 +24,7 @@ constexpr SettingSyntax script_steps_of_level_4 = syntax::integer(10'000, 1'000'
 // About what Redis does in ten seconds.
 constexpr int64_t default_script_steps_of_level_5 = 5'000'000'000;
 
-constexpr ClusterSetting table[] = {
+constexpr ClusterSetting setting_table[] = {
     {"notify-keyspace-events", &ClusterSettings::notify_keyspace_events, syntax::event_classes},
     {"maxmemory", &ClusterSettings::maxmemory, syntax::bytes()},
     {"maxmemory-policy", &ClusterSettings::maxmemory_policy, syntax::one_of(policy_names)},
@@ -97,7 +97,7 @@ const ClusterSettings& ClusterSettings::defaults() const {
 void ClusterSettings::raise_to(uint16_t level) {
   const ClusterSettings& next = default_cluster_settings(level);
   if (next.defaults_level <= defaults_level) return;
-  for (const ClusterSetting& setting : table) {
+  for (const ClusterSetting& setting : setting_table) {
     const bool named = std::ranges::any_of(started_with, [&](const auto& of_node) {
       return of_node.second.contains(std::string(setting.name));
     });
@@ -107,11 +107,11 @@ void ClusterSettings::raise_to(uint16_t level) {
   defaults_level = next.defaults_level;
 }
 
-std::span<const ClusterSetting> cluster_setting_table() { return table; }
+std::span<const ClusterSetting> cluster_setting_table() { return setting_table; }
 
 const ClusterSetting* find_cluster_setting(std::string_view name) {
   if (name.empty()) return nullptr;
-  for (const ClusterSetting& setting : table) {
+  for (const ClusterSetting& setting : setting_table) {
     if (same_word(name, setting.name) || same_word(name, setting.alias)) return &setting;
   }
   return nullptr;
@@ -147,7 +147,7 @@ Result<void> ClusterSettings::set_at_start(std::span<const std::string_view> wor
 std::string ClusterSettings::encode() const {
   if (*this == defaults()) return {};
   std::map<NodeId, SettingValues> all = started_with;  // and as node 0 those in force
-  for (const ClusterSetting& setting : table) {
+  for (const ClusterSetting& setting : setting_table) {
     if (this->*setting.field != defaults().*setting.field)
       all[NodeId(0)].emplace(setting.name, setting.syntax.print(this->*setting.field));
   }

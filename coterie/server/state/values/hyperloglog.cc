@@ -17,11 +17,12 @@ namespace coterie::state {
 namespace {
 
 constexpr std::string_view magic = "HYLL";
-constexpr size_t encoding_at = 4, estimate_at = 8, header_bytes = 16;
+constexpr size_t encoding_at = 4, estimate_at = 8, sketch_header_bytes = 16;
 constexpr char encoding_dense = 0, encoding_sparse = 1;
 constexpr size_t index_bits = 14, counted_bits = 64 - index_bits;
 constexpr size_t register_bits = 6, register_mask = 63;
-constexpr size_t dense_bytes = header_bytes + HyperLogLog::register_count * register_bits / 8;
+constexpr size_t dense_bytes =
+    sketch_header_bytes + HyperLogLog::register_count * register_bits / 8;
 
 // MurmurHash64A (Appleby 2008), with Redis' seed.
 uint64_t murmur_hash(std::string_view bytes) {
@@ -43,11 +44,11 @@ std::pair<size_t, uint8_t> register_of(std::string_view element) {
 }
 
 // By its sign bit.
-void mark_estimate_stale(char* header) { header[header_bytes - 1] |= '\x80'; }
+void mark_estimate_stale(char* header) { header[sketch_header_bytes - 1] |= '\x80'; }
 
 // Dense: four registers share three bytes, the first in the lowest bits.
 uint32_t group_of(const char* dense, size_t index) {
-  const auto* group = reinterpret_cast<const uint8_t*>(dense) + header_bytes + index / 4 * 3;
+  const auto* group = reinterpret_cast<const uint8_t*>(dense) + sketch_header_bytes + index / 4 * 3;
   return static_cast<uint32_t>(group[0] | group[1] << 8 | group[2] << 16);
 }
 
@@ -59,7 +60,7 @@ void set_dense_register(char* dense, size_t index, size_t value) {
   const size_t shift = index % 4 * register_bits;
   const size_t group = (group_of(dense, index) & ~(register_mask << shift)) | value << shift;
   for (size_t i = 0; i < 3; ++i)
-    dense[header_bytes + index / 4 * 3 + i] = static_cast<char>(group >> 8 * i);
+    dense[sketch_header_bytes + index / 4 * 3 + i] = static_cast<char>(group >> 8 * i);
 }
 
 // Sparse: neighbouring registers of one value.
@@ -135,7 +136,7 @@ int64_t estimate_from(const Histogram& histogram) {
 }  // namespace
 
 bool HyperLogLog::has_header(std::string_view bytes) {
-  if (bytes.size() < header_bytes || !bytes.starts_with(magic)) return false;
+  if (bytes.size() < sketch_header_bytes || !bytes.starts_with(magic)) return false;
   return bytes[encoding_at] == encoding_sparse ||
          (bytes[encoding_at] == encoding_dense && bytes.size() == dense_bytes);
 }
@@ -148,7 +149,7 @@ int64_t HyperLogLog::estimate_of(const Registers& registers) {
 
 HyperLogLog::HyperLogLog(size_t sparse_bytes_max)
     : copy_(magic), sparse_bytes_max_(sparse_bytes_max) {
-  copy_.resize(header_bytes);
+  copy_.resize(sketch_header_bytes);
   copy_[encoding_at] = encoding_sparse;
   copy_ += encoded_run(0, register_count);
   forget_estimate();
@@ -157,7 +158,7 @@ HyperLogLog::HyperLogLog(size_t sparse_bytes_max)
 HyperLogLog::HyperLogLog(std::string_view bytes, size_t sparse_bytes_max)
     : original_(bytes),
       sparse_bytes_max_(sparse_bytes_max),
-      damaged_(bytes.size() > header_bytes + 2 * register_count) {}
+      damaged_(bytes.size() > sketch_header_bytes + 2 * register_count) {}
 
 bool HyperLogLog::dense() const { return bytes()[encoding_at] == encoding_dense; }
 
@@ -173,7 +174,7 @@ void HyperLogLog::forget_estimate() { mark_estimate_stale(change().data()); }
 template <class Visit>
 void HyperLogLog::visit_runs(Visit&& visit) {
   const std::string_view sparse = bytes();
-  size_t at = header_bytes, index = 0;
+  size_t at = sketch_header_bytes, index = 0;
   for (Run run = run_at(sparse, at); run.length > 0 && index + run.length <= register_count;
        run = run_at(sparse, at)) {
     visit(index, run);
@@ -218,7 +219,7 @@ void HyperLogLog::raise(size_t index, uint8_t value) {
 // False: the sparse form cannot hold it.
 bool HyperLogLog::raise_sparse(size_t index, uint8_t value) {
   const std::string_view sparse = bytes();
-  size_t at = header_bytes, previous_at = at;
+  size_t at = sketch_header_bytes, previous_at = at;
   Run run = run_at(sparse, at);
   for (; run.length > 0 && index >= run.length; run = run_at(sparse, at)) {
     index -= run.length;
@@ -254,7 +255,7 @@ void HyperLogLog::merge_into(Registers& registers) {
 
 void HyperLogLog::make_dense() {
   if (dense()) return;
-  std::string made(bytes().substr(0, header_bytes));
+  std::string made(bytes().substr(0, sketch_header_bytes));
   made[encoding_at] = encoding_dense;
   made.resize(dense_bytes);
   visit_runs([&](size_t first, const Run& run) {
