@@ -17,7 +17,10 @@ int run_tool(Arguments arguments) {
   if (name == "exercise") return run_exercise(arguments.subspan(1));
 #else
   if (name == "lab" || name == "exercise") {
-    std::fputs("coterie: this build has no labs: cmake -DCOTERIE_LABS=ON\n", stderr);
+    std::fputs(
+        "coterie: this build has no labs and exercises. Build them with ./dev program, or with "
+        "cmake -DCOTERIE_LABS=ON -DCOTERIE_LINK_COURSE=ON\n",
+        stderr);
     return exit_usage;
   }
 #endif

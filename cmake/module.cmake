@@ -3,6 +3,7 @@
 #   what ends in _test.cc is built and run. Each DIR/*_fuzz.cc is a fuzzer of its own, in the preset `fuzz`. With RARE_PATHS
 #   its tests, taken together, must reach every path that is marked in the module. With PUBLIC_AS name it is also a library for
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
+#   With UNITY it is compiled as a unity build (coterie_unite).
 # coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
 #   `slow` keeps it out of ./dev test --quick.
 find_package(PkgConfig REQUIRED)
@@ -32,6 +33,43 @@ function(coterie_precompile target)
   target_precompile_headers(${target} REUSE_FROM ${shared})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
+  endif()
+endfunction()
+
+# With COTERIE_UNITY, compiles the sources of a target eight at a time, which saves the work that they would repeat. A name in an anonymous
+# namespace must then be unique within its folder. Sources with planted bugs form units of their own, because the tests of those bugs
+# replace exactly these objects.
+function(coterie_unite target)
+  if(NOT COTERIE_UNITY)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "^/.*\\.cc$")
+  foreach(source ${sources})
+    if(NOT EXISTS ${source} OR source MATCHES "/planted_bugs/")  # generated
+      continue()
+    endif()
+    get_filename_component(folder ${source} DIRECTORY)
+    get_filename_component(group ${folder} NAME)
+    coterie_has_planted_bugs(has_bugs ${source})
+    if(has_bugs)
+      string(APPEND group _planted)
+    endif()
+    list(APPEND in_${group} ${source})
+    list(LENGTH in_${group} count)
+    math(EXPR unit "(${count} - 1) / 8")
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group}_${unit})
+  endforeach()
+endfunction()
+
+function(coterie_has_planted_bugs variable source)
+  file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
+  file(STRINGS ${source} bugs REGEX COTERIE_MUTANT LIMIT_COUNT 1)
+  if(bugs OR EXISTS ${PROJECT_SOURCE_DIR}/tests/mutants/patches/${name}.patch)
+    set(${variable} ON PARENT_SCOPE)
+  else()
+    set(${variable} OFF PARENT_SCOPE)
   endif()
 endfunction()
 
@@ -71,7 +109,7 @@ function(coterie_plant_bugs variable)
 endfunction()
 
 function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
   set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
   set(glob GLOB)
   if(MODULE_WITH_SUBFOLDERS)
@@ -93,6 +131,9 @@ function(coterie_module name)
       target_link_libraries(coterie_${name} PUBLIC ${use})
     endforeach()
     coterie_precompile(coterie_${name})
+    if(MODULE_UNITY)
+      coterie_unite(coterie_${name})
+    endif()
   else()
     add_library(coterie_${name} INTERFACE)
     target_link_libraries(coterie_${name} INTERFACE ${MODULE_USES})

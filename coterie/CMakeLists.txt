@@ -5,7 +5,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 pkg_check_modules(FMT REQUIRED IMPORTED_TARGET fmt)
 
-coterie_module(base DIR base RARE_PATHS PUBLIC_AS base USES PkgConfig::ISAL PkgConfig::XXHASH PkgConfig::FMT TEST_USES rapidcheck)
+coterie_module(base DIR base UNITY RARE_PATHS PUBLIC_AS base USES PkgConfig::ISAL PkgConfig::XXHASH PkgConfig::FMT TEST_USES rapidcheck)
 add_subdirectory(server)
 add_subdirectory(client)
 add_subdirectory(tools)

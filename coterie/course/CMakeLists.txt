@@ -1,5 +1,6 @@
 # The course: algorithms that are studied but not used by the server, labs, and exercises.
 # These two libraries exist even without COTERIE_LABS, as they did in the released versions.
+coterie_tier(course)
 coterie_module(quorum DIR course/algorithms/quorum PUBLIC_AS quorum USES coterie_base TEST_USES rapidcheck)
 coterie_module(clock DIR course/algorithms/clock RARE_PATHS PUBLIC_AS clock USES coterie_log_time TEST_USES coterie_sim rapidcheck)
 if(NOT COTERIE_LABS)

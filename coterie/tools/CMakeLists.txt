@@ -1,19 +1,19 @@
 # The tools that test the server.
-coterie_module(sim DIR tools/sim PUBLIC_AS sim USES coterie_world)
-coterie_module(raft_cluster DIR tools/raft_cluster PUBLIC_AS raft_cluster USES coterie_raft coterie_sim)
+coterie_module(sim DIR tools/sim UNITY PUBLIC_AS sim USES coterie_world)
+coterie_module(raft_cluster DIR tools/raft_cluster UNITY PUBLIC_AS raft_cluster USES coterie_raft coterie_sim)
 coterie_module(checker DIR tools/checker RARE_PATHS PUBLIC_AS checker USES coterie_base Boost::json PkgConfig::FMT)
 coterie_module(encoding DIR tools/encoding RARE_PATHS PUBLIC_AS encoding USES coterie_base)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-coterie_module(process DIR tools/process USES coterie_base)
+coterie_module(process DIR tools/process UNITY USES coterie_base)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)  # etcd speaks gRPC, which is HTTP/2
-coterie_module(load DIR tools/load USES coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)
+coterie_module(load DIR tools/load UNITY USES coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)
 coterie_module(plot DIR tools/picture/plot USES coterie_base TEST_USES rapidcheck)
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)
-coterie_module(workload DIR tools/workload RARE_PATHS USES coterie_resp coterie_checker)
-coterie_module(trial DIR tools/trial RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_sim coterie_checker coterie_recorder coterie_workload
+coterie_module(workload DIR tools/workload UNITY RARE_PATHS USES coterie_resp coterie_checker)
+coterie_module(trial DIR tools/trial UNITY RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_sim coterie_checker coterie_recorder coterie_workload
                Boost::json)
 add_subdirectory(torture)

@@ -205,7 +205,7 @@ class Files(unittest.TestCase):
 
     def test_what_may_have_been_meant(self):
         for words, meant in ((["sim", "--sed", "3"], "'--seed'"), (["serv"], "'serve'"), (["sim", "--nodes", "three"], "--nodes takes a whole number"),
-                             (["lab", "run", "locks", "--runs", "-5"], "--runs takes a whole number, not '-5'")):
+                             (["sim", "--clients", "-5"], "--clients takes a whole number, not '-5'")):
             outcome = run(*words)
             self.assertEqual(outcome.returncode, 64)
             self.assertIn(meant, outcome.stderr)

@@ -1,4 +1,5 @@
 # `coterie exercise` with real programs: the solutions in coterie/course/exercises/, and those in nodes/.
+coterie_tier(course)
 if(NOT COTERIE_LABS)
   return()
 endif()

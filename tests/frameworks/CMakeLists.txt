@@ -1,5 +1,6 @@
 # Programs written for Redis, unmodified, on three nodes whose leader is killed: docs/frameworks.md. They come from Debian, and those
 # for Node.js from npm, into the build folder.
+coterie_tier(frameworks)
 if(NOT TARGET coterie)
   return()
 endif()

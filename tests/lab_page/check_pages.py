@@ -305,7 +305,7 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test` installs it", file=sys.stderr)
+        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
         sys.exit(77)
     with Browser() as one:
         suite = checks_of(sys.argv[1:], one)

@@ -215,7 +215,7 @@ class Reading(unittest.TestCase):
 
 if __name__ == "__main__":
     if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test` installs it", file=sys.stderr)
+        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
         sys.exit(77)
     os.makedirs(os.path.join(FOLDER, "seen"), exist_ok=True)
     subprocess.run([DRAW, FOLDER], check=True, timeout=120, stdout=subprocess.DEVNULL)

@@ -1,4 +1,5 @@
 # Installed like other software: the libraries in a stranger's project, the Debian packages on a clean machine.
+coterie_tier(packages)
 if(COTERIE_SANITIZE OR NOT COTERIE_LABS OR NOT TARGET coterie)
   return()
 endif()

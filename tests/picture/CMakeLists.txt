@@ -1,5 +1,6 @@
 # The page in a browser: drawn from real simulated runs, and looked at in headless Chromium. The pages and their screenshots
 # stay in the build folder.
+coterie_tier(browser)
 add_executable(draw_sample draw_sample.cc sample_run.cc)
 target_link_libraries(draw_sample PRIVATE coterie_trial coterie_picture)
 add_test(NAME picture.page COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_page.py $<TARGET_FILE:draw_sample>

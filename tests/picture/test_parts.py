@@ -225,6 +225,6 @@ class Parts(DrawnPages):
 
 if __name__ == "__main__":
     if shutil.which("chromium") is None:
-        print("SKIPPED: Debian's chromium is not installed; `./dev test` installs it", file=sys.stderr)
+        print("SKIPPED: Debian's chromium is not installed; `./dev test --tier browser` installs it", file=sys.stderr)
         sys.exit(77)
     unittest.main(argv=[sys.argv[0]] + sys.argv[3:])

@@ -22,4 +22,5 @@ foreach(program ${programs})
                         coterie_crdt coterie_guard coterie_link)
   add_test(NAME released.example.${name} COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:released_${name}>
            -DEXPECTED=${CMAKE_CURRENT_SOURCE_DIR}/f364169/examples/${name}.txt -P ${CMAKE_SOURCE_DIR}/examples/compare.cmake)
+  coterie_move_to_tier(course TARGETS released_${name} TESTS released.example.${name})
 endforeach()

@@ -5,6 +5,8 @@ target_link_libraries(sim_digest PRIVATE coterie_trial)
 if(COTERIE_LABS)
   add_executable(lab_digest lab_digest.cc)
   target_link_libraries(lab_digest PRIVATE coterie_labs)
+  coterie_move_to_tier(course TARGETS lab_digest)
+  add_dependencies(lab_digest sim_digest)  # the tests of the two run together
 endif()
 if(NOT COTERIE_TESTS)
   return()
@@ -17,10 +19,12 @@ if(COTERIE_LABS AND NOT COTERIE_SANITIZE)
   add_test(NAME sim.determinism COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh ${CMAKE_SOURCE_DIR}
            ${CMAKE_BINARY_DIR}/determinism ${CMAKE_BINARY_DIR} ${COTERIE_DIGEST_VARIANTS})
   set_tests_properties(sim.determinism PROPERTIES LABELS slow TIMEOUT 3000 PROCESSORS 2)
+  coterie_move_to_tier(course TESTS sim.determinism)
 endif()
 
 if(COTERIE_LABS)
   add_test(NAME sim.links COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/links_test.sh $<TARGET_FILE:sim_digest> $<TARGET_FILE:lab_digest>)
+  coterie_move_to_tier(course TESTS sim.links)
 endif()
 
 # A few hundred seeds, chosen by what they come to; seeds.txt says how to choose them anew.

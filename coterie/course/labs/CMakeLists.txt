@@ -76,16 +76,8 @@ if(COTERIE_TESTS)
                                   ${CMAKE_SOURCE_DIR}/docs/formats/lab.schema.json)
   add_test(NAME labs.grade COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_grade.py ${CMAKE_BINARY_DIR}/coterie
                                    ${CMAKE_CURRENT_SOURCE_DIR}/grade.py)
-  # The course as linked pages, and each of them in a browser; the pages stay in the build folder.
-  set(drawn ${CMAKE_CURRENT_BINARY_DIR}/pages)
-  add_test(NAME labs.draw COMMAND coterie lab all --html ${drawn})
-  add_test(NAME labs.look COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab_page/check_pages.py ${drawn})
-  add_test(NAME labs.links COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab/test_links.py ${CMAKE_BINARY_DIR}/coterie ${drawn})
   add_test(NAME labs.diagrams COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/diagrams/draw.py --check)
-  set_tests_properties(labs.links PROPERTIES FIXTURES_REQUIRED lab_pages)
-  set_tests_properties(labs.draw PROPERTIES FIXTURES_SETUP lab_pages)
-  set_tests_properties(labs.look PROPERTIES FIXTURES_REQUIRED lab_pages LABELS slow SKIP_RETURN_CODE 77 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-  set_tests_properties(labs.pages labs.json labs.grade labs.draw labs.look PROPERTIES TIMEOUT 900)
+  set_tests_properties(labs.pages labs.json labs.grade PROPERTIES TIMEOUT 900)
 endif()
 
 add_executable(lab_own_run EXCLUDE_FROM_ALL browser/main.cc)  # what the WebAssembly program is compared with
@@ -96,10 +88,4 @@ if(COTERIE_LABS_WASM)
                       CMAKE_ARGS -DNATIVE=${PROJECT_BINARY_DIR} LOG_CONFIGURE ON LOG_BUILD ON LOG_OUTPUT_ON_FAILURE ON
                       LOG_MERGED_STDOUTERR ON BUILD_ALWAYS ON INSTALL_COMMAND "")
   install(FILES ${PROJECT_BINARY_DIR}/labs-wasm.js DESTINATION libexec/coterie COMPONENT server)
-  if(COTERIE_TESTS AND NOT COTERIE_LAB)
-    set_target_properties(lab_own_run PROPERTIES EXCLUDE_FROM_ALL OFF)
-    add_test(NAME labs.own_values COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/lab_page/test_own_values.py ${drawn}
-                                          $<TARGET_FILE:lab_own_run>)
-    set_tests_properties(labs.own_values PROPERTIES FIXTURES_REQUIRED lab_pages LABELS slow TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-  endif()
 endif()

@@ -25,5 +25,5 @@ file(READ ${page}/page.css page_css)
 file(READ ${page}/page.js page_js)
 configure_file(${page}/page_parts.cc.in ${CMAKE_CURRENT_BINARY_DIR}/page_parts.cc @ONLY)
 
-coterie_module(picture DIR tools/picture RARE_PATHS USES coterie_checker TEST_USES rapidcheck)
+coterie_module(picture DIR tools/picture UNITY RARE_PATHS USES coterie_checker TEST_USES rapidcheck)
 target_sources(coterie_picture PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_parts.cc)

@@ -20,7 +20,7 @@ set(modules base client/guard "server/(connection|log|log_time|node|raft|resp|st
             "tools/(checker|encoding|picture|raft_cluster|sim|trial|workload)")
 list(JOIN modules | modules)
 # What needs files, processes, sockets, JSON or Lua. A call into it ends the run, with the name of the function.
-set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" base/crc32c "checker/(json_|read_history)" course/lab_runner/export connection/status_json
+set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" base/crc32c "checker/(json_|read_history)" course/lab_runner/export status_json
              tools/trial/campaign)
 list(JOIN left_out | left_out)
 add_library(modules STATIC ${NATIVE}/modules/course/labs/all.cc ${NATIVE}/modules/tools/picture/page_parts.cc)

@@ -1,0 +1,55 @@
+# The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/testing/duration.md). The target tier_NAME builds
+# what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
+set(COTERIE_TIERS server course browser frameworks packages engines)
+
+# Puts the targets and tests of this folder, and of those below it, into a tier.
+function(coterie_tier name)
+  set_directory_properties(PROPERTIES LABELS ${name})
+endfunction()
+
+# Puts single targets and tests of a folder of the tier `server` into another tier.
+function(coterie_move_to_tier name)
+  cmake_parse_arguments(MOVED "" "" "TARGETS;TESTS" ${ARGN})
+  set_property(TARGET ${MOVED_TARGETS} PROPERTY COTERIE_TIER ${name})
+  set_property(TEST ${MOVED_TESTS} APPEND PROPERTY LABELS ${name})
+endfunction()
+
+function(coterie_add_folder_to_tiers folder)
+  get_directory_property(tier_of_folder DIRECTORY ${folder} LABELS)
+  get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
+  foreach(target ${targets})
+    get_target_property(tier ${target} COTERIE_TIER)
+    get_target_property(type ${target} TYPE)
+    get_target_property(excluded ${target} EXCLUDE_FROM_ALL)
+    if(NOT tier)
+      set(tier ${tier_of_folder})
+    endif()
+    if(NOT tier)
+      set(tier server)
+    endif()
+    if(NOT excluded AND type MATCHES "EXECUTABLE|MODULE_LIBRARY|OBJECT_LIBRARY")  # other libraries are built for those who link them
+      add_dependencies(tier_${tier} ${target})
+    endif()
+  endforeach()
+  get_directory_property(below DIRECTORY ${folder} SUBDIRECTORIES)
+  foreach(subfolder ${below})
+    coterie_add_folder_to_tiers(${subfolder})
+  endforeach()
+endfunction()
+
+# To be called once, when all targets are known.
+function(coterie_define_tiers)
+  foreach(tier ${COTERIE_TIERS})
+    add_custom_target(tier_${tier})
+    add_dependencies(tier_${tier} coterie)
+  endforeach()
+  coterie_add_folder_to_tiers(${PROJECT_SOURCE_DIR})
+  foreach(tier course browser packages)
+    add_dependencies(tier_${tier} coterie-tools)
+  endforeach()
+  add_dependencies(tier_engines state_test connection_test)
+  if(TARGET labs_wasm)
+    add_dependencies(tier_browser labs_wasm)
+    add_dependencies(tier_packages labs_wasm)
+  endif()
+endfunction()
