@@ -2,7 +2,6 @@
 // and cancel_request.
 #include <algorithm>
 #include <charconv>
-#include <tuple>
 
 #include <fmt/format.h>
 
@@ -47,10 +46,36 @@ constexpr size_t error_bytes = 256;
 constexpr size_t refusal_bytes = 144;  // enough to say that a reply is too large
 
 // What is kept free for each of `count` commands, so that it can still answer with an error. In a
-// long transaction that is less, so that half of the room is left for large replies.
+// long transaction that is less, so that half of the room is left for large replies. 0: there are
+// too many commands to keep enough for each.
 size_t reserve_of_each(const ReplyBuilder& whole, size_t count) {
-  return std::min(error_bytes, whole.room() / 2 / std::max<size_t>(count, 1));
+  const size_t bytes = std::min(error_bytes, whole.room() / 2 / std::max<size_t>(count, 1));
+  return bytes >= refusal_bytes ? bytes : 0;
 }
+
+// What commands can change besides keys, which an Undo does not restore.
+struct SavedTables {
+  explicit SavedTables(const StateData& state)
+      : once(state.once),
+        fences(state.fences),
+        scripts(state.scripts),
+        libraries(state.libraries),
+        settings(state.settings) {}
+
+  void restore(StateData& state) {
+    state.once = std::move(once);
+    state.fences = std::move(fences);
+    state.scripts = std::move(scripts);
+    state.libraries = std::move(libraries);
+    state.settings = std::move(settings);
+  }
+
+  OnceTable once;
+  FenceTable fences;
+  ScriptCache scripts;
+  Libraries libraries;
+  ClusterSettings settings;
+};
 
 // What one command of a transaction may answer if `others` come behind it.
 size_t share_of(const ReplyBuilder& whole, size_t others, size_t reserve) {
@@ -115,6 +140,14 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     return run_all_or_nothing(transaction, args[1], count, reply);
   reply.array(count);
   const size_t reserve = reserve_of_each(reply, count);
+  // Without a reserve the array itself can overflow. What the commands took must not be lost with it.
+  std::optional<Undo> undo;
+  std::optional<SavedTables> tables;
+  if (reserve == 0 && state_.feature_level >= feature_level_of_memory_limits) {
+    begin_undo(undo);
+    undo->save_all();
+    tables.emplace(state_);
+  }
   const uint64_t counted_before = counted_bytes(state_);
   std::vector<std::string_view> queued_args;
   for (std::string_view rest = args[1]; !rest.empty();) {
@@ -129,6 +162,12 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     ReplyBuilder own(64, share_of(reply, --count, reserve));
     run_queued(transaction, *queued, queued_args, counted_before, own);
     reply.raw(own.view());
+    if (undo && reply.too_large()) {
+      roll_back(*undo);
+      tables->restore(state_);
+      reply.take();
+      return reply.error(reply_refused_error(reply.bytes_max()));
+    }
   }
 }
 
@@ -136,10 +175,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
                                   size_t count, ReplyBuilder& reply) {
   Undo undo(state_, effects_, pushed_);
   undo.save_all();
-  // What commands can change besides keys.
-  auto tables =
-      std::tie(state_.once, state_.fences, state_.scripts, state_.libraries, state_.settings);
-  auto tables_before = std::apply([](const auto&... all) { return std::tuple(all...); }, tables);
+  SavedTables tables(state_);
   const bool bounded = state_.feature_level >= feature_level_of_memory_limits;
   const uint64_t counted_before = counted_bytes(state_);
   ReplyBuilder replies(64, reply.bytes_max());
@@ -160,7 +196,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
     }
     if (own.view().starts_with('-') && !own.too_large()) {
       roll_back(undo);
-      if (!COTERIE_MUTANT("rollback-keeps-tables")) tables = std::move(tables_before);
+      if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
                       own.view().substr(1, own.size() - 3)));

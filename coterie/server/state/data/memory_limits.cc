@@ -54,9 +54,11 @@ uint64_t counted_bytes(const StateData& state) {
 
 uint64_t counted_table_bytes(const StateData& state) {
   if (!checks_at_apply(state) || (state.once.clients() == 0 && state.fences.size() == 0)) return 0;
-  const uint64_t bytes = state.once.memory_bytes() + state.fences.memory_bytes();
+  const uint64_t once = state.once.memory_bytes(), fences = state.fences.memory_bytes();
   const uint64_t limit = data_limit_bytes(state);
-  return limit == 0 ? bytes : std::min(bytes, limit / 4 * 3);
+  if (limit == 0) return once + fences;
+  // A table's empty buckets take up to 8 MiB whatever its share, and must not crowd out the keys.
+  return std::min(once, limit / 8 * 5) + std::min(fences, limit / 8);
 }
 
 uint64_t data_limit_bytes(const StateData& state) {

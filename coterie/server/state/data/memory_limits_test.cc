@@ -241,9 +241,30 @@ TEST_F(MemoryLimits, ALongTransactionHasRoomForLargeReplies) {
   commands.front() = {"GET", "k"};
   EXPECT_TRUE(transaction(commands).starts_with("*1100\r\n" + bulk(value)));
 
-  const std::string reply = transaction(std::vector<Words>(1'100, {"GET", "k"}));
-  EXPECT_TRUE(reply.starts_with("*1100\r\n" + bulk(value)));
+  const std::string reply = transaction(std::vector<Words>(800, {"GET", "k"}));
+  EXPECT_TRUE(reply.starts_with("*800\r\n" + bulk(value)));
   EXPECT_TRUE(reply.ends_with("ask for less at a time\r\n"));
+}
+
+TEST_F(MemoryLimits, ALongTransactionLosesNoElementThatItPopped) {
+  set_ceiling(mib);
+  constexpr size_t elements = 400;
+  const std::string element(1'000, 'e');
+  for (const size_t pops : {500, 900, 1'500, 2'500, 6'000}) {
+    run({"DEL", "l"});
+    for (size_t i = 0; i < elements; ++i) run({"RPUSH", "l", element});
+    const std::string reply = transaction(std::vector<Words>(pops, {"LPOP", "l"}));
+    const size_t received = static_cast<size_t>(std::ranges::count(reply, '$'));
+    EXPECT_EQ(run({"LLEN", "l"}), ":" + std::to_string(elements - received) + "\r\n") << pops;
+    EXPECT_TRUE(reply[0] == '*' || reply.find("Nothing was changed") != reply.npos) << reply;
+  }
+}
+
+TEST_F(MemoryLimits, ManyFencesStayWithinTheirShareOfASmallLimit) {
+  set_ceiling(2 * mib);
+  for (int i = 0; i < 20'000; ++i) run({"FENCE", "r:" + std::to_string(i), "1", "SET", "k", "v"});
+  EXPECT_GT(counted_table_bytes(log.state.data()), 0u);
+  EXPECT_LE(counted_table_bytes(log.state.data()), 2 * mib / 8);
 }
 
 TEST_F(MemoryLimits, WhatOneEntryMakesAndDropsDoesNotPileUp) {
