@@ -128,7 +128,8 @@ bool means(const toml::node& node, const server::ParameterValue& value) {
   server::Settings of_node;
   state::SettingValues of_cluster;
   if (!parameter.assign(as_text(node).value_or(""), of_node, of_cluster)) return false;
-  return value.text == (of_cluster.empty() ? parameter.get(of_node) : of_cluster.begin()->second);
+  return value.text ==
+         (of_cluster.empty() ? parameter.value_for_file(of_node, {}) : of_cluster.begin()->second);
 }
 
 // REQUIRES: parse_config() takes `content`, which is empty or ends with a line end

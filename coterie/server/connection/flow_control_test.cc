@@ -159,6 +159,23 @@ TEST_F(FlowControlLimits, AnExplicitLimitForAllClientsHoldsEvenIfItEqualsTheDefa
   EXPECT_TRUE(slow.closed());
 }
 
+TEST_F(FlowControlLimits, ARewrittenFileTellsTheAutomaticLimitFromAnExplicitOne) {
+  std::string written;
+  settings.rewrite_file = [&](const auto& values) -> Result<void> {
+    for (const ParameterValue& value : values) {
+      if (value.name == "maxmemory-clients") written = value.text + (value.is_default ? "" : "!");
+    }
+    return {};
+  };
+  FakeNode node(settings);
+  TestClient admin(node.hub);
+  for (const auto& [given, expected] : {std::pair{"2gb", "2147483648!"}, {"0", "0"}}) {
+    admin.call({"CONFIG", "SET", "maxmemory-clients", given});
+    EXPECT_EQ(admin.call({"CONFIG", "REWRITE"}), "+OK\r\n");
+    EXPECT_EQ(written, expected);
+  }
+}
+
 // The same program may hold the other connection, and write there once all is written here.
 TEST_F(FlowControlLimits, WhatFollowsACommandThatWaitsIsReadToo) {
   settings.limits.held_input_bytes_max = 1'000;

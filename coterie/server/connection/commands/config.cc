@@ -132,9 +132,9 @@ Outcome run_config_rewrite(LocalCall& call) {
   for (const Parameter& parameter : parameters()) {
     if (parameter.fixed()) continue;
     const state::ClusterSettings& cluster = call.services.cluster_settings();
-    const std::string text = parameter.value(settings, cluster);
-    values.push_back(
-        {parameter.name, parameter.alias, text, text == parameter.value({}, cluster.defaults())});
+    const std::string text = parameter.value_for_file(settings, cluster);
+    values.push_back({parameter.name, parameter.alias, text,
+                      text == parameter.value_for_file({}, cluster.defaults())});
   }
   if (const Result<void> written = settings.rewrite_file(values); !written) {
     call.reply.error("ERR Rewriting config file: " + written.error().message);

@@ -115,6 +115,12 @@ std::string clients_memory(const Settings& settings) {
   return std::to_string(limits.clients_bytes_max);
 }
 
+std::string clients_memory_for_file(const Settings& settings) {
+  const ConnectionLimits& limits = settings.limits;
+  return limits.clients_bytes_given || limits.clients_percent_max > 0 ? clients_memory(settings)
+                                                                      : "0";
+}
+
 Result<void> set_clients_memory(Settings& settings, std::string_view text) {
   const bool percent = text.ends_with('%');
   const auto value = percent ? syntax::integer().parse(text.substr(0, text.size() - 1))
@@ -172,7 +178,12 @@ std::vector<Parameter> node_parameters() {
       number<&Settings::spike_ms>("latency-monitor-threshold", syntax::integer()),
       number<&Settings::latency_histograms>("latency-tracking", syntax::yes_or_no),
       {"latency-tracking-info-percentiles", {}, percentiles, set_percentiles},
-      {"maxmemory-clients", {}, clients_memory, set_clients_memory},
+      {"maxmemory-clients",
+       {},
+       clients_memory,
+       set_clients_memory,
+       nullptr,
+       clients_memory_for_file},
       {"reported-redis-version",
        {},
        [](const Settings& s) { return s.redis_version; },

@@ -23,9 +23,14 @@ struct Parameter {
   // The error says what is wrong with the value. Empty: it is fixed, or of the cluster.
   std::function<Result<void>(Settings&, std::string_view)> set = {};
   const state::ClusterSetting* of_cluster = nullptr;  // instead of both
+  // For a configuration file, where `get` shows an automatic value that would become a fixed one.
+  std::function<std::string(const Settings&)> get_for_file = {};
 
   bool fixed() const { return !set && of_cluster == nullptr; }
   std::string value(const Settings& node, const state::ClusterSettings& cluster) const;
+  std::string value_for_file(const Settings& node, const state::ClusterSettings& cluster) const {
+    return get_for_file ? get_for_file(node) : value(node, cluster);
+  }
   // Changes `node`, or adds to what the cluster is to be told.
   Result<void> assign(std::string_view text, Settings& node, state::SettingValues& cluster) const;
 };
