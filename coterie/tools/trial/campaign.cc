@@ -10,6 +10,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
+#include "coterie/base/readable.h"
 #include "coterie/tools/checker/json_objects.h"
 #include "coterie/tools/checker/json_text.h"
 #include "coterie/tools/trial/out_of_reach.h"
@@ -143,19 +144,20 @@ class Fields {
   std::string text(std::string_view name) {
     const json::value* value = get(name);
     if (value != nullptr && value->is_string()) return std::string(value->get_string());
-    return missing(name), "";
+    return refuse(name, "a text"), "";
   }
   uint64_t hexadecimal(std::string_view name) {
     const std::string digits = text(name);
     uint64_t number = 0;
     const char* const end = digits.data() + digits.size();
-    if (digits.empty() || std::from_chars(digits.data(), end, number, 16).ptr != end) missing(name);
+    if (digits.empty() || std::from_chars(digits.data(), end, number, 16).ptr != end)
+      refuse(name, "hexadecimal digits");
     return number;
   }
   std::vector<uint64_t> numbers(std::string_view name) {
     std::vector<uint64_t> all;
     const json::value* value = get(name);
-    if (value == nullptr || !value->is_array()) return missing(name), all;
+    if (value == nullptr || !value->is_array()) return refuse(name, "a list of numbers"), all;
     for (const json::value& one : value->get_array())
       all.push_back(number_of<uint64_t>(&one, name));
     return all;
@@ -164,21 +166,26 @@ class Fields {
   template <class Take>
   void pairs(std::string_view name, Take take) {
     const json::value* value = get(name);
-    if (value == nullptr || !value->is_object()) return missing(name);
+    if (value == nullptr || !value->is_object()) return refuse(name, "an object");
     for (const auto& [key, pair] : value->get_object()) {
-      if (!pair.is_array() || pair.get_array().size() != 2) return missing(name);
+      if (!pair.is_array() || pair.get_array().size() != 2)
+        return refuse(name, "two numbers for each name");
       take(std::string(key), number_of<uint64_t>(&pair.get_array()[0], name),
            number_of<uint64_t>(&pair.get_array()[1], name));
     }
   }
 
-  // The first field that was missing or wrong; empty: none.
+  // What is wrong with the first bad field; empty: there is none.
   const std::string& wrong() const { return wrong_; }
 
  private:
   const json::value* get(std::string_view name) const { return line_.if_contains(name); }
-  void missing(std::string_view name) {
-    if (wrong_.empty()) wrong_ = name;
+  void refuse(std::string_view name, std::string_view expected) {
+    if (!wrong_.empty()) return;
+    const json::value* value = get(name);
+    const std::string found =
+        value == nullptr ? "missing" : readable(json::serialize(*value), 40, Alphabet::ascii);
+    wrong_ = fmt::format("\"{}\" is {}, expected {}", name, found, expected);
   }
   // JavaScript and spreadsheets write large ones as texts.
   template <class Number>
@@ -187,12 +194,13 @@ class Fields {
     if (value != nullptr && value->is_string()) {
       const std::string_view text = value->get_string();
       const auto [end, wrong] = std::from_chars(text.data(), text.data() + text.size(), number);
-      if (text.empty() || wrong != std::errc() || end != text.data() + text.size()) missing(name);
+      if (text.empty() || wrong != std::errc() || end != text.data() + text.size())
+        refuse(name, "a number");
       return number;
     }
     std::error_code error;
     if (value != nullptr) number = value->to_number<Number>(error);
-    if (value == nullptr || error) missing(name);
+    if (value == nullptr || error) refuse(name, "a number");
     return number;
   }
 
@@ -252,7 +260,7 @@ Result<void> read_line(std::string_view text, CampaignResults& results, bool& en
     ended = true;
   }
   if (line.wrong().empty()) return {};
-  return fail(Fault::invalid, fmt::format("\"{}\" is missing or wrong", line.wrong()));
+  return fail(Fault::invalid, line.wrong());
 }
 
 }  // namespace

@@ -145,13 +145,13 @@ TEST(Campaign, BadResultsAreRefusedWithTheirLine) {
       {"", "not complete"},
       {"{}", "line 1: the first line of the results is missing"},
       {"not json", "line 1: column 1: no JSON (syntax error"},
-      {"{\"campaign\":1}", "line 1: \"campaign\" is missing or wrong"},
+      {"{\"campaign\":1}", "line 1: \"campaign\" is 1, expected a text"},
       {"[]", "not complete"},
       {"[7]", "line 1: found '7', expected '{'"},
-      {"{\"campaign\":\"x\",\"format\":null}", "line 1: \"format\" is missing or wrong"},
+      {"{\"campaign\":\"x\",\"format\":null}", "line 1: \"format\" is null, expected a number"},
       {"{\"campaign\":\"x\",\"format\":2}", "have format 2, this program reads 1"},
       {"{\"campaign\":\"x\",\"flags\":\"\",\"shards\":1,\"merged\":[1]}\n", "not complete"},
-      {without("\"events\":0,"), "line 3: \"events\" is missing or wrong"},
+      {without("\"events\":0,"), "line 3: \"events\" is missing, expected a number"},
       {good + good, "line 4: other results begin here"},
   };
   for (const auto& [text, why] : bad) {
