@@ -343,7 +343,7 @@ TEST(Placement, SpreadsKeysAndKeepsMostWhenANodeIsAdded) {
     EXPECT_FALSE(before.holds(order[3], key));
   }
   for (const auto& [node, count] : held) EXPECT_NEAR(count, 3'000, 1'200) << node.value;
-  EXPECT_NEAR(moved, 3 * keys / 11, 1'000);  // what the new node takes over, and nothing else
+  EXPECT_NEAR(moved, 3.0 * keys / 11, 1'000);  // what the new node takes over, and nothing else
 }
 
 }  // namespace
