@@ -23,9 +23,9 @@ run({
     for (const n of range(100)) assert.equal(await client.get(`key:${n}`), String(n));
   },
 
-  // The standalone client stays with the node that it has taken for the primary: here the first.
+  // The standalone client stays with the node that it has taken for the primary. That is not always the first, so both are followers.
   async fixed() {
-    const options = { addresses: [node, other, all[0]], nodeDiscoveryMode: NodeDiscoveryMode.Static };
+    const options = { addresses: [node, other], nodeDiscoveryMode: NodeDiscoveryMode.Static };
     await countAcrossTheKill(await GlideClient.createClient({ ...options, requestTimeout, advancedConfiguration }));
   },
 
