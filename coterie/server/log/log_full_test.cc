@@ -11,7 +11,6 @@ namespace coterie::store::testing {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 
 constexpr LogOptions small{.segment_bytes = 8192};
 
