@@ -13,7 +13,7 @@ option(COTERIE_FUZZ "build the fuzzers (clang only)" OFF)
 option(COTERIE_SIM_DIGEST "without the tests: build sim_digest all the same" OFF)
 option(COTERIE_MUTANTS "build with the planted bugs, chosen at run time by name" OFF)
 
-include(cmake/flags.cmake)
+include(cmake/flags.cmake NO_POLICY_SCOPE)
 include(cmake/module.cmake)
 include(cmake/install.cmake)
 include(cmake/released_names.cmake)
