@@ -287,9 +287,8 @@ lab::Lab balancing() {
   lab.stops = {"1", "1.25", "1.5", "2", "2.5", "3", "4"};
   lab.scene = "diagram";
   lab.questions = {
-      {"A load balancer sends 467 requests a second to ten servers in turn (round robin). Nine "
-       "servers can handle 100 requests a second each, and the tenth only 33. A server that "
-       "already holds 10 requests refuses new ones. What share of all requests is refused?",
+      {"Ten servers take 467 requests a second in turn (round robin). Nine can serve 100 a second, "
+       "one only 33. A server holding 10 requests refuses more. What share is refused?",
        "%"},
       {"The balancer now chooses the server with the fewest open requests (least connections). One "
        "server dies, and connections to it are refused immediately. How many requests is it sent?",
