@@ -19,6 +19,7 @@
 #include "cli/terminal.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"
+#include "coterie/tools/checker/list_append/list_append.h"
 #include "coterie/tools/checker/operation_table.h"
 #include "coterie/tools/checker/timeline.h"
 #include "coterie/tools/picture/space_time_html.h"
@@ -29,6 +30,8 @@ namespace {
 
 namespace json = boost::json;
 using Clock = std::chrono::steady_clock;
+
+constexpr size_t drawn_transactions_max = 2'000;  // of the model list-append
 
 double seconds_since(Clock::time_point start) {
   return std::chrono::duration<double>(Clock::now() - start).count();
@@ -91,8 +94,8 @@ Result<checker::History> read(const std::string& path, checker::LineNumbers& pla
   return history;
 }
 
-void print_json(const checker::History& history, const checker::CheckResult& checked,
-                const Given& given, double seconds) {
+json::object verdict_json(const checker::History& history, const checker::CheckResult& checked,
+                          const Given& given, double seconds) {
   json::object out;
   out["verdict"] = verdict_word(checked.verdict);
   out["model"] = given.model;
@@ -111,7 +114,7 @@ void print_json(const checker::History& history, const checker::CheckResult& che
       shown.push_back(json::parse(checker::line_of(history[index])));
     out["shown_by"] = std::move(shown);
   }
-  fmt::print("{}\n", json::serialize(out));
+  return out;
 }
 
 void print_text(const checker::History& history, const checker::CheckResult& checked,
@@ -140,8 +143,8 @@ bool draw(const checker::History& history, const checker::CheckResult& checked,
   picture::Run run = picture::run_of(history);
   run.title = given.file;
   run.time = "time of the history";
-  run.command = fmt::format("coterie check {} --model {} --initial {}", given.file, given.model,
-                            given.initial);
+  run.command = fmt::format("coterie check {} --model {}", given.file, given.model);
+  if (given.model != checker::list_append_name) run.command += " --initial " + given.initial;
   if (!given.consistency.empty())
     run.command = fmt::format("coterie check {} --consistency {}", given.file, given.consistency);
   if (given.models.settled_ns)
@@ -181,11 +184,61 @@ int check_history(const Given& given) {
   if (is_terminal(stderr)) fmt::print(stderr, "{:50}\r", "");
   const double seconds = seconds_since(start);
   if (given.as_json) {
-    print_json(*history, checked, given, seconds);
+    fmt::print("{}\n", json::serialize(verdict_json(*history, checked, given, seconds)));
   } else {
     print_text(*history, checked, seconds);
   }
   return conclude(*history, checked, given);
+}
+
+json::array anomalies_json(const checker::ListHistory& lists,
+                           const std::vector<checker::Anomaly>& anomalies) {
+  json::array all;
+  for (const checker::Anomaly& anomaly : anomalies) {
+    json::array reasons, transactions;
+    for (const std::string& reason : anomaly.reasons)
+      reasons.emplace_back(checker::printable(reason));
+    for (const size_t index : anomaly.operations)
+      transactions.push_back(json::parse(checker::line_of(lists.operation(index))));
+    all.push_back(
+        json::object{{"name", anomaly.name}, {"reasons", reasons}, {"transactions", transactions}});
+  }
+  return all;
+}
+
+// The operations are not kept as they are read: that would take several times the memory.
+int check_lists(const Flags& flags, const Given& given) {
+  for (const char* flag : {"--initial", "--max-steps", "--max-memory", "--max-open", "--slack-ppm",
+                           "--slack-ms", "--late-expiry"}) {
+    if (flags.given(flag))
+      return refuse(exit_usage, fmt::format("{} has no meaning with --model list-append", flag));
+  }
+  std::ifstream file;
+  checker::ListHistory lists;
+  const auto add = [&](const checker::Operation& operation) { return lists.add(operation); };
+  Result<void> whole = open(given.file, file);
+  if (whole) whole = checker::read_operations(given.file == "-" ? std::cin : file, add);
+  if (!whole) return refuse_input(given, whole.error());
+  if (lists.size() == 0) return refuse_empty(given);
+  const auto start = Clock::now();
+  const std::vector<checker::Anomaly> anomalies = checker::find_anomalies(lists);
+  const double seconds = seconds_since(start);
+  const checker::Excerpt part = checker::excerpt_of(lists, anomalies, drawn_transactions_max);
+  if (given.as_json) {
+    json::object out = verdict_json(part.history, part.checked, given, seconds);
+    out["operations"] = lists.size();
+    out["anomalies"] = anomalies_json(lists, anomalies);
+    fmt::print("{}\n", json::serialize(out));
+  } else {
+    const Style style(is_terminal(stdout));
+    fmt::print("{} ({} operations, {:.3f} s)\n",
+               anomalies.empty() ? style.green("holds") : style.red("VIOLATED"), lists.size(),
+               seconds);
+    if (!anomalies.empty())
+      fmt::print("{}\n{}", checker::explain(lists, anomalies),
+                 checker::timeline(part.history, part.checked.operations));
+  }
+  return conclude(part.history, part.checked, given);
 }
 
 int compare_models(const Given& given) {
@@ -254,15 +307,17 @@ int check(Arguments arguments) {
   auto slack_ms = static_cast<uint64_t>(bounds.slack.absolute_ns / 1'000'000);
   bool ends_any_time = false;
   uint64_t settled_ns = 0;
-  const auto names = checker::model_names();
+  std::vector<std::string> names(checker::model_names().begin(), checker::model_names().end());
+  names.emplace_back(checker::list_append_name);
   Flags flags("coterie check",
               "Checks whether a recorded history is linearizable: whether its results could have "
               "come from one copy of the data, with each operation taking effect at one instant "
               "between its call and its return.");
   flags.argument("FILE", given.file,
                  "one JSON object per line, or a list of them; - reads standard input", true);
-  flags.choice("--model", {names.begin(), names.end()}, given.model,
-               "the data type of the keys; auto infers each key's type from its operations");
+  flags.choice("--model", names, given.model,
+               "the data type of the keys; auto infers each key's type from its operations; "
+               "list-append searches transactions on lists for dependency cycles");
   flags.choice(
       "--initial", {"empty", "unknown"}, given.initial,
       "what the keys held before the first operation; unknown: infer it from the first result");
@@ -298,7 +353,8 @@ int check(Arguments arguments) {
   bounds.initial_unknown = given.initial == "unknown";
   if (!given.consistency.empty()) return compare_models(flags, settled_ns, given);
   if (flags.given("--settled-ns")) return refuse(exit_usage, "--settled-ns needs --consistency");
-  return check_history(given);
+  return given.model == checker::list_append_name ? check_lists(flags, given)
+                                                  : check_history(given);
 }
 
 }  // namespace coterie::cli

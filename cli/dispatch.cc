@@ -49,6 +49,7 @@ constexpr Subcommand subcommands[] = {
     {"lab", nullptr, "experiments on distributed systems, compared with theory"},
     {"exercise", nullptr, "run your own node, in any language, in the simulator; mark a class"},
     {"member", manage_members, "list, add, remove or replace the nodes of a running cluster"},
+    {"shard", manage_shards, "spread the keys over several groups of nodes; list or change those"},
     {"backup", nullptr, "back up a running cluster, once or continuously; verify a backup", true},
     {"restore", nullptr, "build a new cluster from a backup, at any point in time", true},
     {"import", nullptr, "copy the data of Redis or Valkey, from a server or an RDB file", true},

@@ -19,6 +19,7 @@
 #include "coterie/tools/checker/timeline.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
+#include "coterie/tools/trial/shards/shard_trial.h"
 
 namespace coterie::cli {
 
@@ -71,7 +72,7 @@ int refuse(const std::string& why) {
 
 struct SimFlags {
   std::string seeds = "1..100", seed, scenario, shard = "1/1", faults = "all", limits = "hostile",
-              mutant;
+              mutant, workload;
   uint64_t nodes = 3, clients = 16, restricted = 0, duration_s = 10, pause_us = 0,
            shrink_runs = 2'000;
   bool shrink = false, reached = false, all_reached = false;
@@ -79,6 +80,7 @@ struct SimFlags {
   uint64_t eventual = 0;
   uint64_t recipes = 0;
   uint64_t feeds = 0;
+  uint64_t shards = 0;
   bool quotas = false;
   bool documents = false;
   bool sites = false;
@@ -119,6 +121,12 @@ struct SimFlags {
              "half of the clients work on JSON documents, and the others send any command");
     flags.on("--members", members,
              "nodes are added, promoted, moved and removed while faults strike");
+    flags.number(
+        "--shards", "N", shards,
+        "shard the cluster into N groups, 0 to 16, and keep moving their slots and replicas; "
+        "the defaults are then 5 nodes, 12 clients and 3 seconds");
+    flags.text("--workload", "KIND", workload,
+               "with --shards: all clients are of this kind, instead of a mix");
     flags.text("--mutant", "NAME", mutant,
                "enable a planted bug, in a build that has them; `list` shows their names");
     flags.on("--shrink", shrink, "with --seed: minimize the failing run");
@@ -140,7 +148,7 @@ struct SimFlags {
     flags.text("--results", "FILE", many.results_path,
                "write the results, for `coterie sim merge`");
     flags.epilogue("coterie sim merge FILE...  combines the results of shards.\nFaults: " +
-                   all_kinds());
+                   all_kinds() + "\nWorkloads: " + trial::all_shard_clients());
   }
 };
 
@@ -208,9 +216,42 @@ const char* plan_flags_error(const SimFlags& given) {
   if (given.feeds > 50) return "--feeds takes 0 to 50";
   if (given.feeds > 0 && (given.recipes + given.eventual + given.restricted > 0 || given.sites))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
+  if (given.shards > 16) return "--shards takes 0 to 16";
+  if (given.shards > 0 &&
+      (given.restricted + given.eventual + given.recipes + given.feeds > 0 || given.quotas ||
+       given.documents || given.sites || given.members || given.encryption))
+    return "--shards does not go with --restricted, --eventual, --recipes, --feeds, --quotas, "
+           "--documents, --sites, --members or --encryption";
+  if (!given.workload.empty() && given.shards == 0) return "--workload needs --shards";
+  if (!given.workload.empty() && !trial::shard_client_of(given.workload))
+    return "there is no such workload: --help lists them";
   if (given.duration_s < 1 || given.duration_s > 3'600) return "--duration takes 1 to 3600 seconds";
   if (given.pause_us > 60'000'000) return "--pause takes 0 to 60000000 microseconds";
   return nullptr;
+}
+
+// Without the seed and the kinds of faults.
+trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
+  trial::PlanOptions plan;
+  if (given.shards > 0) plan = trial::sharded_plan_options(static_cast<uint32_t>(given.shards));
+  const auto counts = [&](const char* name) { return given.shards == 0 || flags.given(name); };
+  if (counts("--nodes")) plan.nodes = static_cast<uint32_t>(given.nodes);
+  if (counts("--clients")) plan.clients = static_cast<uint32_t>(given.clients);
+  plan.restricted = static_cast<uint32_t>(given.restricted);
+  plan.recipes = static_cast<uint32_t>(given.recipes);
+  plan.feeds = static_cast<uint32_t>(given.feeds);
+  plan.eventual = static_cast<uint32_t>(given.eventual);
+  if (counts("--duration")) plan.duration = seconds(static_cast<int64_t>(given.duration_s));
+  plan.pause_mean = microseconds(static_cast<int64_t>(given.pause_us));
+  plan.hostile = given.limits == "hostile";
+  plan.quotas = given.quotas;
+  plan.documents = given.documents;
+  plan.members = given.members;
+  plan.faults = given.faults != "none";
+  plan.encryption = given.encryption;
+  plan.sites = given.sites;
+  plan.workload = trial::shard_client_of(given.workload);
+  return plan;
 }
 
 }  // namespace
@@ -237,6 +278,7 @@ int sim(Arguments arguments) {
 
   trial::CampaignOptions campaign;
   campaign.mutant = given.mutant;
+  campaign.run = trial::run_any_trial;
   const std::string& range = given.seed.empty() ? given.seeds : given.seed;
   if (!parse_pair(range, {"..", "\xe2\x80\xa6", "-", "\xe2\x80\x93"}, campaign.first_seed,
                   campaign.last_seed))
@@ -246,23 +288,8 @@ int sim(Arguments arguments) {
   if (!parse_pair(given.shard, {"/"}, campaign.shard, campaign.shards) || campaign.shard < 1)
     return refuse(fmt::format("--shard takes I/N, as in 3/16, not '{}'", given.shard));
   if (const char* error = plan_flags_error(given)) return refuse(error);
-  trial::PlanOptions& plan = campaign.plan;
+  trial::PlanOptions& plan = campaign.plan = plan_options(given, flags);
   plan.seed = campaign.first_seed;
-  plan.nodes = static_cast<uint32_t>(given.nodes);
-  plan.clients = static_cast<uint32_t>(given.clients);
-  plan.restricted = static_cast<uint32_t>(given.restricted);
-  plan.recipes = static_cast<uint32_t>(given.recipes);
-  plan.feeds = static_cast<uint32_t>(given.feeds);
-  plan.eventual = static_cast<uint32_t>(given.eventual);
-  plan.duration = seconds(static_cast<int64_t>(given.duration_s));
-  plan.pause_mean = microseconds(static_cast<int64_t>(given.pause_us));
-  plan.hostile = given.limits == "hostile";
-  plan.quotas = given.quotas;
-  plan.documents = given.documents;
-  plan.members = given.members;
-  plan.faults = given.faults != "none";
-  plan.encryption = given.encryption;
-  plan.sites = given.sites;
   if (given.faults != "none" && given.faults != "all" && !parse_kinds(given.faults, plan.only))
     return refuse("there is no such kind of fault; they are: " + all_kinds());
 
@@ -271,8 +298,8 @@ int sim(Arguments arguments) {
   if (given.documents) campaign.flags += " --documents";
   if (given.members) campaign.flags += " --members";
   for (const char* name :
-       {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--duration",
-        "--pause", "--faults", "--limits", "--mutant"}) {
+       {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--shards",
+        "--workload", "--duration", "--pause", "--faults", "--limits", "--mutant"}) {
     if (flags.given(name)) campaign.flags += fmt::format(" {} {}", name, flags.value(name));
   }
   if (given.encryption) campaign.flags += " --encryption";

@@ -14,7 +14,7 @@
 #include "coterie/tools/picture/space_time_html.h"
 #include "coterie/tools/picture/text.h"
 #include "coterie/tools/trial/recording.h"
-#include "coterie/tools/trial/shrink.h"
+#include "coterie/tools/trial/shards/shard_trial.h"
 
 namespace coterie::cli {
 
@@ -74,7 +74,7 @@ std::optional<trial::TrialReport> carry_out(const trial::Plan& plan, const OneRu
       recording.reset();
     };
   }
-  trial::TrialReport report = trial::run_trial(plan, options);
+  trial::TrialReport report = trial::run_any_trial(plan, options);
   bool written = true;
   std::optional<picture::Span> window;
   if (what.to_ms != 0) {
@@ -120,7 +120,7 @@ int shrink_one(const trial::Plan& plan, const OneRun& what, uint64_t runs_max) {
     fmt::print("nothing to shrink: this run passes\n");
     return exit_done;
   }
-  trial::ShrinkOptions options;
+  trial::ShrinkOptions options = trial::any_shrink_options();
   options.runs_max = runs_max;
   options.progress = [&](uint64_t runs, const trial::Plan& smallest) {
     if (is_terminal(stderr)) {

@@ -1,4 +1,5 @@
 // coterie status: every node's own view of the cluster.
+#include <algorithm>
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "cli/exit_codes.h"
 #include "cli/login_flags.h"
+#include "cli/operate/shard_facts.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
 #include "cli/view_print.h"
@@ -33,6 +35,28 @@ std::vector<client::RedisUrl> with_neighbours(const client::RedisUrl& url) {
 Result<client::ClusterView> view_of_one(const client::RedisUrl& url) {
   COTERIE_TRY(node, client::ask_node(url, patience));
   return client::ClusterView{.nodes = {node}, .leader = node.leader};
+}
+
+// As the leader sees them, or else any node. None: the cluster is not sharded.
+std::optional<ShardFacts> shards_in(const client::ClusterView& view) {
+  const client::NodeView* chosen = nullptr;
+  for (const client::NodeView& node : view.nodes) {
+    if (!node.shards.empty() && (chosen == nullptr || node.id == view.leader)) chosen = &node;
+  }
+  return chosen == nullptr ? std::nullopt : read_shard_facts(chosen->shards);
+}
+
+std::string shard_lines(const ShardFacts& shards, const Style& style) {
+  std::string text;
+  for (const std::string& trouble : shards.troubles()) text += style.red(trouble + "\n");
+  if (text.empty()) {
+    text = fmt::format("data groups: {}, each with a leader and all its copies\n",
+                       std::ranges::count_if(shards.groups, [](const GroupReport& group) {
+                         return !group.is_control() && !group.members.empty();
+                       }));
+  }
+  for (const std::string& work : shards.pending) text += work + "\n";
+  return text;
 }
 
 }  // namespace
@@ -74,11 +98,13 @@ int status(Arguments arguments) {
                    : " (`coterie up` starts a cluster, --url names another node)");
     return exit_unavailable;
   }
-  const std::string text =
-      as_json ? view_json(*view) + "\n" : view_table(*view, is_terminal(stdout));
+  const std::optional<ShardFacts> shards = only_ready ? std::nullopt : shards_in(*view);
+  std::string text = as_json ? view_json(*view) + "\n" : view_table(*view, is_terminal(stdout));
+  if (shards && as_json) text.insert(text.rfind('}'), ",\"shards\":" + shards->json);
+  if (shards && !as_json) text += shard_lines(*shards, Style(is_terminal(stdout)));
   std::fputs(text.c_str(), stdout);
   if (only_ready) return view->nodes[0].ready && !view->nodes[0].draining ? exit_done : exit_no;
-  return view->degraded() ? exit_no : exit_done;
+  return view->degraded() || (shards && !shards->troubles().empty()) ? exit_no : exit_done;
 }
 
 }  // namespace coterie::cli

@@ -15,6 +15,7 @@ int kill_node(Arguments arguments);
 int status(Arguments arguments);
 int drain(Arguments arguments);
 int manage_members(Arguments arguments);
+int manage_shards(Arguments arguments);
 int doctor(Arguments arguments);
 int demo(Arguments arguments);
 int bench(Arguments arguments);

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <optional>
 #include <sstream>
@@ -23,6 +24,7 @@
 #include "cli/terminal.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"
+#include "coterie/tools/checker/list_append/list_append.h"
 #include "coterie/tools/checker/timeline.h"
 #include "coterie/tools/picture/space_time_html.h"
 #include "coterie/tools/process/own_files.h"
@@ -38,12 +40,13 @@ constexpr const char* who = "coterie torture";
 
 namespace fs = std::filesystem;
 
-constexpr uint64_t nodes_max = 9, clients_max = 100, seconds_max = 86'400;
+constexpr uint64_t nodes_max = 9, clients_max = 100, seconds_max = 86'400, shards_max = 16,
+                   rate_max = 1'000'000;
 constexpr const char* shim_name = "coterie-disk-shim.so";
 
 struct TortureFlags {
-  uint64_t nodes = 5, clients = 12, seconds = 60, seed = 0;
-  std::string faults = "all", target, history, html, keep, disk_shim;
+  uint64_t nodes = 5, clients = 12, seconds = 60, seed = 0, shards = 0, rate = 0;
+  std::string workload = "mixed", faults = "all", target, history, html, keep, disk_shim;
   bool flush = false, quiet = false;
 };
 
@@ -145,10 +148,26 @@ class Narration {
   std::string lines_;
 };
 
-bool write_history(const std::string& path, const checker::History& history) {
-  std::ostringstream text;
-  checker::write_history(history, text);
-  return write_file(who, path, text.str());
+bool write_history(const std::string& path, const torture::Run& run) {
+  if (!run.lists) {
+    std::ostringstream text;
+    checker::write_history(run.history, text);
+    return write_file(who, path, text.str());
+  }
+  // Written out, the lists may not fit into memory.
+  std::ofstream out(path, std::ios::binary);
+  for (size_t i = 0; out && i < run.lists->size(); ++i)
+    out << checker::line_of(run.lists->operation(i)) << '\n';
+  if (out.flush()) return true;
+  refuse(fmt::format("{} cannot be written", path), exit_cannot_create);
+  return false;
+}
+
+// The flags that a run repeats only if they were changed.
+std::string load_flags(const TortureFlags& flags) {
+  return (flags.workload == "mixed" ? "" : " --workload " + flags.workload) +
+         (flags.shards == 0 ? "" : fmt::format(" --shards {}", flags.shards)) +
+         (flags.rate == 0 ? "" : fmt::format(" --rate {}", flags.rate));
 }
 
 // "faults: 5 kill (3 at the leader), 2 cut"
@@ -174,6 +193,11 @@ void print_run(const torture::Run& run) {
   print_faults(run.events.faults);
   fmt::print("{} operations acknowledged, {} unknown, {} not executed\n",
              run.operations.acknowledged, run.operations.unknown, run.operations.failed);
+  if (run.lists) fmt::print("{} transactions with appends committed\n", run.appending);
+  if (run.moves) {
+    fmt::print("moves: {} commands of the operator finished; {} slots and {} replicas moved\n",
+               run.moves->changes, run.moves->slots, run.moves->replicas);
+  }
 }
 
 // Errors that a store answered with may hold any bytes.
@@ -187,15 +211,31 @@ std::string printable_lines(std::string_view text) {
   return lines;
 }
 
-void print_violation(const checker::CheckResult& checked, const checker::History& history) {
-  fmt::print("VIOLATED: {}\n\n{}\n", checker::printable(checked.why),
-             checker::timeline(history, checked.operations));
+struct Judgement {
+  checker::CheckResult checked;  // on Run::history
+  std::string why;               // of a violation, for the terminal
+};
+
+// Of a list-append run, leaves the part that is worth drawing in Run::history.
+Judgement judge(torture::Run& run) {
+  if (!run.lists) {
+    const checker::CheckResult checked =
+        checker::check_history(run.history, checker::Model::automatic, run.bounds);
+    return {checked, checker::printable(checked.why) + "\n"};
+  }
+  const std::vector<checker::Anomaly> anomalies = checker::find_anomalies(*run.lists);
+  checker::Excerpt excerpt = checker::excerpt_of(*run.lists, anomalies);
+  run.history = std::move(excerpt.history);
+  return {excerpt.checked, checker::explain(*run.lists, anomalies)};
 }
 
 // The verdict, printed, as an exit code.
-int rule(const torture::Run& run, const checker::CheckResult& checked) {
+int rule(const torture::Run& run, const Judgement& judgement) {
+  const checker::CheckResult& checked = judgement.checked;
   print_run(run);
-  if (checked.verdict == checker::Verdict::violated) print_violation(checked, run.history);
+  if (checked.verdict == checker::Verdict::violated)
+    fmt::print("VIOLATED: {}\n{}\n", judgement.why,
+               checker::timeline(run.history, checked.operations));
   if (run.end == torture::RunEnd::stalled) fmt::print("STALLED: {}\n", printable_lines(run.why));
   if (checked.verdict == checker::Verdict::violated || run.end == torture::RunEnd::stalled)
     return exit_no;
@@ -204,7 +244,9 @@ int rule(const torture::Run& run, const checker::CheckResult& checked) {
     return exit_bound;
   }
   if (run.vacuous) {
-    fmt::print("VACUOUS: too few operations were acknowledged to say that anything holds\n");
+    fmt::print(
+        "VACUOUS: too few {} to say that anything holds\n",
+        run.moves && run.moves->slots == 0 ? "slots have moved" : "operations were acknowledged");
     return exit_no;
   }
   fmt::print("holds\n");
@@ -227,18 +269,19 @@ bool draw(const torture::Run& run, const checker::CheckResult* checked, const To
 }
 
 // What is to be seen afterwards, and how the program ends.
-int conclude(const torture::Run& run, const TortureFlags& flags, const std::string& again) {
+int conclude(torture::Run& run, const TortureFlags& flags, const std::string& again) {
   using torture::RunEnd;
-  if (!flags.history.empty() && !write_history(flags.history, run.history))
-    return exit_cannot_create;
+  if (!flags.history.empty() && !write_history(flags.history, run)) return exit_cannot_create;
   if (run.end == RunEnd::unable) return refuse(run.why, exit_unavailable);
   std::optional<checker::CheckResult> checked;
   int code = exit_bound;
   if (run.end == RunEnd::interrupted) {
     fmt::print("interrupted: nothing was judged\n");
+    if (run.lists) run.history = checker::excerpt_of(*run.lists, {}).history;
   } else {
-    checked = checker::check_history(run.history, checker::Model::automatic, run.bounds);
-    code = rule(run, *checked);
+    const Judgement judgement = judge(run);
+    checked = judgement.checked;
+    code = rule(run, judgement);
     if (code != exit_done) fmt::print("the same again: {}\n", again);
   }
   if (!flags.html.empty() && !draw(run, checked ? &*checked : nullptr, flags, again))
@@ -259,6 +302,7 @@ int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
   torture::ClusterTortureOptions options;
   options.load = load;
   options.nodes = flags.nodes;
+  options.shards = flags.shards;
   options.kinds = kinds;
   options.folder = folder.path();
   options.program = program;
@@ -273,14 +317,14 @@ int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
                   .progress = [&](const torture::Progress& now) { narration.progress(now); }});
     narration.wipe();
   }
-  const std::string again =
-      fmt::format("coterie torture --nodes {} --seconds {} --clients {} --faults {} --seed {}",
-                  flags.nodes, flags.seconds, flags.clients, flags.faults, load.seed);
+  const std::string again = fmt::format(
+      "coterie torture --nodes {} --seconds {} --clients {} --faults {} --seed {}{}", flags.nodes,
+      flags.seconds, flags.clients, flags.faults, load.seed, load_flags(flags));
   const int code = conclude(run, flags, again);
   if (code == exit_no) folder.keep();
   if (folder.stays()) {
     write_file(who, folder.path() + "/run.log", narration.lines());
-    write_history(folder.path() + "/history.jsonl", run.history);
+    write_history(folder.path() + "/history.jsonl", run);
     fmt::print("what the nodes have logged, and the history, is in {}\n", folder.path());
   }
   return code;
@@ -292,6 +336,9 @@ int torture_another(const TortureFlags& flags, const LoginFlags& login,
   if (!target) return refuse("--target: " + target.error().message, exit_usage);
   if (target->protocol == torture::Target::Protocol::etcd && login.any_given())
     return refuse("etcd:// takes neither a login nor TLS", exit_usage);
+  if (target->protocol == torture::Target::Protocol::etcd &&
+      load.workload != torture::Workload::mixed)
+    return refuse("etcd has no lists: leave --workload out", exit_usage);
   for (client::RedisUrl& node : target->nodes) {
     Result<client::RedisUrl> url = login.apply(node);
     if (!url) return refuse(url.error().message, exit_code_for_login(url.error()));
@@ -312,9 +359,9 @@ int torture_another(const TortureFlags& flags, const LoginFlags& login,
     narration.wipe();
   }
   return conclude(run, flags,
-                  fmt::format("coterie torture --target {}{} --seconds {} --clients {} --seed {}",
+                  fmt::format("coterie torture --target {}{} --seconds {} --clients {} --seed {}{}",
                               client::without_password(flags.target), login.as_typed(),
-                              flags.seconds, flags.clients, load.seed));
+                              flags.seconds, flags.clients, load.seed, load_flags(flags)));
 }
 
 std::string fault_help() {
@@ -329,6 +376,23 @@ std::string fault_help() {
          "recover, or too little happened; 3 a limit was reached before the check was complete.";
 }
 
+void add_run_flags(Flags& flags, TortureFlags& given) {
+  flags.number("--nodes", "N", given.nodes, "nodes of the cluster, 1 to 9");
+  flags.number(
+      "--shards", "N", given.shards,
+      "shard the cluster into this many groups, and keep slots and replicas moving; 0: one group");
+  flags.number("--seconds", "N", given.seconds, "how long clients work and faults strike");
+  flags.number("--clients", "N", given.clients, "clients, 1 to 100");
+  flags.choice("--workload", {"mixed", std::string(checker::list_append_name)}, given.workload,
+               "what the clients do: commands of many kinds, or transactions on lists");
+  flags.number("--rate", "N", given.rate,
+               "the most commands or transactions that all clients together begin in a second; 0: "
+               "50 per client");
+  flags.number("--seed", "N", given.seed,
+               "the seed for the faults and the clients' operations; 0: a random seed");
+  flags.text("--faults", "LIST", given.faults, "all, none, kill,cut,... or all-but-kill,cut,...");
+}
+
 }  // namespace
 
 int torture_processes(Arguments arguments) {
@@ -337,12 +401,7 @@ int torture_processes(Arguments arguments) {
               "Starts a cluster of real processes, and kills, pauses and disconnects them while "
               "clients work. Then checks what the clients saw. With --target, checks a running "
               "server without injecting faults.");
-  flags.number("--nodes", "N", given.nodes, "nodes of the cluster, 1 to 9");
-  flags.number("--seconds", "N", given.seconds, "how long clients work and faults strike");
-  flags.number("--clients", "N", given.clients, "clients, 1 to 100");
-  flags.number("--seed", "N", given.seed,
-               "the seed for the faults and the clients' operations; 0: a random seed");
-  flags.text("--faults", "LIST", given.faults, "all, none, kill,cut,... or all-but-kill,cut,...");
+  add_run_flags(flags, given);
   flags.text("--target", "URL", given.target,
              "test a running server, without faults: redis://HOST:PORT[,HOST:PORT...], the same "
              "with rediss://, or "
@@ -365,6 +424,9 @@ int torture_processes(Arguments arguments) {
     return refuse("--clients takes 1 to 100", exit_usage);
   if (given.seconds < 1 || given.seconds > seconds_max)
     return refuse("--seconds takes 1 to 86400", exit_usage);
+  if (given.shards > shards_max) return refuse("--shards takes 0 to 16", exit_usage);
+  if (given.rate != 0 && (given.rate < given.clients || given.rate > rate_max))
+    return refuse("--rate takes 0, or from the number of clients to 1000000", exit_usage);
   const Result<std::set<torture::FaultKind>> kinds = torture::parse_fault_kinds(given.faults);
   if (!kinds) return refuse("--faults: " + kinds.error().message, exit_usage);
   if (!given.disk_shim.empty() && !fs::exists(given.disk_shim))
@@ -373,9 +435,13 @@ int torture_processes(Arguments arguments) {
     given.seed = static_cast<uint64_t>(process::monotonic_now().ns / 1'000) % 1'000'000'000 + 1;
   const torture::LoadOptions load{.seed = given.seed,
                                   .clients = static_cast<uint32_t>(given.clients),
-                                  .duration = seconds(static_cast<int64_t>(given.seconds))};
+                                  .duration = seconds(static_cast<int64_t>(given.seconds)),
+                                  .workload = given.workload == "mixed"
+                                                  ? torture::Workload::mixed
+                                                  : torture::Workload::list_append,
+                                  .rate = given.rate};
   if (!given.target.empty()) {
-    for (const char* other : {"--nodes", "--faults", "--keep", "--disk-shim"}) {
+    for (const char* other : {"--nodes", "--faults", "--keep", "--disk-shim", "--shards"}) {
       if (flags.given(other))
         return refuse(fmt::format("--target and {} exclude each other", other), exit_usage);
     }

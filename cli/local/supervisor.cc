@@ -14,6 +14,7 @@
 
 #include "cli/exit_codes.h"
 #include "cli/local/up_security.h"
+#include "cli/login_flags.h"
 #include "cli/terminal.h"
 #include "coterie/server/serve/serve.h"
 #include "coterie/tools/certs/layout.h"
@@ -26,6 +27,7 @@ namespace {
 constexpr Duration readiness_interval = milliseconds(50);
 constexpr Duration complaint_interval = seconds(10);
 constexpr Duration renewal_interval = seconds(3'600);
+constexpr Duration sharding_patience = seconds(10);
 
 bool port_is_free(uint16_t port) {
   const auto socket = process::listen_on_loopback(port, 1);
@@ -87,6 +89,12 @@ Result<void> Supervisor::check_ports() const {
                               "to PORT+{}, and the same ranges 100 and 200 higher)",
                               port_of(i, offset), children_.size() - 1));
     }
+    if (options_.shards != 0 && !port_is_free(port_of(i, cluster_port_offset))) {
+      return fail(Fault::refused,
+                  fmt::format("port {} is in use; choose others with --port (with --shards, each "
+                              "node has a cluster port {} above its client port)",
+                              port_of(i, cluster_port_offset), cluster_port_offset));
+    }
   }
   return {};
 }
@@ -105,6 +113,9 @@ std::vector<std::string> Supervisor::arguments_of(size_t child) const {
   if (options_.tls)
     arguments.insert(arguments.end(),
                      {"--tls-dir", certs::node_folder(folder_.certificates(), child + 1).string()});
+  if (options_.shards != 0)
+    arguments.insert(arguments.end(),
+                     {"--cluster-port", std::to_string(port_of(child, cluster_port_offset))});
   if (options_.audit)
     arguments.insert(arguments.end(), {"--audit-log", folder_.audit_log_of(child + 1)});
   arguments.insert(arguments.end(), options_.serve_arguments.begin(),
@@ -195,6 +206,7 @@ void Supervisor::look_for_readiness(const std::function<void()>& on_ready) {
     if (!ready && missing.empty())
       missing = fmt::format("node {}: {}", i + 1, ready.error().message);
   }
+  if (missing.empty() && options_.shards != 0) missing = shards_missing();
   if (missing.empty()) {
     ready_ = true;
     write_record(true);
@@ -205,6 +217,48 @@ void Supervisor::look_for_readiness(const std::function<void()>& on_ready) {
                      missing));
     complain_at_ = process::monotonic_now() + complaint_interval;
   }
+}
+
+// Shards the cluster if that is still to be done. Returns what it is waiting for; empty: nothing.
+std::string Supervisor::shards_missing() {
+  const auto failed = [&](const Error& error) {
+    if (error.fault != Fault::invalid && error.fault != Fault::refused) return error.message;
+    fmt::print(stderr, "coterie up: --shards: {}\n", error.message);
+    failure_code_ = exit_no;
+    return error.message;
+  };
+  if (!shard_link_) {
+    const auto client =
+        client::Client::create({.urls = urls_of(current_record(true)), .discover = false});
+    if (!client) return failed(client.error());
+    shard_link_.emplace(*client);
+  }
+  const Result<ShardList> list = shard_link_->list();
+  if (!list) return failed(list.error());
+  const std::string count = std::to_string(options_.shards);
+  if (!list->sharded) {
+    const Result<ShardPlan> plan = shard_link_->change({"add", "total", count});
+    if (plan) return "the groups are being founded";
+    // Nodes are ready before they have all heard each other, and before their feature level has risen.
+    const Instant now = process::monotonic_now();
+    if (plan.error().fault == Fault::invalid)
+      stop_asking_at_ = std::min(stop_asking_at_, now + sharding_patience);
+    const bool may_pass = plan.error().fault == Fault::invalid && now < stop_asking_at_;
+    return may_pass ? plan.error().message : failed(plan.error());
+  }
+  // What an operator has begun since may take hours, and the cluster serves meanwhile.
+  if (list->cause == "add total " + count) return list->waits_for();
+  for (const ListedGroup& group : list->groups) {
+    if (group.leader == 0 && group.slot_count > 0)
+      return fmt::format("group {} has no leader", group.id);
+  }
+  if (list->count(false) != options_.shards) {
+    fmt::print(stderr,
+               "coterie up: warning: the cluster keeps its {} groups: `coterie shard` adds and "
+               "removes them\n",
+               list->count(false));
+  }
+  return {};
 }
 
 // The nodes notice the new files by themselves.
@@ -295,10 +349,14 @@ void Supervisor::print_table() const {
   }
   note(table + fmt::format("The data stay in {}, the logs are in {}/logs.", folder_.root(),
                            folder_.root()));
+  if (options_.shards != 0) {
+    note(fmt::format("Redis Cluster clients connect to {}. The other nodes have the next ports.",
+                     address_of(0, cluster_port_offset)));
+  }
   if (access_.tls) note("Connect with: " + redis_cli_command(port_of(0, 0), access_));
 }
 
-void Supervisor::write_record(bool running) const {
+ClusterRecord Supervisor::current_record(bool running) const {
   ClusterRecord record;
   record.detached = !options_.nodes_die_with_us;
   record.access = access_;
@@ -311,7 +369,11 @@ void Supervisor::write_record(bool running) const {
                             .http = address_of(i, http_port_offset),
                             .peer = address_of(i, peer_port_offset)});
   }
-  if (const Result<void> written = folder_.write(record); !written) {
+  return record;
+}
+
+void Supervisor::write_record(bool running) const {
+  if (const Result<void> written = folder_.write(current_record(running)); !written) {
     fmt::print(stderr, "coterie up: {}\n", written.error().message);
   }
 }

@@ -5,11 +5,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/cluster_folder.h"
 #include "cli/local/restart_policy.h"
+#include "cli/operate/shard_link.h"
 
 namespace coterie::cli {
 
@@ -21,11 +23,13 @@ struct SupervisorOptions {
   bool restart = true;
   bool nodes_die_with_us = true;
   std::vector<std::string> serve_arguments{};  // given to every node besides
-  bool tls = false;    // with the certificates in the folder, which are renewed while it runs
-  bool audit = false;  // each node writes an audit log into the folder
+  bool tls = false;     // with the certificates in the folder, which are renewed while it runs
+  bool audit = false;   // each node writes an audit log into the folder
+  uint64_t shards = 0;  // not 0: a cluster that is not sharded gets so many groups
   Duration grace = seconds(10);  // between TERM and KILL
 };
 
+inline constexpr uint16_t cluster_port_offset = 50;  // only with `shards`
 inline constexpr uint16_t http_port_offset = 100;
 inline constexpr uint16_t peer_port_offset = 200;
 inline constexpr uint64_t supervised_nodes_max = 9;
@@ -62,11 +66,13 @@ class Supervisor {
   void reap();
   void start_what_is_due();
   void look_for_readiness(const std::function<void()>& on_ready);
+  std::string shards_missing();
   int stop_all(int signal_socket);
   bool any_running() const;
   void note(const std::string& line) const;
   void renew_when_due();
   void print_table() const;
+  ClusterRecord current_record(bool running) const;
   void write_record(bool running) const;
   int wait_milliseconds() const;
 
@@ -74,12 +80,14 @@ class Supervisor {
   SupervisorOptions options_;
   ClusterAccess access_;
   std::vector<Child> children_;
+  std::optional<ShardLink> shard_link_;
   bool ready_ = false;
   bool stopping_ = false;
   Instant begun_;
   Instant complain_at_;
   Instant renew_at_ = Instant::never();
-  int failure_code_ = 0;  // a node refused to start
+  Instant stop_asking_at_ = Instant::never();  // for shards, once the cluster has refused them
+  int failure_code_ = 0;                       // a node refused to start
 };
 
 }  // namespace coterie::cli

@@ -12,6 +12,7 @@
 #include "cli/local/supervisor.h"
 #include "cli/local/up_security.h"
 #include "cli/subcommands.h"
+#include "coterie/server/node/messages/shards.h"
 #include "coterie/server/serve/system_memory.h"
 
 namespace coterie::cli {
@@ -21,6 +22,7 @@ namespace {
 struct UpOptions {
   uint64_t nodes = 3;
   bool nodes_given = false;
+  uint64_t shards = 0;
   uint64_t port = 7379;
   std::string data = "./coterie-data";
   bool fresh = false, no_restart = false, detach = false, tls = false, audit = false;
@@ -78,7 +80,8 @@ int supervise(const ClusterFolder& folder, const UpOptions& options,
                                  .nodes_die_with_us = !options.detach,
                                  .serve_arguments = with_share_of_memory(options),
                                  .tls = options.tls,
-                                 .audit = options.audit});
+                                 .audit = options.audit,
+                                 .shards = options.shards});
   if (const Result<void> free = supervisor.check_ports(); !free)
     return refuse(free.error().message, exit_unavailable);
   return supervisor.run(on_ready);
@@ -137,6 +140,9 @@ int up(Arguments arguments) {
               "are kept.");
   flags.number("--nodes", "N", options.nodes,
                fmt::format("how many nodes, 1 to {}", supervised_nodes_max));
+  flags.number("--shards", "N", options.shards,
+               "spread the keys over so many groups, each on three of the nodes, and open the "
+               "cluster ports, 50 above the client ports; 0: leave the cluster as it is");
   flags.number("--port", "PORT", options.port,
                "the client port of node 1; the other nodes use the next ports. HTTP ports are 100 "
                "higher, and peer ports 200 higher");
@@ -159,6 +165,9 @@ int up(Arguments arguments) {
         fmt::format("--nodes: {} is not from 1 to {}", options.nodes, supervised_nodes_max),
         exit_usage);
   }
+  if (options.shards > node::groups_max)
+    return refuse(fmt::format("--shards: {} is more than {}", options.shards, node::groups_max),
+                  exit_usage);
   if (options.port < 1 || options.port + peer_port_offset + options.nodes > 65'536) {
     return refuse(
         fmt::format(

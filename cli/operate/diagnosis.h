@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/operate/shard_facts.h"
 #include "coterie/base/time.h"
 
 namespace coterie::cli {
@@ -45,6 +46,7 @@ struct CertificateFacts {
 struct NodeReport {
   uint64_t id = 0;
   std::string zone;
+  std::string machine;  // the host of its peer address
   bool voter = true, read_replica = false, draining = false;
   std::string failure;  // why it could not be asked; empty: it has answered
 
@@ -73,11 +75,13 @@ struct ClusterFacts {
   WallTime now;
   // Ordered by id. The leader was asked before the other nodes, unless it was unknown.
   std::vector<NodeReport> nodes;
+  std::optional<ShardFacts> shards = {};  // none: it is not sharded
 };
 
 // Each check gives at least one finding, unless it does not apply.
 std::vector<Finding> judge_machine(const MachineFacts& machine);
 std::vector<Finding> judge_cluster(const ClusterFacts& cluster);
+std::vector<Finding> judge_shards(const ClusterFacts& cluster);  // a part of judge_cluster()
 
 // For the texts of findings: "1.5 GiB", "12 ms", "3 days".
 std::string size_in_words(uint64_t bytes);

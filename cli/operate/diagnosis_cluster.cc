@@ -41,6 +41,7 @@ class ClusterJudge {
     run("certificates", &ClusterJudge::certificates);
     run("backup", &ClusterJudge::backup);
     run("eventual", &ClusterJudge::backlogs);
+    for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
   }
 
@@ -193,7 +194,8 @@ class ClusterJudge {
     const std::string background = "the nodes' own comparisons have found no difference";
     if (first_at.empty()) return background;
     if (compared == 0) return background + "; no two nodes were at the same index just now";
-    return fmt::format("{}, nor have {} comparisons of full digests", background, compared);
+    return fmt::format("{}, nor have {} comparisons of full digests{}", background, compared,
+                       cluster_.shards ? ", which cover only the control group" : "");
   }
 
   std::string disks() {
@@ -262,7 +264,7 @@ class ClusterJudge {
 
   std::string memory() {
     const NodeReport& any = leader_ != nullptr ? *leader_ : *answered_.front();
-    if (any.data_limit_bytes == 0) return "";
+    if (any.data_limit_bytes == 0 || cluster_.shards) return "";
     const std::string text =
         fmt::format("the data take {} of the {} allowed", size_in_words(any.data_bytes),
                     size_in_words(any.data_limit_bytes));

@@ -132,6 +132,87 @@ TEST_F(ClusterDiagnosis, TheMajorityIsAtRiskWhenNoVoterIsToSpare) {
   EXPECT_THAT(said(), HasSubstr("coterie recover"));
 }
 
+class ShardDiagnosis : public ClusterDiagnosis {
+ protected:
+  // Four groups on five machines.
+  ShardDiagnosis() {
+    resize(5);
+    for (NodeReport& one : cluster.nodes) one.machine = fmt::format("host{}", one.id);
+    cluster.shards = ShardFacts{{{.id = 1, .leader = 1}}};
+    for (uint64_t id = 2; id <= 5; ++id) {
+      cluster.shards->groups.push_back({.id = id,
+                                        .leader = id,
+                                        .slots = 4'096,
+                                        .copies = 3,
+                                        .copies_up = 3,
+                                        .members = {1, id, id % 4 + 2}});
+    }
+    group(2).members = {1, 2, 3};
+  }
+  GroupReport& group(uint64_t id) { return cluster.shards->groups.at(id - 1); }
+};
+
+TEST_F(ShardDiagnosis, CopiesAndLeaders) {
+  EXPECT_THAT(found(), IsEmpty());
+  EXPECT_THAT(cluster.shards->troubles(), IsEmpty());
+  group(2).copies = 5;
+  EXPECT_THAT(found(), ElementsAre("warning groups"));
+  group(2).copies_up = 2;
+  EXPECT_THAT(found(), ElementsAre("problem groups"));
+  EXPECT_THAT(cluster.shards->troubles(), ElementsAre("group 2 has 2 of its 5 copies"));
+  group(2).leader = 0;
+  EXPECT_THAT(said(), HasSubstr("unavailable. Start most of the nodes 1, 2, 3"));
+}
+
+TEST_F(ShardDiagnosis, CopiesTogetherWhereTheyCouldBeApart) {
+  node(3).machine = "host2";
+  EXPECT_THAT(said(), HasSubstr("group 2 has 2 copies on the machine host2"));
+  for (NodeReport& one : cluster.nodes) one.machine = "localhost";
+  EXPECT_THAT(found(), IsEmpty());
+  cluster.shards->groups.resize(2);
+  for (NodeReport& one : cluster.nodes) one.zone = std::string(1, "aabcc"[one.id - 1]);
+  EXPECT_THAT(said(), HasSubstr("group 2 has 2 copies in the zone a"));
+  group(2).zones = {"a", "b"};
+  EXPECT_THAT(found(), IsEmpty());
+}
+
+TEST_F(ShardDiagnosis, UnevenSlotsOrLeadersUnlessTheyAreMoving) {
+  group(2).slots = 6'145;
+  group(3).leader = group(4).leader = 2;
+  EXPECT_THAT(found(), ElementsAre("warning balance", "warning balance"));
+  group(2).pinned_only = true;
+  EXPECT_THAT(found(), ElementsAre("warning balance"));
+  cluster.shards->pending = {"7 of 9 slots are still to be moved"};
+  EXPECT_THAT(found(), IsEmpty());
+}
+
+TEST_F(ShardDiagnosis, LocksMovesAndMemory) {
+  group(3).oldest_lock = seconds(30);
+  cluster.shards->moves = {{2, 3, 100, seconds(300), "no room"}};
+  node(1).memory_level = "full";
+  EXPECT_THAT(found(), IsEmpty());
+  group(3).oldest_lock = cluster.shards->moves[0].stalled = seconds(301);
+  group(1).mismatches = 1;
+  group(4).limit_bytes = gib;
+  group(4).memory_level = "full";
+  EXPECT_THAT(found(), ElementsAre("problem group-memory", "problem transactions",
+                                   "problem transactions", "warning moves"));
+  EXPECT_THAT(said(), HasSubstr("from group 2 to group 3: no room"));
+}
+
+TEST_F(ShardDiagnosis, FullDigestsAreNotSaidToCoverTheKeys) {
+  node(1).digest = node(2).digest = "aa";
+  const std::vector<Finding> findings = judge_cluster(cluster);
+  const auto digests = std::ranges::find(findings, std::string("digests"), &Finding::check);
+  ASSERT_TRUE(digests != findings.end());
+  EXPECT_THAT(digests->text, HasSubstr("only the control group"));
+}
+
+TEST(ShardFacts, AMalformedStatusIsNone) {
+  for (const char* json : {"", "null", "{}", R"({"groups":[{"id":"x"}]})"})
+    EXPECT_FALSE(read_shard_facts(json)) << json;
+}
+
 TEST_F(ClusterDiagnosis, OnlyVotersCount) {
   resize(4);
   EXPECT_THAT(found(), ElementsAre("warning majority"));

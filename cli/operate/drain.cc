@@ -39,7 +39,8 @@ struct DrainReport {
   std::vector<std::string> drained;
   std::vector<Node> nodes;
   uint64_t leader = 0, voters = 0, voters_left = 0;
-  bool majority_left = false;
+  bool majority_left = false;  // also in every data group
+  std::vector<uint64_t> groups_led, groups_without_majority;
 };
 
 Result<DrainReport> parse_drain_report(const std::string& text) {
@@ -63,6 +64,10 @@ Result<DrainReport> parse_drain_report(const std::string& text) {
     report.voters = number(json.at("voters"));
     report.voters_left = number(json.at("voters_left"));
     report.majority_left = json.at("majority_left").as_bool();
+    if (!json.contains("groups_led")) return report;
+    using Ids = std::vector<uint64_t>;
+    report.groups_led = boost::json::value_to<Ids>(json.at("groups_led"));
+    report.groups_without_majority = boost::json::value_to<Ids>(json.at("groups_without_majority"));
     return report;
   } catch (const std::exception&) {
     return fail(Fault::corrupt, "the node's reply to COTERIE DRAINS is malformed");
@@ -118,6 +123,8 @@ std::string drain_remainder(const DrainReport& report) {
     if (*node.old_clients > 0)
       return fmt::format("node {} still has {}", node.id, clients_text(*node.old_clients));
   }
+  if (!report.groups_led.empty())
+    return fmt::format("a drained node still leads group {}", report.groups_led[0]);
   return {};
 }
 
@@ -167,6 +174,11 @@ int print_drain_report(DrainReport report, bool as_json) {
     fmt::print("node {} leads\n", report.leader);
   } else {
     fmt::print("the drain is not complete, and goes on: {}\n", remainder);
+  }
+  if (!report.groups_without_majority.empty()) {
+    fmt::print("without the drained nodes, these groups have no majority: {}. Do NOT stop them\n",
+               fmt::join(report.groups_without_majority, ", "));
+    return exit_code;
   }
   fmt::print("without the drained nodes, {} of {} voters are healthy: {}\n", report.voters_left,
              report.voters,

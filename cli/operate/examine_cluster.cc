@@ -62,6 +62,7 @@ struct NodeAnswer {
   client::RedisUrl url;
   ReportedFields fields;
   std::vector<ReportedFields> members;
+  std::optional<ShardFacts> shards;
   WallTime asked_at, answered_at;  // of INFO, by our clock
 };
 
@@ -99,6 +100,8 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
       if (member.is_object()) answer.members.emplace_back().add_json(member.get_object());
     }
   }
+  if (const auto* shards = status.get_object().if_contains("shards"))
+    answer.shards = read_shard_facts(boost::json::serialize(*shards));
   answer.asked_at = our_wall_clock();
   COTERIE_TRY(info, ask({"INFO"}));
   answer.answered_at = our_wall_clock();
@@ -179,6 +182,8 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
   const client::RedisUrl& url = first.url;
   const uint64_t first_id = first.fields.number("id"), leader = first.fields.number("leader");
   std::vector<ReportedFields> members = first.members;
+  ClusterFacts cluster;
+  cluster.shards = first.shards;
   // The leader knows the members best. Whoever is asked after it does not seem to lag for that.
   std::map<uint64_t, Result<NodeAnswer>> answers;
   for (const ReportedFields& member : first.members) {
@@ -189,16 +194,17 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
                                                 : question_member(url, member, how))
             .first->second;
     if (answer) members = answer->members;
+    if (answer && answer->shards) cluster.shards = answer->shards;
   }
   // The node at `url` is reported even if it is no member.
   const auto is_first = [&](const ReportedFields& one) { return one.number("id") == first_id; };
   if (std::ranges::none_of(members, is_first)) members.push_back(first.fields);
 
-  ClusterFacts cluster;
   for (const ReportedFields& member : members) {
     NodeReport node;
     node.id = member.number("id");
     node.zone = member.text("zone");
+    node.machine = member.text("peer").substr(0, member.text("peer").rfind(':'));
     node.voter = member.flag("voter");
     node.read_replica = member.flag("read_replica");
     node.draining = member.flag("draining");

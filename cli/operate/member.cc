@@ -172,7 +172,14 @@ class MemberRun {
   Result<void> change(std::vector<std::string> words, uint64_t node, const std::string& done) {
     words.insert(words.begin() + 1, std::to_string(node));
     if (order_.dry_run) words.emplace_back("DRYRUN");
-    const Result<bool> changed = link_.change(words, member_retry_patience);
+    Result<bool> changed = link_.change(words, member_retry_patience);
+    // In a sharded cluster a node hands its replicas over before it is removed.
+    while (!changed && changed.error().message.find("still holds replicas") != std::string::npos &&
+           Clock::now() - began_ < std::chrono::nanoseconds(order_.timeout.ns)) {
+      progress_.show(fmt::format("node {} is handing its replicas to other nodes", node));
+      std::this_thread::sleep_for(member_poll_interval);
+      changed = link_.change(words);
+    }
     if (!changed) return tl::unexpected(changed.error());
     changed_ |= *changed;
     say(fmt::format("node {} {} {}", node,
@@ -359,7 +366,8 @@ int manage_members(Arguments arguments) {
   flags.on("--read-replica", order.read_replica, "add: the node gets the data, but does not vote");
   flags.on("--wait", order.wait, "add: wait until the node has started and caught up");
   flags.on("--dry-run", order.dry_run, "check whether the change is possible, and change nothing");
-  flags.text("--timeout", "TIME", timeout, "how long to wait for a node to start and catch up");
+  flags.text("--timeout", "TIME", timeout,
+             "how long to wait for a node to start and catch up, or to hand over its replicas");
   flags.epilogue(member_actions);
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<Duration> patience = read_duration(timeout);

@@ -48,6 +48,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"listen", &ServeSettings::listen, "HOST:PORT", "the address for clients"},
     {"http", &ServeSettings::http, "HOST:PORT",
      "the address for health checks, /status.json, /metrics and /console, or `off`"},
+    {"cluster-port", &ServeSettings::cluster_port, "PORT",
+     "a second port on the host of --listen, at which Redis Cluster clients see the shards"},
     {"tls-dir", &ServeSettings::tls_dir, "FOLDER",
      "this node's folder from `coterie certs create`: TLS for clients, HTTP and peers"},
     {"tls-cert-file", &ServeSettings::tls_cert_file, "FILE",
@@ -83,6 +85,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"announce", &ServeSettings::announce, "HOST[:PORT]",
      "the address that this node advertises to clients, if they cannot reach it at --listen"},
     {"announce-http", &ServeSettings::announce_http, "HOST[:PORT]", "the same for --http"},
+    {"announce-cluster-port", &ServeSettings::announce_cluster_port, "PORT",
+     "the same for --cluster-port"},
     {"zone", &ServeSettings::zone, "NAME", "the data centre, site or rack that this node is in"},
     {"prefer-zone", &ServeSettings::prefer_zone, "NAME",
      "the zone in which the leader should be; applies to the whole cluster"},
@@ -358,6 +362,25 @@ Result<world::HostPort> advertised(std::string_view flag, const std::string& giv
                           flag, address.host));
 }
 
+// REQUIRES: `options` has its other addresses
+Result<void> parse_cluster_port(const ServeSettings& settings, server::ServeOptions& options) {
+  const std::string_view given = without_blanks(settings.cluster_port);
+  const std::string_view announced = without_blanks(settings.announce_cluster_port);
+  if (given.empty() && announced.empty()) return {};
+  if (given.empty()) return fail(Fault::invalid, "--announce-cluster-port needs --cluster-port");
+  COTERIE_TRY(port, given == "0" ? Result<uint64_t>(0) : parse_number(given, "--cluster-port"));
+  if (port != 0 && port == options.listen.port) {
+    return fail(
+        Fault::invalid,
+        fmt::format("--cluster-port: {} is the port of --listen: choose another one", port));
+  }
+  options.cluster_port = static_cast<uint16_t>(port);
+  if (announced.empty()) return {};
+  COTERIE_TRY(outer, parse_number(announced, "--announce-cluster-port"));
+  options.advertised_cluster_port = static_cast<uint16_t>(outer);
+  return {};
+}
+
 // REQUIRES: `options` has its node and its cluster
 Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions& options) {
   COTERIE_TRY(listen, parse_address("--listen", settings.listen));
@@ -371,6 +394,7 @@ Result<void> parse_addresses(const ServeSettings& settings, server::ServeOptions
     COTERIE_TRY(for_people, advertised("--announce-http", settings.announce_http, http, options));
     options.advertised_http = for_people;
   }
+  COTERIE_CHECK(parse_cluster_port(settings, options));
   if (without_blanks(settings.peer_listen).empty()) return {};
   COTERIE_TRY(peers, parse_host("--peer-listen", settings.peer_listen,
                                 options.cluster.at(options.node).port));

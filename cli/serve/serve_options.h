@@ -7,11 +7,12 @@
 
 #include "cli/config_file.h"
 #include "coterie/base/result.h"
+#include "coterie/server/node/messages/roster.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::cli {
 
-inline constexpr size_t cluster_nodes_max = 9;
+inline constexpr size_t cluster_nodes_max = node::seats_max;
 inline constexpr Duration election_timeout_least = milliseconds(100);
 inline constexpr Duration election_timeout_most = seconds(10);
 inline constexpr uint64_t clients_most = 1'000'000;
@@ -29,6 +30,7 @@ struct ServeSettings {
   std::string read_replica = "false";
   std::string listen = "127.0.0.1:7379";
   std::string http = "127.0.0.1:7479";
+  std::string cluster_port;
   std::string tls_dir;
   std::string tls_cert_file;
   std::string tls_key_file;
@@ -48,6 +50,7 @@ struct ServeSettings {
   std::string tls_peer_mode;  // empty: required, if there are files
   std::string announce;
   std::string announce_http;
+  std::string announce_cluster_port;
   std::string announce_peer;
   std::string zone;
   std::string prefer_zone;

@@ -65,7 +65,7 @@ TEST(ServeOptions, AClusterThatMakesNoSense) {
   for (size_t i = 2; i <= cluster_nodes_max; ++i)
     many += "," + std::to_string(i) + "=127.0.0.1:" + std::to_string(i);
   EXPECT_EQ(complaint(member("1", many)), "");
-  EXPECT_THAT(complaint(member("1", many + ",77=127.0.0.1:77")), HasSubstr("9 at most"));
+  EXPECT_THAT(complaint(member("1", many + ",777=127.0.0.1:777")), HasSubstr("256 at most"));
 }
 
 TEST(ServeOptions, BeyondLoopbackOnlyWhenAllowed) {
@@ -113,6 +113,20 @@ TEST(ServeOptions, AddressesToBindAndToAnnounceAreSeparate) {
   EXPECT_EQ(options->advertised_http.text(), "[2001:db8::1]:7479");
   EXPECT_EQ(options->peer_listen, (world::HostPort{"10.0.0.1", 7579}));
   EXPECT_EQ(options->cluster.at(NodeId(1)).text(), "203.0.113.1:17579");
+}
+
+TEST(ServeOptions, TheClusterPortIsAnotherPortOrNone) {
+  ServeSettings settings;
+  EXPECT_EQ(check_serve_settings(settings)->cluster_port, std::nullopt);
+  apply_config(
+      parse_config("cluster-port = 7679\nannounce-cluster-port = 17679\n", "c.toml").value(),
+      settings);
+  EXPECT_EQ(check_serve_settings(settings)->cluster_port, 7679);
+  EXPECT_EQ(check_serve_settings(settings)->advertised_cluster_port, 17679);
+  for (const char* wrong : {"7379", "65536", "-1", "localhost:7679", ""}) {
+    settings.cluster_port = wrong;
+    EXPECT_THAT(complaint(settings), HasSubstr("--cluster-port")) << wrong;
+  }
 }
 
 TEST(ServeOptions, AnAddressThatCannotWorkIsRefused) {

@@ -28,10 +28,12 @@ struct Verified {
 
 Result<std::vector<Verified>> verify_stream(const std::string& from,
                                             const backup::Reading& reading) {
-  COTERIE_TRY(loaded, load_stream(from, reading));
+  backup::Reading checking = reading;
+  checking.needs_keys = false;
+  COTERIE_TRY(loaded, load_stream(from, checking));
   Verified one;
   one.chain = {.name = loaded.snapshot.chain, .manifest = loaded.snapshot, .head = loaded.snapshot};
-  one.verdict = {{}, loaded.snapshot.position, loaded.state.keys(), loaded.digests_compared};
+  one.verdict = {{}, loaded.snapshot.position, loaded.keys(), loaded.digests_compared};
   return std::vector{one};
 }
 

@@ -1,16 +1,19 @@
 // coterie restore: builds the first node of a new cluster from a backup.
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "coterie/base/readable.h"
 #include "coterie/tools/backup/new_cluster.h"
 #include "coterie/tools/backup/stream.h"
 #include "coterie/tools/process/shell_word.h"
@@ -75,8 +78,43 @@ Result<Restored> run_restore(const RestoreWishes& wishes) {
   return Restored{std::move(replayed), cluster};
 }
 
+// A tag may hold any bytes, and an escaped one would pin another slot.
+std::string shell_word_of_tag(const std::string& tag) {
+  if (readable(tag, tag.size()) == tag) return process::shell_word("{" + tag + "}");
+  std::string octal;
+  for (const char c : tag) octal += fmt::format("\\{:03o}", static_cast<unsigned char>(c));
+  return "\"$(printf '{" + octal + "}')\"";
+}
+
+// The commands that give the new cluster the groups and the pinned tags of the old one.
+std::vector<std::string> commands_to_shard(const state::ShardMap& map) {
+  std::vector<state::GroupRecord> groups(map.groups.begin() + (map.groups.empty() ? 0 : 1),
+                                         map.groups.end());
+  std::erase_if(groups, [](const state::GroupRecord& group) { return group.leaving; });
+  std::ranges::stable_sort(groups, {}, &state::GroupRecord::pinned_only);
+  const auto rules = [](const state::GroupRecord& group) {
+    const std::string zones = readable(fmt::to_string(fmt::join(group.zones, ",")), 2'000);
+    return fmt::format("--copies {} --zones {} {}", group.copies,
+                       process::shell_word(zones.empty() ? "*" : zones),
+                       group.pinned_only ? "--pinned-only" : "--all-keys");
+  };
+  std::vector<std::string> commands;
+  for (size_t first = 0, end = 0; first < groups.size(); first = end) {
+    while (end < groups.size() && rules(groups[end]) == rules(groups[first])) ++end;
+    commands.push_back(fmt::format("coterie shard add {} {}", end - first, rules(groups[first])));
+  }
+  for (const state::Pin& pin : map.pins) {
+    const auto group = std::ranges::find(groups, pin.group, &state::GroupRecord::id);
+    if (group == groups.end()) continue;
+    commands.push_back(fmt::format("coterie shard pin {} {}", shell_word_of_tag(pin.tag),
+                                   group - groups.begin() + 2));
+  }
+  return commands;
+}
+
 void print_restored(const Restored& restored, const RestoreWishes& wishes, bool json) {
-  const auto& [state, snapshot, master_key, until_ms, digests] = restored.replayed;
+  const auto& [state, snapshot, master_key, until_ms, digests, shards, keys] = restored.replayed;
+  const auto commands = shards != nullptr ? commands_to_shard(*shards) : std::vector<std::string>();
   const bool encrypted = wishes.directory_keys && wishes.directory_keys->current() != 0;
   if (master_key != 0 && !encrypted) {
     fmt::print(stderr,
@@ -86,18 +124,19 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes, bool 
     fmt::print(stderr, "{}: a key was given, but this backup is not encrypted\n", restore_command);
   }
   if (json) {
-    return fmt::print("{}\n", boost::json::serialize(
-                                  boost::json::object{{"cluster", restored.cluster.text()},
-                                                      {"node", wishes.node},
-                                                      {"from_cluster", snapshot.cluster.text()},
-                                                      {"chain", snapshot.chain},
-                                                      {"index", state.applied().value},
-                                                      {"until", backup::time_text(until_ms)},
-                                                      {"until_ms", until_ms},
-                                                      {"keys", state.keys()},
-                                                      {"digests_compared", digests},
-                                                      {"tokens_above", state.revision().value},
-                                                      {"encrypted", encrypted}}));
+    boost::json::object out{{"cluster", restored.cluster.text()},
+                            {"node", wishes.node},
+                            {"from_cluster", snapshot.cluster.text()},
+                            {"chain", snapshot.chain},
+                            {"index", state.applied().value},
+                            {"until", backup::time_text(until_ms)},
+                            {"until_ms", until_ms},
+                            {"keys", state.keys()},
+                            {"digests_compared", digests},
+                            {"tokens_above", state.revision().value},
+                            {"encrypted", encrypted}};
+    if (shards != nullptr) out["shard_with"] = boost::json::array(commands.begin(), commands.end());
+    return fmt::print("{}\n", boost::json::serialize(out));
   }
   fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", state.keys(),
              state.keys() == 1 ? "" : "s", backup::time_text(until_ms), state.applied(),
@@ -108,6 +147,10 @@ void print_restored(const Restored& restored, const RestoreWishes& wishes, bool 
       "start it with `coterie serve --node {} --data {}`{}, then further nodes with empty "
       "directories\n",
       wishes.node, process::shell_word(wishes.data), encrypted ? " and its key" : "");
+  if (shards == nullptr) return;
+  fmt::print(
+      "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",
+      fmt::join(commands, "\n    "));
 }
 
 Result<std::shared_ptr<const store::Keyring>> keys_of_directory(const ServeSettings& settings) {

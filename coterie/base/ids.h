@@ -33,7 +33,7 @@ struct Id {
 };
 
 using NodeId = Id<struct NodeTag>;
-using GroupId = Id<struct GroupTag>;  // one Raft group; a cluster has exactly one
+using GroupId = Id<struct GroupTag>;  // one Raft group
 using Term = Id<struct TermTag>;
 using Index = Id<struct IndexTag>;
 using SessionId = Id<struct SessionTag>;  // from the log: the index of the entry that opened it

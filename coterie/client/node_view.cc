@@ -57,6 +57,7 @@ NodeView view_from(const json::object& object) {
   view.peer = text(object, "peer");
   view.connected = flag(object, "connected") || !object.contains("connected");
   view.state_digest = text(object, "state_digest");
+  if (const auto* shards = object.if_contains("shards")) view.shards = json::serialize(*shards);
   return view;
 }
 

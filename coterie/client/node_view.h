@@ -36,6 +36,7 @@ struct NodeView {
   std::string cluster{};  // its id; empty: the node is in no cluster yet
   std::string peer{};     // of a member: its address for other nodes
   bool connected = true;  // of a member: the node that was asked has a link to it
+  std::string shards{};   // the object `shards` of its status, as JSON; empty: it is not sharded
 };
 
 struct ClusterView {

@@ -197,3 +197,45 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is still drained"
           description: "If the maintenance is over, run `coterie drain` with `--undo`."
+
+  - name: coterie-shards
+    rules:
+      - alert: CoterieGroupNoLeader
+        expr: max by (job, group) (coterie_group_leader{group!="1"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader"
+          description: "Its keys are unavailable. Start most of its nodes, which `coterie shard list` names."
+
+      - alert: CoterieGroupShortOfCopies
+        expr: max by (job, group) (coterie_group_copies_up{group!="1"} > 0) < max by (job, group) (coterie_group_copies)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} is short of copies"
+          description: "Start the nodes that are down, or add nodes. `coterie doctor` says why none is replaced."
+
+      - alert: CoterieGroupOldLocks
+        expr: max by (job, group) (coterie_group_oldest_lock_seconds and coterie_group_leader > 0) > 30
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction keeps keys of group {{ $labels.group }} of {{ $labels.job }} locked"
+          description: "Bring back each group that has no leader: only it can decide the transaction."
+
+      - alert: CoterieGroupMismatches
+        expr: max by (job, group) (delta(coterie_group_mismatches[60m])) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has run a step of a transaction with another result than in its rehearsal"
+          description: "This is a bug, and a client may have had a wrong reply. Report it, with the logs."
+
+      - alert: CoterieShardMoveStuck
+        expr: max by (job) (coterie_shard_move_stalled_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slots of {{ $labels.job }} do not move"
+          description: "`coterie shard list` says why. Both groups and the control group need a leader, and the target needs room."

@@ -68,6 +68,26 @@ TEST_F(Check, SaysWhichConsistencyModelsAllowAHistory) {
   EXPECT_EQ(check_history(stale, {"--consistency", "sequential", "--max-steps", "1"}), exit_bound);
 }
 
+TEST_F(Check, ExplainsACycleOfTransactionsOnLists) {
+  const std::string first =
+      R"({"client":1,"op":"txn","calls":[{"op":"lrange","key":"x"},{"op":"rpush","key":"y","value":"a"}],)"
+      R"("start_ns":1,"end_ns":3,"outcome":"ok","result":[[],1]})"
+      "\n";
+  const std::string second =
+      R"({"client":2,"op":"txn","calls":[{"op":"lrange","key":"y"},{"op":"rpush","key":"x","value":"b"}],)"
+      R"("start_ns":2,"end_ns":4,"outcome":"ok","result":[[],1]})";
+  EXPECT_EQ(check_history(first, {"--model", "list-append"}), exit_done);
+  EXPECT_EQ(check_history(first + second, {"--model", "list-append"}), exit_no);
+  EXPECT_THAT(out_,
+              HasSubstr("T1 comes before T2, because T1 read x without b, which T2 appended"));
+  EXPECT_EQ(check_history(first + second, {"--model", "list-append", "--json"}), exit_no);
+  EXPECT_EQ(boost::json::parse(out_).at("anomalies").at(0).at("name"), "G2");
+  EXPECT_EQ(check_history(first + first, {"--model", "list-append"}), exit_data);
+  EXPECT_THAT(error_, HasSubstr("line 2: a is appended to y a second time"));
+  EXPECT_EQ(check_history(first, {"--model", "list-append", "--late-expiry"}), exit_usage);
+  EXPECT_EQ(check_history("", {"--model", "list-append"}), exit_data);
+}
+
 TEST_F(Check, ReadsTheTextbooksNotationAsEditorsSaveIt) {
   const std::string text = "Ann: W(x)1\r\nBen:        R(x)nil\r\n";
   std::string wide = "\xff\xfe";

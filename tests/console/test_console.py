@@ -64,6 +64,18 @@ class Console(ClusterTest):
                 if folder := os.environ.get("COTERIE_SCREENSHOTS_TO"):
                     self.page.screenshot(f"{folder}/{name}-{screen}-{'dark' if dark else 'light'}.png", whole=True)
 
+    def test_the_groups_of_a_sharded_cluster(self):
+        cluster = self.cluster(3, ["--fsync", "never"])
+        self.open(cluster[1])
+        self.assertTrue(self.page.run("document.getElementById('sharding').hidden"))
+        self.assertEqual(cluster.shard("add", 2).returncode, 0)
+        self.shows("#settled", "nothing is moving")
+        self.assertEqual([row[4] for row in self.page.run(ROWS.replace("#nodes", "#groups"))], ["0", "8,192", "8,192"])
+        cluster[3].kill()
+        self.shows("#verdict", "Group 2 has 2 of its 3 copies")
+        self.shows("#groups", "3 (down)")
+        self.look("groups")
+
     def test_a_cluster_through_its_failures(self):
         cluster = self.cluster(start=False)
         for node, zone in zip(cluster.nodes, ("north", "south", "west")):

@@ -40,14 +40,34 @@ class Rendering(WithFolder):
             self.assertIn("0 chart(s) failed", helm(self.folder, "lint", "--strict", CHART, values=values))
 
     def test_wrong_values_are_refused_by_name(self):
-        for values, name in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"), ({"settings": {"cluster": "1=a:1"}}, "cluster"),
+        for values, name in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"), ({"replicas": 10}, "replicas"),
+                             ({"shards": -1}, "shards"), ({"settings": {"cluster": "1=a:1"}}, "cluster"),
                              ({"tls": {"enabled": True}}, "tls.serverSecret"), ({"backup": {"enabled": True, "s3": {"url": "s3://b"}}}, "s3.secret")):
             with self.subTest(name), self.assertRaisesRegex(AssertionError, f"(?s)Error.*{name}"):
                 render(self.folder, values)
 
+    def test_shards_bring_a_hook_and_restart_no_pod(self):
+        plain, sharded = render(self.folder, {}), render(self.folder, {"replicas": 12, "shards": 8})
+        self.assertEqual(hooks(plain, "post-install"), [])
+        [hook] = hooks(sharded, "post-upgrade")
+        self.assertEqual(hook["spec"]["template"]["spec"]["containers"][0]["args"][:5], ["shard", "add", "8", "--total", "--copies=3"])
+        self.assertEqual(only(sharded, "StatefulSet")["spec"]["template"], only(plain, "StatefulSet")["spec"]["template"])
+        self.assertEqual(only(sharded, "PodDisruptionBudget")["spec"]["maxUnavailable"], 1)
+
+    def test_clients_can_reach_the_cluster_port(self):
+        objects = render(self.folder, {"clusterPort": True})
+        self.assertIn("--cluster-port=7429", only(objects, "StatefulSet")["spec"]["template"]["spec"]["containers"][0]["args"])
+        self.assertIn({"port": 7429}, only(objects, "NetworkPolicy")["spec"]["ingress"][1]["ports"])
+        self.assertIn(7429, [port["port"] for one in objects if one["kind"] == "Service" for port in one["spec"]["ports"]])
+
     def test_the_node_accepts_the_settings(self):
         (self.folder / "coterie.toml").write_text(only(render(self.folder, EVERYTHING), "ConfigMap")["data"]["coterie.toml"])
         self.assertIn("node 1 of 3", run(BINARY, "serve", "--config", self.folder / "coterie.toml", "--insecure-network", "--check-config"))
+
+    def test_the_node_accepts_the_most_replicas_that_the_schema_allows(self):
+        most = json.loads((CHART / "values.schema.json").read_text())["properties"]["replicas"]["maximum"]
+        (self.folder / "coterie.toml").write_text(only(render(self.folder, {"replicas": most, "shards": 4}), "ConfigMap")["data"]["coterie.toml"])
+        self.assertIn(f"node 1 of {most}", run(BINARY, "serve", "--config", self.folder / "coterie.toml", "--insecure-network", "--check-config"))
 
     def test_the_files_name_this_version(self):
         version = run(BINARY, "--version").split()[1]

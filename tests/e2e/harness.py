@@ -72,8 +72,8 @@ def free_ports(count):
 
 
 def free_ports_for_up():
-    """The --port of `coterie up`: it and its two neighbours are free, and so are those 100 and 200 higher."""
-    return _reserve_ports([0, 1, 2, 100, 101, 102, 200, 201, 202])
+    """The --port of `coterie up`: it and its two neighbours are free, and so are those 50, 100 and 200 higher."""
+    return _reserve_ports([0, 1, 2, 50, 51, 52, 100, 101, 102, 200, 201, 202])
 
 
 def wait_until(condition, what, patience_s=PATIENCE_S, step_s=0.02):
@@ -183,6 +183,9 @@ class Node:
     def status(self, *words):
         return json.loads(self.client(socket_timeout=2).execute_command("COTERIE", "STATUS", *words))
 
+    def shard_list(self):
+        return json.loads(self.client().execute_command("COTERIE", "SHARD", "LIST"))
+
     def ready(self):
         scheme = "https" if self.cluster.https else "http"
         try:
@@ -196,12 +199,13 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, count: int = 3, flags: Iterable[str] = ()) -> None:
+    def __init__(self, count: int = 3, flags: Iterable[str] = (), shards: int = 0) -> None:
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="coterie-e2e-"))
         self.binary = ""  # another program than BINARY
         self.flags = list(flags)
+        self.shards = shards  # the data groups that start() gives it
         self.client_options = {}  # for every client of its nodes
-        self.login_flags = []  # for `coterie member`
+        self.login_flags = []  # for `coterie member` and `coterie shard`
         self.https = None  # the ssl.SSLContext for its HTTP ports
         self.nodes = []
         self.nodes = [Node(self, i + 1) for i in range(count)]
@@ -237,8 +241,11 @@ class Cluster:
 
     def member(self, *words, at=None):
         """Runs `coterie member WORDS` against node `at`, or any member that runs; returns the CompletedProcess."""
+        return self._operate("member", words, at)
+
+    def _operate(self, subcommand, words, at):
         at = at or next(n for n in self.members() if n.alive())
-        command = [self.binary or BINARY, "member", *map(str, words), "--url", at.url(), *self.login_flags]
+        command = [self.binary or BINARY, subcommand, *map(str, words), "--url", at.url(), *self.login_flags]
         return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S * 2, check=False)
 
     def remove(self, node, at=None):
@@ -264,7 +271,26 @@ class Cluster:
     def start(self) -> "Cluster":
         for node in self.nodes:
             node.start()
-        return self.wait_ready()
+        self.wait_ready()
+        if self.shards and not self[1].shard_list()["sharded"]:
+            wait_until(lambda: self[1].client().execute_command("COTERIE", "SHARD", "ADD", "TOTAL", self.shards), "the cluster to be sharded")
+        if self.shards:
+            self.wait_settled()
+        return self
+
+    def shard(self, *words, at=None):
+        """Runs `coterie shard WORDS`, as member() does."""
+        return self._operate("shard", words, at)
+
+    def wait_settled(self):
+        """All running nodes know the same settled shard map, and a leader of each group; returns COTERIE SHARD LIST."""
+
+        def settled():
+            lists = [n.shard_list() for n in self.members() if n.alive()]
+            done = all(s["sharded"] and s["settled"] and s["version"] == lists[0]["version"] and all(g["leader"] for g in s["groups"]) for s in lists)
+            return lists[0] if done else None
+
+        return wait_until(settled, "the shard map to be settled", patience_s=PATIENCE_S * 4, step_s=0.1)
 
     def wait_ready(self, nodes=None):
         for node in nodes or [n for n in self.nodes if n.alive()]:
@@ -325,8 +351,8 @@ class Cluster:
 class ClusterTest(unittest.TestCase):
     """Gives tests `self.cluster(...)`, and ends what they have started."""
 
-    def cluster(self, count=3, flags=(), start=True):
-        cluster = Cluster(count, flags)
+    def cluster(self, count=3, flags=(), start=True, shards=0):
+        cluster = Cluster(count, flags, shards)
         self.addCleanup(self._close, cluster)
         return cluster.start() if start else cluster
 

@@ -118,6 +118,8 @@ class Disks(ClusterTest):
         cluster = self.cluster(flags=["--fsync", "never", "--request-timeout", "1s"])
         self.fill(cluster, 200)
         cluster.wait_same_state()
+        # In this mode a node applies an entry before it has written it.
+        wait_until(lambda: any(b"value-199" in path.read_bytes() for path in cluster[2].data.glob("*.log")), "node 2 to write its log")
         for node in cluster.nodes:
             node.kill()
         for _ in range(2):  # the second time they have been given up already

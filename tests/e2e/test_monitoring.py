@@ -68,6 +68,8 @@ class Metrics(ClusterTest):
         node.client().set("k", "v")
         for path in ("/metrics", "/console", "/console.json"):
             self.assertEqual(get(node, path, context=authority.client_context())[0], 403, "without a client certificate")
+        self.assertNotRegex(metrics_text(node), "coterie_(group|shard)_")
+        node.client().execute_command("COTERIE SHARD ADD")
         served = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", metrics_text(node), re.M))
         page = (SOURCE / "docs/metrics.md").read_text()
         rows = re.findall(r"^\| (`.*?`) \| (gauge|counter|histogram) \|", page, re.M)

@@ -1,6 +1,7 @@
 """coterie torture: real faults are borne and leave no process behind; the checkers report a store that loses what it has
 acknowledged, and none that does not."""
 
+import json
 import os
 import pathlib
 import re
@@ -100,6 +101,15 @@ class OurOwn(TortureTest):
         self.assertIn("node 3", drawn)
         last = re.findall(r"^\+[\d.]+ s for [\d.]+ s: (.*)", output, re.MULTILINE)[-1]
         self.assertIn(last, drawn, "the last fault is a mark")
+
+    def test_transactions_hold_while_slots_move(self):
+        history = self.folder / "history.jsonl"
+        code, output = self.torture("--workload", "list-append", "--nodes", "3", "--shards", "2", "--seconds", "5", "--clients", "4",
+                                    "--faults", "kill", "--seed", "1", "--history", str(history))
+        self.assertEqual(code, 0, output)
+        self.assertRegex(output, r"\n[1-9]\d* transactions with appends committed\nmoves: .*; [1-9]\d* slots and .*\nholds\n")
+        check = subprocess.run([BINARY, "check", str(history), "--model", "list-append"], capture_output=True, text=True)
+        self.assertEqual(check.returncode, 0, check.stdout + check.stderr)
 
     def test_kills_pauses_and_cuts_aim_at_the_leader(self):
         keep = self.folder / "nodes"
@@ -207,6 +217,10 @@ class OurOwn(TortureTest):
             (["--target", "http://127.0.0.1:1"], "does not begin with redis://"),
             (["--target", "redis://127.0.0.1:1", "--nodes", "3"], "exclude each other"),
             (["--flush"], "--target"),
+            (["--shards", "17"], "0 to 16"),
+            (["--rate", "11"], "number of clients"),
+            (["--target", "redis://127.0.0.1:1", "--shards", "2"], "exclude each other"),
+            (["--target", "etcd://127.0.0.1:1", "--workload", "list-append"], "no lists"),
         ]:
             code, output = self.torture(*flags)
             self.assertEqual(code, 64, output)
@@ -228,6 +242,23 @@ class Others(TortureTest):
         self.assertGreater(client.dbsize(), 0)
         code, output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "2", "--flush")
         self.assertEqual(code, 0, output)
+
+    def test_transactions_on_a_redis_hold_until_a_list_is_lost(self):
+        _, _, port = self.redis_server()
+        flags = ["--target", f"redis://127.0.0.1:{port}", "--workload", "list-append", "--clients", "2", "--rate", "1000"]
+        history = self.folder / "history.jsonl"
+        code, output = self.torture(*flags, "--seconds", "2", "--history", str(history))
+        self.assertEqual(code, 0, output)
+        operations = [json.loads(line) for line in history.read_text().splitlines()]
+        last = next(one for one in reversed(operations) if one["op"] == "lrange" and one.get("result"))
+        last["result"] = []
+        check = subprocess.run([BINARY, "check", "-", "--model", "list-append", "--json"], capture_output=True, text=True,
+                               input="\n".join(map(json.dumps, operations)))
+        self.assertEqual(check.returncode, 1, check.stdout + check.stderr)
+        verdict = json.loads(check.stdout)
+        self.assertEqual((verdict["operations"], verdict["key"]), (len(operations), last["key"]))
+        self.assertEqual(verdict["anomalies"][0]["name"], "lost-append")
+        self.assertEqual(verdict["anomalies"][0]["transactions"][1], last)
 
     def test_etcd_holds(self):
         client_port, peer_port = free_ports(2)

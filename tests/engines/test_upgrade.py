@@ -153,6 +153,24 @@ class Upgrade(ClusterTest):
         self.assertEqual([number for number in stored if number in acknowledged], self.acknowledged)
         self.assertEqual(nodes[1].client().get("later"), "1")
 
+    def test_it_becomes_sharded_without_a_stop(self):
+        nodes = self.nodes.nodes
+        keys = {f"key:{i}": str(i) for i in range(500)}
+        nodes[0].client().mset(keys)
+        with Background(self.write):
+            for node in nodes[:-1]:
+                self.install(node, BINARY)
+            self.assertIn("from feature level 9 on", self.nodes.shard("add", 2).stderr)
+            self.install(nodes[-1], BINARY)
+            wait_until(lambda: self.levels(nodes[0])[0] >= 9, "the new level to be in force")
+            added = self.nodes.shard("add", 2)
+            self.assertEqual(added.returncode, 0, added.stderr)
+            self.let_writes_pass()
+        self.assertEqual([group["slot_count"] for group in self.nodes.wait_settled()["groups"]], [8192, 8192])
+        self.assertEqual(nodes[1].client().mget(keys), list(keys.values()))
+        acknowledged = set(self.acknowledged)
+        self.assertEqual([number for number in map(int, nodes[1].client().lrange("numbers", 0, -1)) if number in acknowledged], self.acknowledged)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

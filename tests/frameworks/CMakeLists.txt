@@ -16,4 +16,4 @@ foreach(path ${tests})
   set_tests_properties(frameworks.${name} PROPERTIES LABELS slow TIMEOUT 600
     ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-set_tests_properties(frameworks.test_node frameworks.test_secured PROPERTIES FIXTURES_REQUIRED node_modules)
+set_tests_properties(frameworks.test_cluster_port frameworks.test_node frameworks.test_secured frameworks.test_sharded PROPERTIES FIXTURES_REQUIRED node_modules)

@@ -34,7 +34,10 @@ class FrameworkTest(ClusterTest):
         self.prepare(self.nodes)
         self.nodes.start()
         self.leader = self.nodes.leader()
-        self.node, self.other = (node for node in self.nodes.nodes if node is not self.leader)
+        self.begin_work()
+
+    def begin_work(self):
+        self.node, self.other = [node for node in self.nodes.nodes if node is not self.leader][:2]
         self.redis = self.other.client()
         self.output = self.nodes.directory / "programs.log"
         self.output.touch()
@@ -42,11 +45,15 @@ class FrameworkTest(ClusterTest):
         os.environ.update(PORT=str(self.node.resp_port), OTHER_PORT=str(self.other.resp_port),
                           LEADER_PORT=str(self.leader.resp_port), LEADER_PID=str(self.leader.process.pid))
 
-    def tearDown(self):
+    def end_programs(self):
         for process in self.programs:
             self.kill(process)
         if self._failed():
             sys.stderr.write(f"--- programs\n{self.output.read_text(errors='replace')[-6000:]}\n")
+
+    def tearDown(self):
+        self.end_programs()
+        if self._failed():
             return
         self.assertEqual(self.leader.wait_exit(), self.leader_exit)
         self.leader.start()

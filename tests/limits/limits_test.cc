@@ -454,7 +454,8 @@ Group cluster() {
       "Handshakes on the peer port have [limits of their "
       "own](peer-tls.md#strangers-on-the-peer-port).",
       {{"nodes of a cluster", count(cli::cluster_nodes_max), "refused",
-        "each additional node slows writes, and nine survive the loss of four"},
+        "all are members of one group, so each slows its writes. More than nine are of use only "
+        "with [shards](sharding.md)"},
        {"idle time of a node's session",
         fmt::format("{} s", Limits::session_silence_ms_max / 1'000),
         "the session is closed, and that node's blocked clients get `UNBLOCKED`",

@@ -24,7 +24,7 @@ target_link_libraries(raft_with_bugs PUBLIC coterie_raft_cluster)
 coterie_test(raft_mutants_test SOURCES raft_mutants_test.cc USES raft_with_bugs)
 
 # The same for whole clusters.
-library_with_bugs(node_with_bugs server/world server/log server/state server/node server/connection)
+library_with_bugs(node_with_bugs server/world server/log server/state server/node server/shard server/connection)
 target_sources(node_with_bugs PRIVATE hunt.cc)
 target_link_libraries(node_with_bugs PUBLIC coterie_trial)
 set(all_bugs raft_with_bugs node_with_bugs)
@@ -36,7 +36,8 @@ coterie_test(restore_mutants_test SOURCES restore_mutants_test.cc members_mutant
 coterie_test(import_mutants_test SOURCES import_mutants_test.cc USES ${all_bugs})
 coterie_test(encryption_mutants_test SOURCES encryption_mutants_test.cc USES ${all_bugs} coterie_encryption)
 coterie_test(eventual_mutants_test SOURCES eventual_mutants_test.cc USES ${all_bugs} coterie_encryption)
-coterie_test(feed_mutants_test SOURCES feed_mutants_test.cc USES ${all_bugs})
+coterie_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_test.cc USES ${all_bugs})
+coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} LABELS slow TIMEOUT 900)
 coterie_test(sites_mutants_test SOURCES sites_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 
@@ -44,6 +45,7 @@ library_with_bugs(backup_with_bugs tools/backup)
 target_link_libraries(backup_with_bugs PUBLIC coterie_backup)
 coterie_test(backup_mutants_test SOURCES backup_mutants_test.cc USES ${all_bugs} backup_with_bugs)
 
+include(shard_bugs.cmake)
 library_with_bugs(mapreduce_with_bugs tools/mapreduce)
 target_link_libraries(mapreduce_with_bugs PUBLIC coterie_map_reduce)
 coterie_test(mapreduce_mutants_test SOURCES mapreduce_mutants_test.cc USES raft_with_bugs mapreduce_with_bugs)

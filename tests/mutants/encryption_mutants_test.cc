@@ -25,7 +25,8 @@ class EncryptionMutants : public ::testing::Test {
             .duration = seconds(5),
             .pause_mean = milliseconds(60),
             .only = std::move(faults),
-            .encryption = true};
+            .encryption = true,
+            .workload = {}};
   }
 
   // Why the first seed fails that passes without the bug; empty: there is none.

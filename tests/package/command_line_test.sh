@@ -32,7 +32,7 @@ completed() {
   _coterie
   echo "${COMPREPLY[*]}"
 }
-[[ $(completed coterie s) == "status service sim serve" ]] || fail "subcommands: $(completed coterie s)"
+[[ $(completed coterie s) == "status service sim shard serve" ]] || fail "subcommands: $(completed coterie s)"
 [[ $(completed coterie serve --fs) == --fsync ]] || fail "flags: $(completed coterie serve --fs)"
 [[ $(completed coterie serve --fsync "") == "always interval never" ]] || fail "values: $(completed coterie serve --fsync "")"
 [[ $(completed coterie lab run lo) == *locks* ]] || fail "labs: $(completed coterie lab run lo)"
@@ -41,6 +41,7 @@ completed() {
 [[ $(completed coterie backup v) == verify && $(completed coterie backup verify --fr) == --from && $(completed coterie backup --con) == --continuous ]] ||
   fail "backup"
 [[ $(completed coterie member re) == "remove replace" ]] || fail "member: $(completed coterie member re)"
+[[ $(completed coterie shard re) == "remove rebalance" ]] || fail "shard: $(completed coterie shard re)"
 [[ -z $(completed coterie serve --config "") ]] || fail "the names of files are bash's own"
 
 "$source/dist/man_pages" "$work/coterie" "$work/man"

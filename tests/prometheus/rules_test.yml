@@ -72,3 +72,42 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 4h15m
         exp_samples: [{labels: '{alertname="CoterieCertificateExpiring"}', value: 1}]
+
+  - name: a group has a leader if any node hears it, and one without a leader is not also short of copies or locked
+    interval: 1m
+    input_series:
+      - {series: 'coterie_group_leader{job="coterie",instance="a",group="2"}', values: 0+0x12}
+      - {series: 'coterie_group_leader{job="coterie",instance="b",group="2"}', values: 3+0x12}
+      - {series: 'coterie_group_leader{job="coterie",instance="a",group="3"}', values: 0+0x12}
+      - {series: 'coterie_group_copies_up{job="coterie",instance="a",group="2"}', values: 0+0x12}
+      - {series: 'coterie_group_copies_up{job="coterie",instance="b",group="2"}', values: 2+0x12}
+      - {series: 'coterie_group_copies_up{job="coterie",instance="a",group="3"}', values: 0+0x12}
+      - {series: 'coterie_group_copies{job="coterie",instance="a",group="2"}', values: 3+0x12}
+      - {series: 'coterie_group_copies{job="coterie",instance="a",group="3"}', values: 3+0x12}
+      - {series: 'coterie_group_oldest_lock_seconds{job="coterie",instance="a",group="3"}', values: 60+0x12}
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="CoterieGroupNoLeader",group="3"}', value: 1}]
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="CoterieGroupNoLeader",group="3"}', value: 1}
+          - {labels: '{alertname="CoterieGroupShortOfCopies",group="2"}', value: 1}
+
+  - name: old locks, a stuck move, and a mismatch that is reported for an hour
+    interval: 1m
+    input_series:
+      - {series: 'coterie_group_leader{job="coterie",group="2"}', values: 1+0x80}
+      - {series: 'coterie_group_oldest_lock_seconds{job="coterie",group="2"}', values: 0 30 30+60x10 0+0x70}
+      - {series: 'coterie_shard_move_stalled_seconds{job="coterie"}', values: 0+60x12 0+0x70}
+      - {series: 'coterie_group_mismatches{job="coterie",group="2"}', values: 0+0x5 1+0x75}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 2m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="CoterieGroupOldLocks"}', value: 1}
+          - {labels: '{alertname="CoterieShardMoveStuck"}', value: 1}
+          - {labels: '{alertname="CoterieGroupMismatches"}', value: 1}
+      - {expr: ALERTS, eval_time: 75m, exp_samples: []}

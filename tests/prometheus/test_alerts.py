@@ -131,9 +131,11 @@ class Faults(ClusterTest):
         self.fires("NoBackup", "UpgradeUnfinished")
         self.silent(*ALERTS - {"NoBackup", "UpgradeUnfinished"} - (set() if self.mounted else {"DiskNearlyFull"}), node=self.victim)
         for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.fill_a_disk,
-                     self.elect_again_and_again, self.query_the_dashboard, self.lose_the_majority, self.slow_down_a_disk, self.lint):
+                     self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
+                     self.lose_copies):
             step()
-        self.assertEqual(ALERTS - self.fired, {"Divergence"} | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
+        made_up = {"Divergence", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck"}
+        self.assertEqual(ALERTS - self.fired, made_up | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
 
     def upgrade_and_back_up(self):
         for node in self.nodes.nodes:
@@ -233,6 +235,7 @@ class Faults(ClusterTest):
 
     def lose_the_majority(self):
         first = self.nodes[1]
+        self.client.set("counter", 0)  # a string, so that the LPUSH below fails
         self.silent("NodeDown", "MajorityAtRisk", "MemberUnreachable", "NoLeader", "NodeNotReady", "EventualBacklog", "EventualWritesFailed")
         self.victim.kill()
         self.fires("NodeDown", "MemberUnreachable", node=self.victim)
@@ -253,6 +256,16 @@ class Faults(ClusterTest):
         self.victim.start()
         self.fires("SlowSyncs", node=self.victim, meanwhile=self.write)
         self.silent("NodeDown", "MajorityAtRisk", "MemberUnreachable")
+
+    def shard(self):
+        self.coterie("shard", "add", 2)
+
+    def lose_copies(self):
+        self.silent("GroupNoLeader", "GroupShortOfCopies")
+        self.victim.kill()
+        self.fires("GroupShortOfCopies")
+        self.nodes[2].kill()
+        self.fires("GroupNoLeader")
 
     def lint(self):
         for node in self.nodes.nodes:

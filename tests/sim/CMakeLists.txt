@@ -39,6 +39,8 @@ add_test(NAME sim.quick COMMAND coterie sim --seeds 2001..2040 --duration 5)
 add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --encryption)
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)
 set_tests_properties(sim.five_nodes sim.encryption sim.members PROPERTIES LABELS slow TIMEOUT 900)
+add_test(NAME sim.sharded COMMAND coterie sim --seeds 1..40 --shards 3)
+set_tests_properties(sim.sharded PROPERTIES LABELS slow TIMEOUT 900)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3

@@ -30,12 +30,18 @@ std::map<std::string, int> levels_of(const Layers& layers) {
   return {};
 }
 
-bool reaches(const Layers& layers, const std::string& from, const std::string& to) {
-  const auto used = layers.uses.find(from);
-  if (used == layers.uses.end()) return false;
-  return std::any_of(used->second.begin(), used->second.end(), [&](const std::string& next) {
-    return next == to || reaches(layers, next, to);
-  });
+// The modules that `from` uses, directly or through others.
+std::set<std::string> reached_from(const Layers& layers, const std::string& from) {
+  std::set<std::string> reached;
+  for (std::vector<std::string> open{from}; !open.empty();) {
+    const auto used = layers.uses.find(open.back());
+    open.pop_back();
+    if (used == layers.uses.end()) continue;
+    for (const std::string& next : used->second) {
+      if (reached.insert(next).second) open.push_back(next);
+    }
+  }
+  return reached;
 }
 
 // The modules that a word stands for. "a/*" is a and those below it that are listed so far.
@@ -90,11 +96,10 @@ std::map<std::string, int> Layers::levels() const { return levels_of(*this); }
 std::map<std::string, std::set<std::string>> Layers::dependencies_to_draw() const {
   std::map<std::string, std::set<std::string>> dependencies;
   for (const auto& [module, used] : uses) {
+    std::set<std::string> implied;
+    for (const std::string& other : used) implied.merge(reached_from(*this, other));
     for (const std::string& target : used) {
-      const bool implied = std::any_of(used.begin(), used.end(), [&](const std::string& other) {
-        return other != target && reaches(*this, other, target);
-      });
-      if (!implied && target != everything) dependencies[module].insert(target);
+      if (!implied.contains(target) && target != everything) dependencies[module].insert(target);
     }
   }
   return dependencies;

@@ -228,9 +228,16 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
   Admission admission{Verdict::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))
     admission = admit_to_transaction(services, client, command, args);
-  if (admission.verdict == Verdict::refused || !state::holds_a_command(command)) return admission;
-  const std::string error = nested_error(services.commands(), command, words);
-  return error.empty() ? admission : refused(client, error);
+  if (admission.verdict == Verdict::refused) return admission;
+  if (state::holds_a_command(command)) {
+    const std::string error = nested_error(services.commands(), command, words);
+    if (!error.empty()) return refused(client, error);
+  }
+  if (info.direct) {
+    const std::string error = cluster_port_error(services, client, command, words);
+    if (!error.empty()) return rejected(services, client, command, error);
+  }
+  return admission;
 }
 
 }  // namespace

@@ -29,6 +29,7 @@ std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& hos
   ClientInfo info;
   info.id = clients().take_id();
   info.remote = remote;
+  info.direct = host.socket().cluster_port;
   info.created = info.last_active = now().monotonic;
   auto connection = std::make_unique<Connection>(*this, std::move(info), host);
   // A node that has just started may yet learn of users: then admission decides.
@@ -62,6 +63,7 @@ void Hub::turn(Now now) {
   clients().share_input();
   tenants().release_throttled();
   failovers().turn();
+  if (settings().has_cluster_port) update_primaries_if_due(*this);
   drain().turn();
   logins().turn();
   scheduler().resume_held();

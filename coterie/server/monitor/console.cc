@@ -141,11 +141,12 @@ http::HttpReply console_data(const ConsoleSources& sources) {
   };
   return {200,
           fmt::format(R"({{{},"user":{},"withArguments":{},"slowFrom":{},"members":{},"slow":{},)"
-                      R"("events":{},"samples":{}}})",
+                      R"("events":{},"shards":{},"samples":{}}})",
                       console_node(reading), json_text(sources.user), sources.with_arguments,
                       sources.slow_microseconds, json_list(reading.status.members, member),
                       json_list(sources.slow_log, slow, console_slow_commands_max),
                       json_list(sources.events.all(), console_event),
+                      reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
                       json_list(sources.history.samples(), sample)),
           "application/json", console_headers};
 }

@@ -235,6 +235,57 @@ void add_certificates(Families& out, const CertificateReading& files) {
             files.reload_failed, {{"port", std::string(files.port)}});
 }
 
+void add_group_metrics(Families& out, const node::GroupHealth& group) {
+  const node::GroupStatus& status = group.status;
+  const Labels labels{{"group", std::to_string(group.record.id.value)}};
+  out.gauge("group_leader", "The node that leads the group, or 0.", status.leader.value, labels);
+  out.gauge("group_here", "1 if this node has a replica of the group.", group.is_here, labels);
+  out.gauge("group_slots", "The slots that the group owns.", group.slots, labels);
+  out.gauge("group_copies", "The copies that the group should have.", group.record.copies, labels);
+  out.gauge("group_copies_up", "Its voting copies that are reachable.", group.copies_up(), labels);
+  out.gauge("group_keys", "The keys of the group.", status.keys, labels);
+  out.gauge("group_data_bytes", "The size of its data.", status.bytes, labels);
+  out.gauge("group_data_limit_bytes", "The limit of its data.", status.limit_bytes, labels);
+  out.gauge("group_transactions", "Transactions across groups that it takes part in.", status.locks,
+            labels);
+  out.gauge("group_oldest_lock_seconds", "The age of its oldest lock.",
+            static_cast<double>(status.oldest_lock_ms) / 1e3, labels);
+  out.gauge("group_mismatches", "Steps of transactions that differed from their rehearsal.",
+            status.mismatches, labels);
+}
+
+void add_shards(Families& out, const node::ShardHealth& shards) {
+  for (const node::GroupHealth& group : shards.groups) add_group_metrics(out, group);
+  uint64_t slots = 0;
+  Duration stalled;
+  for (const node::MoveHealth& move : shards.moves) {
+    slots += move.slots;
+    stalled = std::max(stalled, move.stalled);
+  }
+  out.gauge("shard_map_version", "The version of the shard map that this node knows.",
+            shards.version);
+  out.gauge("shard_settled", "1 if nothing is left to found, move or drop.", shards.settled());
+  out.gauge("shard_slots_to_move", "Slots that are still to be moved.", slots);
+  out.gauge("shard_move_stalled_seconds", "The longest time for which a move has got no further.",
+            stalled.seconds());
+  out.gauge("shard_node_data_bytes", "The size of the data in this node's replicas.",
+            shards.own_bytes);
+  const node::RouterCounters& counts = shards.routing;
+  out.counter("shard_routed_total", "Commands that one group has executed.", counts.routed);
+  out.counter("shard_redirected_total", "Commands that were sent again after a slot had moved.",
+              counts.redirected);
+  out.counter("shard_transactions_total", "Transactions across groups that were committed.",
+              counts.transactions);
+  out.counter("shard_restarts_total", "Attempts of transactions that had to begin again.",
+              counts.restarts);
+  out.counter("shard_escalations_total", "Transactions that had to lock all groups.",
+              counts.escalations);
+  out.counter("shard_resolved_total", "Abandoned transactions that this node has ended.",
+              counts.resolved);
+  out.counter("shard_fetched_bytes_total", "Values that transactions have fetched from groups.",
+              counts.fetched_bytes);
+}
+
 }  // namespace
 
 std::string metrics_text(const MetricSources& sources) {
@@ -246,6 +297,7 @@ std::string metrics_text(const MetricSources& sources) {
   add_storage(out, sources);
   add_eventual(out, sources.reading);
   for (const CertificateReading& files : sources.reading.certificates) add_certificates(out, files);
+  if (sources.reading.shards != nullptr) add_shards(out, *sources.reading.shards);
   add_requests(out, sources);
   return out.text();
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 
 #include "coterie/server/connection/clients/traffic.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/memory_limits.h"
 
@@ -35,6 +37,7 @@ struct Reading {
   WallTime started;
   std::string version;
   node::NodeStatus status;
+  std::shared_ptr<const node::ShardHealth> shards;  // nullptr: the cluster is not sharded
   // It has been ready since its start. Before that, what it reads from the state may be old.
   bool caught_up = false;
   uint64_t elections = 0;  // that it has seen won, after the first leader that it knew

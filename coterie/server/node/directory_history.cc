@@ -106,7 +106,7 @@ void DirectoryHistory::heard(const Hello& hello, const raft::Raft& raft) {
     return;
   }
   if (checked_.insert(hello.node).second && run_is_durable_) news_ = true;
-  if (hello.mark.run != 0) remember(hello.node, hello.mark);
+  if (hello.mark.run != 0) remember(hello.node, hello.mark, raft);
 }
 
 bool DirectoryHistory::contradicts(const DirectoryMark& shown, const raft::Raft& raft) const {
@@ -119,14 +119,25 @@ bool DirectoryHistory::contradicts(const DirectoryMark& shown, const raft::Raft&
   return !raft.hard_state().damaged && lacks_entry(raft, shown);
 }
 
-void DirectoryHistory::remember(NodeId peer, const DirectoryMark& mark) {
+// In a large cluster each node remembers the members whose ids follow its own, as in a ring. So every node
+// is remembered by some, and the choice does not change with each Hello.
+bool DirectoryHistory::makes_room_for(NodeId peer, const raft::Raft& raft) {
+  if (record_.peers.size() < history_peers_max) return true;
+  const auto distance = [&](NodeId node) {
+    return std::pair(raft.membership().find(node) == nullptr, node.value - raft.node().value);
+  };
+  const auto farthest = std::ranges::max_element(record_.peer_nodes, {}, distance);
+  if (distance(*farthest) < distance(peer)) return false;
+  record_.peers.erase(record_.peers.begin() + (farthest - record_.peer_nodes.begin()));
+  record_.peer_nodes.erase(farthest);
+  return true;
+}
+
+void DirectoryHistory::remember(NodeId peer, const DirectoryMark& mark, const raft::Raft& raft) {
   const auto at =
       static_cast<size_t>(std::ranges::find(record_.peer_nodes, peer) - record_.peer_nodes.begin());
   if (at == record_.peers.size()) {
-    if (at == history_peers_max) {  // more than a cluster has: the first has most likely left it
-      record_.peer_nodes.erase(record_.peer_nodes.begin());
-      record_.peers.erase(record_.peers.begin());
-    }
+    if (!makes_room_for(peer, raft)) return;
     record_.peer_nodes.push_back(peer);
     record_.peers.push_back(mark);
     sync_wanted_ = true;

@@ -63,7 +63,8 @@ class DirectoryHistory {
  private:
   bool contradicts(const DirectoryMark& shown, const raft::Raft& raft) const;
   Index known_commit(const raft::Raft& raft) const;
-  void remember(NodeId peer, const DirectoryMark& mark);
+  bool makes_room_for(NodeId peer, const raft::Raft& raft);
+  void remember(NodeId peer, const DirectoryMark& mark, const raft::Raft& raft);
   void write();
   void write_slot(uint64_t slot, const Payload& bytes, bool synced, bool went_back);
   bool succeeded(const Result<void>& result);

@@ -59,6 +59,13 @@ Result<void> ForceNewCluster::open() {
 }
 
 Result<DirectoryReport> ForceNewCluster::look() {
+  if (const auto map = world_.disk().load(shard_map_file);
+      map || map.error().fault != Fault::not_found) {
+    return fail(Fault::invalid,
+                "this directory belongs to a sharded cluster, whose data are spread over several "
+                "groups: one node cannot stand for them all. Bring a majority of each group back, "
+                "or restore a backup");
+  }
   COTERIE_CHECK(open());
   DirectoryReport report;
   report.lost_term = !recovery_.identity && recovery_.former;

@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "coterie/base/ids.h"
@@ -27,6 +28,9 @@
 #include "coterie/server/world/world.h"
 
 namespace coterie::node {
+
+// Only the directories of a sharded cluster have this file (server/shard/groups/map_file.h).
+inline constexpr std::string_view shard_map_file = "shards";
 
 struct DirectoryReport {
   NodeId node;

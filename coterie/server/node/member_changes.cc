@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::node {
 
@@ -183,6 +184,11 @@ Roster MemberChanges::next_roster() const {
   return next;
 }
 
+size_t MemberChanges::seats_allowed() const {
+  const bool is_raised = replica_.state().feature_level() >= state::feature_level_of_shards;
+  return is_raised ? seats_max : seats_max_below_level_9;
+}
+
 Result<MemberChanges::Plan> MemberChanges::plan(const MemberChange& change) {
   using enum MemberChange::Kind;
   if (!change.node || change.node.value > node_id_max)
@@ -237,8 +243,11 @@ Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, 
                                   ? "a read replica: `coterie member promote` lets it vote"
                                   : "a member, and not a read replica: remove it first"));
   }
-  if (next.seats.size() >= seats_max)
-    return refuse(fmt::format("a cluster has {} members at most: remove one first", seats_max));
+  if (next.seats.size() >= seats_allowed()) {
+    return refuse(fmt::format("a cluster has {} members at most{}: remove one first",
+                              seats_allowed(),
+                              seats_allowed() < seats_max ? " below feature level 9" : ""));
+  }
   if (Seat* own = next.find(options_.node); own != nullptr && options_.peer_address.empty())
     COTERIE_CHECK(open_peer_port(change, *own));
   COTERIE_CHECK(check_address_is_free(next, change));
@@ -284,7 +293,7 @@ void MemberChanges::tend(const Hello& hello) {
   }
   const auto named = members_.named().find(hello.node);
   if (named == members_.named().end() || roster.was_removed(hello.node) ||
-      roster.seats.size() >= seats_max || hello.feature_level < feature_level_of_rosters)
+      roster.seats.size() >= seats_allowed() || hello.feature_level < feature_level_of_rosters)
     return;
   Roster next = next_roster();
   if (next.find(hello.node) == nullptr) next.add({hello.node, named->second});

@@ -67,6 +67,7 @@ class MemberChanges {
   static void take_reply(Open& open, const MemberReply& reply);
   MemberReply decide(const MemberRequest& request);
   Roster next_roster() const;
+  size_t seats_allowed() const;
   Result<Plan> plan(const MemberChange& change);
   Result<Plan> plan_add(const MemberChange& change, Roster next);
   Result<void> open_peer_port(const MemberChange& change, Seat& own);

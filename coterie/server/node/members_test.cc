@@ -43,6 +43,17 @@ TEST(Members, AnUncommittedRemovalStopsNobody) {
 }
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
+TEST(Members, MoreThanSixteenNeedFeatureLevelNine) {
+  for (const uint16_t level : {uint16_t{8}, uint16_t{9}}) {
+    ChangingCluster cluster(3, 1, level);
+    for (uint64_t id = 4; id <= 16; ++id)
+      ASSERT_EQ(cluster.change(1, MemberAction::add, id), ":1\r\n");
+    EXPECT_THAT(
+        cluster.change(1, MemberAction::add, 17),
+        ::testing::HasSubstr(level == 9 ? ":1" : "16 members at most below feature level 9"));
+  }
+}
+
 TEST(Members, AClusterThatNeverChangesWritesNoRoster) {
   ChangingCluster cluster(3, 1);
   cluster.simulation.run_for(seconds(3));

@@ -62,12 +62,7 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* answer = std::get_if<Answer>(&message))
     return questions_.on_answer(from, std::move(*answer));
   if (!awake()) return;
-  if (auto* busy = std::get_if<Busy>(&message)) {
-    Peer& peer = peers_.at(from);
-    peer.heard_at = world_.now().monotonic;
-    world_.network().peer_is_busy(from);
-    return replica_->on_busy(peer.hello, *busy);
-  }
+  if (auto* busy = std::get_if<Busy>(&message)) return on_busy(from, *busy);
   if (auto* request = std::get_if<MemberRequest>(&message))
     return member_changes_->on_request(from, *request);
   if (auto* reply = std::get_if<MemberReply>(&message)) return member_changes_->on_reply(*reply);
@@ -79,6 +74,13 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* progress = std::get_if<LogProgress>(&message))
     return replica_->copies().on_progress(from, *progress);
   replica_->on_refused(std::get<ForwardRefused>(message));
+}
+
+void Node::on_busy(NodeId from, const Busy& busy) {
+  Peer& peer = peers_.at(from);
+  peer.heard_at = world_.now().monotonic;
+  world_.network().peer_is_busy(from);
+  replica_->on_busy(peer.hello, busy);
 }
 
 bool Node::silent(const Peer& peer) const {
@@ -143,6 +145,8 @@ void Node::on_hello(NodeId from, const Hello& hello) {
     peer.heard_at = now;
     return stop_if_misplaced();
   }
+  // Replicas of data groups come and go while the link stays up, so this one may have missed ours.
+  if (is_data_group() && (!peer.heard || another)) hello_at_ = {0};
   peer.hello = hello;
   peer.heard = true;
   peer.heard_at = now;
@@ -204,15 +208,19 @@ Hello Node::own_hello() const {
   hello.replica = identity_.replica;
   hello.cluster = identity_.cluster;
   hello.bootstrap = identity_.bootstrap;
-  for (const auto& [node, address] : options_.named) hello.named.push_back(node);
+  for (const auto& [node, address] : options_.named) {
+    if (options_.may_found || node == options_.node) hello.named.push_back(node);
+  }
   hello.resp_address = options_.resp_address;
   hello.http_address = options_.http_address;
+  hello.cluster_port = options_.cluster_port;
   hello.wall = world_.now().wall;
   hello.disk_full = disk_full_;
   hello.feature_level = options_.replica.feature_level;
   hello.given_up = phase_ == Phase::given_up;
   hello.former = former_;
   hello.memory_ceiling = options_.replica.memory_ceiling;
+  if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
   hello.feature_level_max = parameters_.feature_level_max;
   hello.eventual_commands = eventual_->backlog().stored() - eventual_->backlog().dropped();
   hello.peer_address = options_.peer_address;
@@ -238,7 +246,8 @@ void Node::say_hello_to_all() {
   if (size_.may_change) tend_members();
 }
 
-void Node::set_addresses(std::string resp, std::string http) {
+void Node::set_addresses(std::string resp, std::string http, uint16_t cluster_port) {
+  options_.cluster_port = cluster_port;
   options_.resp_address = std::move(resp);
   options_.http_address = std::move(http);
   hello_at_ = {0};
@@ -290,7 +299,8 @@ void Node::end_turn() {
   if (phase_ == Phase::closing) {
     log_->flush(world_.now());
     early_.give_up();
-    world_.wake_at(world_.now().monotonic + shut_down_interval);
+    wakes_at_ = world_.now().monotonic + shut_down_interval;
+    world_.wake_at(wakes_at_);
     return deliver_answers();
   }
   if (was_busy()) excuse_own_work();
@@ -302,7 +312,8 @@ void Node::end_turn() {
     replica_->end_turn();
     if (!replica_->state_checks().idle() || !divergence_.refusal().empty()) compare_replicas();
     const bool unfit = disk_full_ || shut_down_done_ || !divergence_.refusal().empty();
-    if (sites_->end_turn(*replica_, identity_.cluster, unfit)) hello_at_ = {0};
+    // The shard map says who should lead a data group.
+    if (!is_data_group() && sites_->end_turn(*replica_, identity_.cluster, unfit)) hello_at_ = {0};
   } else {
     log_->flush(world_.now());
   }
@@ -355,6 +366,7 @@ void Node::set_wake() {
   if (shut_down_done_) next = std::min(next, world_.now().monotonic + shut_down_interval);
   next = std::min(next, replica_ ? history_->next_deadline() : early_.next_deadline());
   if (eventual_->has_work()) next = std::min(next, eventual_->next_deadline());
+  wakes_at_ = next;
   world_.wake_at(next);
 }
 

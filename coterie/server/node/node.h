@@ -49,8 +49,11 @@ struct NodeOptions {
   store::LogOptions log;
   ReplicaOptions replica;  // its raft.group, node, replica and seed are filled in here
   Duration hello_interval = seconds(1);
-  uint64_t fingerprint = 0;  // state::behaviour_fingerprint(); 0: none is compared
-  std::string zone;          // empty: it has none
+  uint64_t fingerprint = 0;    // state::behaviour_fingerprint(); 0: none is compared
+  std::string zone;            // empty: it has none
+  GroupId group = only_group;  // another one: this is a replica of a data group (server/shard)
+  uint16_t cluster_port = 0;   // as in MemberStatus
+  bool may_found = true;       // false: its group exists, even if all named nodes are empty
 };
 
 class Node : public world::Process, public Gateway {
@@ -121,7 +124,7 @@ class Node : public world::Process, public Gateway {
   void hurry();
 
   // The addresses by which others should know this node, once its listeners have their ports.
-  void set_addresses(std::string resp, std::string http);
+  void set_addresses(std::string resp, std::string http, uint16_t cluster_port = 0);
 
   // Files that are not under the current one of these keys are replaced from now on. REQUIRES: the
   // node was started with a keyring, and `keys` is not null
@@ -139,7 +142,29 @@ class Node : public world::Process, public Gateway {
   // replica up and joins as a new one.
   bool rejoins() const { return history_ && history_->stopped_to_rejoin(); }
 
+  // Of all its groups together, for this node or a peer. 0: it is not known.
+  uint64_t memory_ceiling_of(NodeId node) const;
+
   const Replica* replica() const { return replica_.get(); }  // nullptr: not in a cluster yet
+  // For a request that the caller answers itself, among those of this node.
+  Ticket take_ticket() { return next_ticket_++; }
+
+  // For a process that runs several nodes, one for each of its groups (server/shard).
+  Instant wakes_at() const { return wakes_at_; }  // as it has last told its world
+  bool is_peer(NodeId node) const;                // it has been heard, and is in this cluster
+  std::vector<NodeId> peers() const;
+  bool is_drained(NodeId node) const;
+  bool changes_members() const;  // a change_members() is not answered yet
+  bool has_diverged() const { return !divergence_.refusal().empty(); }
+  bool disk_is_full() const { return disk_full_; }
+  void set_memory_ceiling(uint64_t bytes);
+  void divide_memory_ceilings(uint64_t divisor);  // those of all nodes, while this one leads
+  void set_reluctant(bool reluctant);             // see raft::Raft
+  void set_copy_rate(uint64_t bytes_per_second);  // see Replica
+  // That process is busy, and has said so only to the control group.
+  void on_peer_busy(NodeId from);
+  // Blocks of a remote session. REQUIRES: replica() != nullptr
+  void forward(NodeId from, Forward&& blocks) { replica_->on_forward(from, std::move(blocks)); }
 
  private:
   enum class Phase { clearing, empty, given_up, bootstrap, running, closing };
@@ -164,6 +189,8 @@ class Node : public world::Process, public Gateway {
   std::unique_ptr<store::Log> make_log();
   void on_hello(NodeId from, const Hello& hello);
   void on_message(NodeId from, NodeMessage&& message);
+  void on_busy(NodeId from, const Busy& busy);
+  bool is_data_group() const { return options_.group != only_group; }
   bool silent(const Peer& peer) const;
   void try_bootstrap();
   Hello own_hello() const;
@@ -203,6 +230,7 @@ class Node : public world::Process, public Gateway {
 
   world::World& world_;
   NodeOptions options_;
+  const uint64_t first_ceiling_ = options_.replica.memory_ceiling;
   ClientSink& sink_;
   Phase phase_ = Phase::empty;
   std::unique_ptr<store::Log> log_;
@@ -234,6 +262,7 @@ class Node : public world::Process, public Gateway {
   std::vector<std::pair<Ticket, Reply>> refused_;  // because of it, in this turn
   Instant hand_over_at_{0};                        // the next attempt of a diverged leader
   Instant hello_at_{0};
+  Instant wakes_at_ = Instant::never();
   bool disk_full_ = false;
   DiskFullLog disk_full_log_;
   bool misplaced_ = false;

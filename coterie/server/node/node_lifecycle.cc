@@ -165,8 +165,8 @@ void Node::write_empty_identity() {
 
 void Node::try_bootstrap() {
   if (!bootstrap_) return;
-  const bool belongs_elsewhere =
-      members_->committed().version != 0 || (options_.joins && options_.named.size() == 1);
+  const bool belongs_elsewhere = !options_.may_found || members_->committed().version != 0 ||
+                                 (options_.joins && options_.named.size() == 1);
   if (auto record = bootstrap_->invitation()) {
     adopt(*record);
   } else if (!belongs_elsewhere && bootstrap_->may_bootstrap()) {
@@ -213,7 +213,7 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
   ReplicaOptions options = options_.replica;
   options.resumes = recovery.identity.has_value();
   options.founding_level = record.feature_level;
-  options.raft.group = only_group;
+  options.raft.group = options_.group;
   options.raft.node = options_.node;
   options.raft.replica = identity_.replica;
   options.raft.seed = world_.entropy();
@@ -397,6 +397,7 @@ NodeStatus Node::status() const {
     if (node == options_.node) {
       member.resp_address = options_.resp_address;
       member.http_address = options_.http_address;
+      member.cluster_port = options_.cluster_port;
       member.connected = true;
       member.eventual_commands = status.eventual.commands;
       member.feature_level_max = parameters_.feature_level_max;
@@ -405,6 +406,7 @@ NodeStatus Node::status() const {
       const Peer& peer = found->second;
       member.resp_address = peer.hello.resp_address;
       member.http_address = peer.hello.http_address;
+      member.cluster_port = peer.hello.cluster_port;
       member.connected = peer.linked;
       member.eventual_commands = peer.hello.eventual_commands;
       member.feature_level_max = peer.hello.feature_level_max;

@@ -17,6 +17,13 @@ constexpr Duration take_in_patience = seconds(5);
 
 const Roster& Node::roster() const { return members_->committed(); }
 
+uint64_t Node::memory_ceiling_of(NodeId node) const {
+  if (node == options_.node) return first_ceiling_;
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end()) return 0;
+  return std::max(peer->second.hello.memory_ceiling, peer->second.hello.ceiling_of_node);
+}
+
 void Node::suggest_peers(std::map<NodeId, std::string> addresses) {
   members_->suggest(std::move(addresses));
   follow_members();
@@ -167,7 +174,7 @@ std::string Node::removal_message() const {
 
 void Node::leave_cluster() {
   leaving_ = true;
-  world_.log(world::LogLevel::warning, removal_message());
+  if (!is_data_group()) world_.log(world::LogLevel::warning, removal_message());
   if (options_.on_removed) return options_.on_removed();
   if (!shut_down_done_) shut_down([this] { world_.stop(removal_message()); });
 }

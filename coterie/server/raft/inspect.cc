@@ -217,6 +217,10 @@ void Raft::add_leader_state(Digest& digest) const {
                        peer.paced_until})
       add(digest, at);
   }
+  if (copy_pace_.rate() != 0) {
+    digest.add(copy_pace_.rate());
+    add(digest, copy_pace_.free_at());
+  }
   digest.add(term_start_.value);
   add(digest, heartbeat_at_);
   digest.add(round_);

@@ -210,8 +210,8 @@ TEST(MemberLimits, BoundTheMembersAndTheRemovedOnes) {
   lone.lead();
   lone.sync();
   for (uint64_t node = 2; node <= members_max; ++node) change_alone(lone, Kind::add_learner, node);
-  EXPECT_THAT(change_alone(lone, Kind::add_learner, 99).reason,
-              ::testing::HasSubstr("there are 31 members"));
+  EXPECT_THAT(change_alone(lone, Kind::add_learner, 999).reason,
+              ::testing::HasSubstr("there are 511 members"));
   for (uint64_t node = 2; node <= removed_max + 2; ++node) change_alone(lone, Kind::remove, node);
   EXPECT_EQ(lone->membership().removed.size(), removed_max);
   EXPECT_EQ(lone->membership().removed.front().node, NodeId(3));

@@ -34,7 +34,7 @@ struct RemovedMember {
   bool operator==(const RemovedMember&) const = default;
 };
 
-inline constexpr size_t members_max = 31;
+inline constexpr size_t members_max = 511;  // twice the nodes of a cluster, for replacements
 inline constexpr size_t removed_max = 1024;
 inline constexpr size_t context_bytes_max = 64 << 10;
 

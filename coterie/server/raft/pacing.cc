@@ -60,6 +60,18 @@ Instant Raft::paced_until(const Progress& peer, Instant now) const {
   return until;
 }
 
+bool Raft::limits_copying_to(const Progress& peer) const {
+  return copy_pace_.rate() != 0 && !peer.member.voter && !peer.removed_at &&
+         (peer.snapshotting || peer.next < membership_index());
+}
+
+// If so, it notes when the peer is due again.
+bool Raft::waits_for_copy_rate(Progress& peer, Instant now) const {
+  if (!limits_copying_to(peer) || copy_pace_.free_at() <= now) return false;
+  peer.paced_until = copy_pace_.free_at();
+  return true;
+}
+
 // A paced follower cannot win an election, for its log is short. When it is the first to miss the
 // leader, one that can win does not wait for its own timeout.
 void Raft::stand_for_shorter_log(const VoteRequest& request, Turn& turn) {

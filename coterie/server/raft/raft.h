@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/base/byte_pace.h"
 #include "coterie/base/entry.h"
 #include "coterie/base/ids.h"
 #include "coterie/base/random.h"
@@ -54,6 +55,9 @@ class Raft {
   // When its leader fails, a reluctant replica gives the others time to win before it stands itself.
   // It votes as usual, and stands at once if it must refuse a candidate's shorter log.
   void set_reluctant(bool reluctant) { reluctant_ = reluctant; }
+  // Limits how fast a leader sends learners what is older than the membership: the snapshot and the
+  // log. Later entries are not limited, or a learner might never catch up. 0: no limit.
+  void set_copy_rate(uint64_t bytes_per_second) { copy_pace_.set_rate(bytes_per_second); }
 
   // Like a step, but answered at once. Any change may be asked of any replica at any time. Versions
   // without this function ignore read replicas, removals and the context: the owner must not call
@@ -240,6 +244,8 @@ class Raft {
   // pacing.cc
   bool in_fastest_majority(const Progress& peer) const;
   Instant paced_until(const Progress& peer, Instant now) const;
+  bool limits_copying_to(const Progress& peer) const;
+  bool waits_for_copy_rate(Progress& peer, Instant now) const;
   void stand_for_shorter_log(const VoteRequest& request, Turn& turn);
 
   // read_index.cc
@@ -353,6 +359,7 @@ class Raft {
   Instant round_late_at_ = Instant::never();
   std::vector<Read> reads_waiting_;
   std::deque<Round> rounds_;
+  BytePace copy_pace_;
   std::optional<Transfer> transfer_;
 };
 

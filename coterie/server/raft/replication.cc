@@ -94,7 +94,8 @@ void Raft::replicate_to(Progress& peer, Turn& turn) {
     peer.paced_until = until;
     return;
   }
-  while (!holds_back() && peer.next <= log_.last() && window_open(peer))
+  while (!holds_back() && peer.next <= log_.last() && window_open(peer) &&
+         !waits_for_copy_rate(peer, turn.now.monotonic))
     send_append(peer, true, turn);
   if (wants_notice(peer, turn)) send_append(peer, false, turn);
 }
@@ -110,15 +111,19 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn) {
     append.heal_index = peer.heal_index;
     append.heal_incarnation = peer.incarnation;
   }
+  const bool limited = limits_copying_to(peer);
+  const uint64_t bytes_max =
+      limited ? copy_pace_.piece_bytes(options_.append_bytes_max) : options_.append_bytes_max;
   uint64_t bytes = 0;
   Index last = append.previous_index;
   while (with_entries && last < log_.last()) {
     const Payload& record = log_.at(last.next())->bytes;
-    if (bytes > 0 && bytes + record.size() > options_.append_bytes_max) break;
+    if (bytes > 0 && bytes + record.size() > bytes_max) break;
     append.entries.push_back(record);
     bytes += record.size();
     last = last.next();
   }
+  if (limited) copy_pace_.charge(bytes, turn.now.monotonic);
   if (peer.probing) {
     peer.probe_sent = true;
   } else if (bytes > 0) {

@@ -61,9 +61,15 @@ void Raft::read_snapshot(Progress& peer, Turn& turn) {
     return;
   const uint64_t window = uint64_t{options_.snapshot_chunks_max} * options_.snapshot_chunk_bytes;
   if (sending.sent_bytes - sending.acked_bytes >= window) return;
+  if (waits_for_copy_rate(peer, turn.now.monotonic)) return;
+  uint32_t bytes = options_.snapshot_chunk_bytes;
+  if (limits_copying_to(peer)) {
+    bytes = static_cast<uint32_t>(copy_pace_.piece_bytes(bytes));
+    copy_pace_.charge(bytes, turn.now.monotonic);
+  }
   sending.reading = true;
   turn.out.snapshot_reads.push_back(
-      {peer.member.node, sending.point.index, sending.sent_bytes, options_.snapshot_chunk_bytes});
+      {peer.member.node, sending.point.index, sending.sent_bytes, bytes});
 }
 
 void Raft::on(SnapshotData&& input, Turn& turn) {

@@ -7,6 +7,7 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/parameters.h"
+#include "coterie/server/connection/commands/shard.h"
 #include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/execution/permission.h"
 
@@ -36,7 +37,8 @@ constexpr std::string_view with_arguments[] = {"acl|deluser",      "acl|log",
                                                "coterie|undrain",  "coterie|setlimits",
                                                "coterie|setquota", "coterie|transfer",
                                                "failover",         "function|delete",
-                                               "shutdown",         "swapdb"};
+                                               "shutdown",         "swapdb",
+                                               "coterie|shard"};
 
 bool is_listed(std::span<const std::string_view> names, std::string_view name) {
   return std::find(names.begin(), names.end(), name) != names.end();
@@ -50,6 +52,10 @@ bool is_audited(const state::CommandDefinition& command, Words args) {
   if (command.name == "coterie|backup") return args.empty() || !same_word(args[0], "next");
   if (command.name == "coterie|member") {
     return !args.empty() && !same_word(args[0], "list") && !same_word(args.back(), "dryrun");
+  }
+  if (command.name == "coterie|shard") {  // a tag or a zone may be named "dryrun"
+    const Result<node::ShardChange> change = parse_shard_change(args);
+    return change ? !change->dry_run : !args.empty() && !same_word(args[0], "list");
   }
   if (command.name == "coterie|import")  // a busy import takes hundreds of steps a second
     return !args.empty() && !same_word(args[0], "step") && !same_word(args[0], "status");

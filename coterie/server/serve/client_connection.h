@@ -78,11 +78,13 @@ class ClientConnection final : public StreamHost {
     return {.descriptor = socket_.fd(),
             .local = local,
             .tls = session_ != nullptr,
-            .certificate_user = certificate_user_};
+            .certificate_user = certificate_user_,
+            .cluster_port = at_cluster_port};
   }
 
   const uint64_t id;
-  std::string local;             // the address that the client has connected to
+  std::string local;  // the address that the client has connected to
+  bool at_cluster_port = false;
   world::TimerId timer = 0;      // the listener's: linger or drain
   bool listed_readable = false;  // the listener's: it is in that list already
   bool listed_changed = false;   // likewise

@@ -46,14 +46,16 @@ class ClientListener::Impl final : public ConnectionEvents {
         listener_(world.poller(), world.timers(), "clients",
                   [&world](LogLevel level, const std::string& line) { world.log(level, line); }) {}
 
-  Result<void> start(const std::string& address, world::TlsPort* tls);
+  Result<void> start(const std::string& address, world::TlsPort* tls,
+                     std::optional<uint16_t> second_port);
   void shut_down();
   void stop_accepting();
 
   void readable(ClientConnection& connection) override;
   void changed(ClientConnection& connection) override;
 
-  uint16_t port() const { return listener_.port(); }
+  uint16_t port() const { return port_; }
+  uint16_t cluster_port() const { return cluster_port_; }
   void set_filter(world::ConnectionFilter filter) { listener_.set_filter(std::move(filter)); }
   ClientCounts counts() const;
   bool all_sent() const;
@@ -75,7 +77,8 @@ class ClientListener::Impl final : public ConnectionEvents {
   world::NetWorld& world_;
   const ClientLimits limits_;
   const StreamFactory factory_;
-  world::TcpListener listener_;
+  world::TcpListener listener_;  // of both ports
+  uint16_t port_ = 0, cluster_port_ = 0;
   std::optional<world::TlsAcceptor> handshakes_;
   uint64_t hooks_ = 0;
   std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;
@@ -95,9 +98,19 @@ class ClientListener::Impl final : public ConnectionEvents {
   ClientCounts counts_;
 };
 
-Result<void> ClientListener::Impl::start(const std::string& address, world::TlsPort* tls) {
+Result<void> ClientListener::Impl::start(const std::string& address, world::TlsPort* tls,
+                                         std::optional<uint16_t> second_port) {
   COTERIE_TRY(place, world::parse_host_port(address));
   COTERIE_CHECK(listener_.open(place));
+  port_ = listener_.port();
+  if (second_port) {
+    world::TcpListener second(
+        world_.poller(), world_.timers(), "cluster clients",
+        [this](LogLevel level, const std::string& line) { world_.log(level, line); });
+    COTERIE_CHECK(second.open({place.host, *second_port}));
+    cluster_port_ = second.port();
+    COTERIE_CHECK(listener_.adopt(second.release()));
+  }
   COTERIE_CHECK(threads_.start(limits_.io_threads));
   hooks_ = world_.add_hooks(
       {.before_process = [this] { hand_over_all(); }, .after_process = [this] { settle_all(); }});
@@ -147,7 +160,9 @@ void ClientListener::Impl::add_client(world::Accepted accepted) {
   clients_.emplace(connection.id, std::move(owned));
   if (clients_.size() > limits_.clients_max) return refuse(connection);
   ++counts_.accepted;
-  connection.local = world::Endpoint::local_of(fd).host_port().text();
+  const world::HostPort local = world::Endpoint::local_of(fd).host_port();
+  connection.local = local.text();
+  connection.at_cluster_port = cluster_port_ != 0 && local.port == cluster_port_;
   connection.set_stream(factory_(remote.host_port().text(), connection));
   COTERIE_ASSERT(connection.has_stream());
   changed(connection);  // the stream may have output already, or be closed
@@ -301,18 +316,17 @@ ClientListener::ClientListener(std::unique_ptr<Impl> impl) : impl_(std::move(imp
 
 ClientListener::~ClientListener() { impl_->shut_down(); }
 
-Result<std::unique_ptr<ClientListener>> ClientListener::open(world::NetWorld& world,
-                                                             const std::string& address,
-                                                             ClientLimits limits,
-                                                             StreamFactory factory,
-                                                             world::TlsPort* tls) {
+Result<std::unique_ptr<ClientListener>> ClientListener::open(
+    world::NetWorld& world, const std::string& address, ClientLimits limits, StreamFactory factory,
+    world::TlsPort* tls, std::optional<uint16_t> cluster_port) {
   auto impl = std::make_unique<Impl>(world, limits, std::move(factory));
-  COTERIE_CHECK(impl->start(address, tls));
+  COTERIE_CHECK(impl->start(address, tls, cluster_port));
   return std::unique_ptr<ClientListener>(new ClientListener(std::move(impl)));
 }
 
 uint16_t ClientListener::port() const { return impl_->port(); }
 
+uint16_t ClientListener::cluster_port() const { return impl_->cluster_port(); }
 ClientCounts ClientListener::counts() const { return impl_->counts(); }
 
 void ClientListener::stop_accepting() { impl_->stop_accepting(); }

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "coterie/base/result.h"
@@ -53,15 +54,18 @@ class ClientListener {
   // `address` as host:port; port 0 takes a free one. `world` outlives the listener. Errors as
   // TcpListener::open and IoThreads::start. With `tls`, which outlives it too, a connection gets its stream
   // after the handshake. REQUIRES: with `tls`, read_bytes_max >= tls::Session::ample_buffer_bytes
+  // The `cluster_port` is a second port on the same host, under the same limits and filter.
   static Result<std::unique_ptr<ClientListener>> open(world::NetWorld& world,
                                                       const std::string& address,
                                                       ClientLimits limits, StreamFactory factory,
-                                                      world::TlsPort* tls = nullptr);
+                                                      world::TlsPort* tls = nullptr,
+                                                      std::optional<uint16_t> cluster_port = {});
   // Closes all connections; every stream gets on_disconnect(). Not from within a call of a stream
   // or a turn hook.
   ~ClientListener();
 
   uint16_t port() const;
+  uint16_t cluster_port() const;  // 0: there is none
   ClientCounts counts() const;
   void stop_accepting();
   void set_filter(world::ConnectionFilter filter);  // see TcpListener

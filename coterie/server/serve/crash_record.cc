@@ -98,8 +98,10 @@ void CrashRecord::record_only_fatal_signals() {
 }
 
 std::string describe(const CrashRecord::Death& death) {
+  const uint64_t group = death.index >> node::Applying::index_bits;
+  const uint64_t index = death.index - (group << node::Applying::index_bits);
   const std::string what =
-      fmt::format("entry {} ({})", death.index,
+      fmt::format("entry {}{} ({})", index, group == 0 ? "" : fmt::format(" of group {}", group),
                   death.command == 0 ? "before its first request"
                                      : "command " + node::command_name(death.command));
   if (death.times < 2) {
@@ -108,11 +110,17 @@ std::string describe(const CrashRecord::Death& death) {
         "happens again",
         what);
   }
+  if (group != 0) {
+    return fmt::format(
+        "this node has died {} times while it applied {}. Give it more memory. If no replica of "
+        "the group gets past the entry, restore a backup (docs/recovery.md)",
+        death.times, what);
+  }
   return fmt::format(
       "this node has died {} times while it applied {}. Give it more memory. If no node gets past "
       "the entry, stop all of them and run `coterie recover --skip-entry {}` on one "
       "(docs/recovery.md)",
-      death.times, what, death.index);
+      death.times, what, index);
 }
 
 }  // namespace coterie::server

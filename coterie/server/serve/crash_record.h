@@ -15,7 +15,7 @@ namespace coterie::server {
 class CrashRecord {
  public:
   struct Death {
-    uint64_t index = 0;
+    uint64_t index = 0;  // as in node::Applying
     uint16_t command = 0;
     uint32_t times = 0;  // at this entry, with no death at another one in between
   };

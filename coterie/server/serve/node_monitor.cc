@@ -60,7 +60,7 @@ monitor::Reading NodeMonitor::read() {
   reading.now = world_.now();
   reading.started = started_;
   reading.version = services_.settings().version;
-  reading.status = node_.status();
+  reading.status = services_.gateway().status();
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
   if (const state::State* local = node_.local_state()) {
@@ -68,6 +68,12 @@ monitor::Reading NodeMonitor::read() {
     reading.data_limit_bytes = state::data_limit_bytes(local->data());
     reading.memory_level = state::memory_level(local->data());
     reading.views = state::view_figures(local->data());
+  }
+  if (const node::Shards* shards = services_.gateway().shards()) reading.shards = shards->health();
+  if (reading.shards != nullptr) {
+    reading.counted_bytes = reading.status.data_bytes;
+    reading.data_limit_bytes = reading.shards->limit_bytes();
+    reading.memory_level = static_cast<state::MemoryLevel>(reading.shards->memory_level());
   }
   reading.ceiling_bytes = services_.cluster_settings().memory_ceiling;
   reading.process_limit_bytes = services_.settings().memory_limit_bytes;

@@ -21,7 +21,6 @@
 #include "coterie/server/http/startup_server.h"
 #include "coterie/server/net/descriptors.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/node/node.h"
 #include "coterie/server/serve/addresses.h"
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/serve/http_logins.h"
@@ -35,6 +34,7 @@
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
+#include "coterie/server/shard/sharded_node.h"
 #include "coterie/server/state/fingerprint.h"
 #include "coterie/server/turn/turn_runner.h"
 
@@ -150,22 +150,22 @@ class Server {
     guard_.fit(node_settings.replica);
     std::optional<http::StartupServer> early_http;
     if (!options_.http.host.empty()) early_http.emplace(startup_options());
-    COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
+    COTERIE_TRY(node, shard::ShardedNode::start(*world_, std::move(node_settings), *hub_));
     node_ = std::move(node);
     hub_->attach(*node_);
     if (options_.read_keys) key_reload_.emplace(*world_, *node_, options_, audit_.get());
     turns_.emplace(*world_, *hub_, *node_, options_.node, options_.cluster_parameters);
-    COTERIE_TRY(listener,
-                ClientListener::open(*world_, options_.listen.text(),
-                                     {.clients_max = shares_.clients,
-                                      .draining_max = shares_.clients_leaving,
-                                      .io_threads = options_.io_threads},
-                                     std::bind_front(&Hub::accept, hub_.get()), tls_->clients()));
+    COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
+                                               {.clients_max = shares_.clients,
+                                                .draining_max = shares_.clients_leaving,
+                                                .io_threads = options_.io_threads},
+                                               std::bind_front(&Hub::accept, hub_.get()),
+                                               tls_->clients(), options_.cluster_port));
     listener_ = std::move(listener);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(*hub_, *listener_, http_.get());
     advertise();
-    if (options_.join) joiner_.emplace(*world_, *node_, options_);
+    if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
     guard_.start(*world_, options_.data);
     return {};
   }
@@ -175,8 +175,8 @@ class Server {
     world_->add_hooks({.before_process = {}, .after_process = [this] { after_replies(); }});
     world_->on_signal([this](int) { begin_end(); });
     const world::End end = world_->run(*turns_);
-    if (node_->removed()) {
-      std::fprintf(stderr, "coterie serve: %s\n", node_->removal_message().c_str());
+    if (node_->control().removed()) {
+      std::fprintf(stderr, "coterie serve: %s\n", node_->control().removal_message().c_str());
       return exit_removed;
     }
     if (!end.reason.empty()) std::fprintf(stderr, "coterie serve: %s\n", end.reason.c_str());
@@ -216,7 +216,7 @@ class Server {
   }
 
   Result<void> open_http(std::vector<world::Descriptor> sockets) {
-    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_);
+    monitor_.emplace(*world_, node_->control(), *hub_, *http_logins_, options_);
     const auto all_pages = [this, health = pages()](const http::HttpRequest& request) {
       std::optional<http::HttpReply> reply = monitor_->page(request);
       return reply ? *std::move(reply) : health(request);
@@ -247,6 +247,7 @@ class Server {
     settings.limits.clients_max = shares_.clients;
     settings.listen = options_.listen.text();
     settings.personality = options_.personality;
+    settings.has_cluster_port = options_.cluster_port.has_value();
     settings.sentinel_name = options_.sentinel_name;
     settings.election_patience =
         node::in_proportion(settings.election_patience, options_.election_timeout);
@@ -270,23 +271,24 @@ class Server {
   }
 
   http::HttpHandler pages() {
-    return http::health_handler({.not_ready_reason = [this]() -> std::optional<std::string> {
-                                   std::string reason = node_->not_ready_reason();
-                                   if (reason.empty()) reason = node_->drain_reason();
-                                   if (reason.empty()) return {};
-                                   return reason;
-                                 },
-                                 .status_json = [this] { return status_json(node_->status()); },
-                                 .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_)});
+    return http::health_handler(
+        {.not_ready_reason = [this]() -> std::optional<std::string> {
+           std::string reason = node_->not_ready_reason();
+           if (reason.empty()) reason = node_->control().drain_reason();
+           if (reason.empty()) return {};
+           return reason;
+         },
+         .status_json = [this] { return status_json(node_->status(), node_->shards()); },
+         .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_)});
   }
 
   void after_replies() {
     turns_->after_replies();
     count_refused();
     if (monitor_) monitor_->after_turn();
-    if (audit_) audit_->watch_members(*node_);
+    if (audit_) audit_->watch_members(node_->control());
     memory_.sample(turns_->turn_time());
-    guard_.watch(*world_, *node_, turns_->turn_time());
+    guard_.watch(*world_, node_->control(), turns_->turn_time());
   }
 
   // Those that were refused before they had a connection of the hub.
@@ -301,7 +303,9 @@ class Server {
     if (listen.port == 0) listen.port = listener_->port();
     world::HostPort http = options_.advertised_http;
     if (http_ && http.port == 0) http.port = http_->port();
-    node_->set_addresses(listen.text(), http_ ? http.text() : "");
+    const uint16_t announced = options_.advertised_cluster_port;
+    node_->control().set_addresses(listen.text(), http_ ? http.text() : "",
+                                   announced != 0 ? announced : listener_->cluster_port());
   }
 
   // TERM: no new clients, those that can move told to, leadership handed over, what is under way answered, the log ended
@@ -354,7 +358,7 @@ class Server {
   std::unique_ptr<NodeTokens> tokens_;
   std::unique_ptr<Hub> hub_;
   std::optional<HttpLogins> http_logins_;
-  std::unique_ptr<node::Node> node_;
+  std::unique_ptr<shard::ShardedNode> node_;
   std::optional<KeyReload> key_reload_;
   std::optional<Joiner> joiner_;
   std::optional<TurnRunner> turns_;
@@ -370,7 +374,10 @@ class Server {
 int run_server(const ServeOptions& options) {
   const uint64_t descriptors = world::raise_descriptor_limit();
   // Members may be added later. A process that is short of descriptors keeps them for its clients.
-  const size_t nodes = descriptors >= 4096 ? node::seats_max : options.join ? 5 : 1;
+  const size_t nodes = descriptors >= 16384  ? node::seats_max
+                       : descriptors >= 4096 ? 16
+                       : options.join        ? 5
+                                             : 1;
   const auto shares = world::share_descriptors(descriptors, std::max(nodes, options.cluster.size()),
                                                options.clients_max, options.tls_port != nullptr);
   if (!shares) {

@@ -55,6 +55,9 @@ struct ServeOptions {
   // with this node's host of `cluster` in place of a wildcard. Told to the other nodes.
   world::HostPort advertised_listen{"127.0.0.1", 7379};
   world::HostPort advertised_http{"127.0.0.1", 7479};
+  // On the host of `listen`, for clients that route by slot; 0: a free one. None: it is closed.
+  std::optional<uint16_t> cluster_port;
+  uint16_t advertised_cluster_port = 0;  // 0: the same
   // For `listen` and `http`. Both null: plaintext. The port refers to the same credentials.
   std::shared_ptr<tls::Reloadable> tls_credentials;
   std::shared_ptr<const world::TlsPort> tls_port;

@@ -12,6 +12,7 @@ std::span<const CommandDefinition> core_commands();      // executor_wrappers.cc
 std::span<const CommandDefinition> script_commands();    // script_commands.cc
 std::span<const CommandDefinition> eventual_commands();  // executor_eventual.cc
 std::span<const CommandDefinition> view_commands();      // view_commands.cc
+std::span<const CommandDefinition> shard_commands();     // group_executor.cc
 
 const CommandTable& command_table() {
   static const CommandTable table = [] {
@@ -47,6 +48,7 @@ const CommandTable& command_table() {
                                         json::array_commands(),
                                         feed_commands(),
                                         view_commands(),
+                                        shard_commands(),
                                         key_commands(),
                                         expiry_commands(),
                                         sort_commands(),

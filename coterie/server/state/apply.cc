@@ -27,6 +27,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
 
@@ -102,12 +103,12 @@ class Application {
  private:
   void remove_expired(uint64_t keys_max, uint64_t fields_max) {
     if (import_holds_expiry(state_) && !COTERIE_MUTANT("import-loses-expired-keys")) return;
-    state_.keyspace.remove_expired(state_.now_ms, keys_max,
-                                   [this](uint8_t db, std::string_view key) {
-                                     announce(db, key, Keyspace::Loss::expired_key);
-                                   });
+    const int64_t until_ms = removal_time_ms(state_);
+    state_.keyspace.remove_expired(until_ms, keys_max, [this](uint8_t db, std::string_view key) {
+      announce(db, key, Keyspace::Loss::expired_key);
+    });
     state_.keyspace.remove_expired_fields(
-        state_.now_ms, fields_max, state_.revision,
+        until_ms, fields_max, state_.revision,
         [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); },
         [this](uint8_t db, std::string_view key) {
           if (ChangeJournal* journal = executor_.journal())

@@ -16,6 +16,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
 
@@ -55,7 +56,7 @@ Candidate candidate_at(const StateData& state, uint64_t rank, Random& random) {
   const Keyspace& keyspace = state.keyspace;
   const Record* record =
       only_volatile(state.settings.policy())
-          ? keyspace.find(db, KeyPlace(keyspace.deadlines(db).at(rank)->key.view()),
+          ? keyspace.find(db, KeyPlace(keyspace.deadlines(db).at(rank).key.view()),
                           before_all_deadlines)
           : keyspace.at_rank(db, rank);
   return {worth_of(state, *record, random), db, record};
@@ -118,7 +119,9 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
   const bool too_little = choice.freed_bytes < excess;
   const bool out_of_memory = too_little && choice.records.size() == evictable_keys(state.data());
   const bool behind = too_little && !out_of_memory;
-  losing_ = behind && counted >= behind_at_bytes_;
+  // Locked keys are not evicted, and only a write can unlock them.
+  const bool locked = state.data().shard != nullptr && state.data().shard->locks.holds_any();
+  losing_ = behind && counted >= behind_at_bytes_ && !locked;
   behind_at_bytes_ = behind ? std::min(behind_at_bytes_, counted) : UINT64_MAX;
   decided_at_ = index;
   after_quiet_ = state.now_ms() >= quiet_from_ms_;
@@ -154,6 +157,9 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
     const KeyPlace place(command.arg(i));
     const Record* record = state.keyspace.find(db, place, before_all_deadlines);
     if (record == nullptr || find_feed(state, db, place.key) != nullptr) continue;
+    if (state.shard != nullptr && is_locked(state, place) &&
+        !COTERIE_MUTANT("shard-locked-key-evicted"))
+      continue;
     const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
     if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
     const bool was_live = state.keyspace.erase(db, place, state.now_ms);

@@ -25,7 +25,10 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
+#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/user_changes.h"
 
@@ -69,17 +72,10 @@ Payload with_args(const CommandView& command, const std::vector<std::string>& ar
   return out.take();
 }
 
-bool waits_to_claim(const Waiter& waiter) {
-  if (!waiter.needs_streams) return false;
-  std::vector<std::string_view> args;
-  const auto command = CommandView::check(waiter.command.view());
-  if (command->command() == feed_read_number) return false;
-  command->args(args);
-  return streams::waits_to_claim(args);
-}
-
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
+  // A rehearsal does not have the large values, which stay with their owners.
+  if (state.rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply")) return true;
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
@@ -131,6 +127,15 @@ bool answers_with_data(const CommandDefinition& command) {
 
 }  // namespace
 
+bool waits_to_claim(const Waiter& waiter) {
+  if (!waiter.needs_streams) return false;
+  std::vector<std::string_view> args;
+  const auto command = CommandView::check(waiter.command.view());
+  if (command->command() == feed_read_number) return false;
+  command->args(args);
+  return streams::waits_to_claim(args);
+}
+
 Execution::Context reading_context(const StateData& state) {
   Execution::Context context = blank_context;
   fill_for_reading(context, state);
@@ -141,6 +146,9 @@ void run_function(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
   const CommandDefinition& command = execution.command();
+  if (const StateData* state = execution.context().state;
+      state != nullptr && state->rehearsal != nullptr && state->rehearsal->intercept(execution))
+    return;
   if (execution.context().journal != nullptr && refuse_write_to_feed(execution)) return;
   const Keyspace* changed = execution.context().writable;
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
@@ -164,9 +172,17 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   if (refuse_arity(command, args, state.feature_level, reply)) return;
   if (command.number == number::revisions) {
     reply.array(args.size());
-    for (std::string_view key : args) reply.integer(static_cast<int64_t>(seen(state, db, key)));
+    for (std::string_view key : args) {
+      const bool elsewhere = state.shard != nullptr && !state.shard->owned[key_slot(key)];
+      reply.integer(elsewhere ? 0 : static_cast<int64_t>(seen(state, db, key)));
+    }
     return;
   }
+  if (command.number == number::keys_in_slot) return reply_keys_in_slot(state, db, args, reply);
+  if (command.number == number::rehearse)
+    return reply.share(GroupExecutor::rehearse(state, args[0]));
+  if (command.number == number::key_usage)
+    return GroupExecutor::tell_usage(state, db, args[0], reply);
   if (class_of_request(command, args) != CommandClass::read) {
     return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
   }
@@ -221,10 +237,21 @@ void Executor::fill_context(Execution::Context& context, const CommandDefinition
 // From the place in the log, so that it is the same on every replica.
 std::optional<uint64_t> Executor::next_chance() {
   if (state_.feature_level < 2) return std::nullopt;
+  if (fixed_chance_) return fixed_chance_;
   return mix_seed(entry_seed_, chances_++);
 }
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
+  if (state_.shard != nullptr || request.command() >= number::routed) [[unlikely]] {
+    if (const CommandDefinition* command = known(request.command())) {
+      if (auto reply = GroupExecutor(*this).execute(session, number, request, *command))
+        return *std::move(reply);
+    }
+  }
+  return execute_command(session, number, request);
+}
+
+Reply Executor::execute_command(SessionId session, uint64_t number, const CommandView& request) {
   request.args(args_);
   ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
@@ -253,7 +280,7 @@ Reply Executor::execute(SessionId session, uint64_t number, const CommandView& r
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
-    with_leave.may_block = true;
+    with_leave.may_block = state_.rehearsal == nullptr;
     Execution execution(with_leave, *command, request.db(), args_, reply);
     run_write(execution);
     const auto& asked = execution.block_request();
@@ -272,6 +299,10 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
   const Observation observation(state_.observer, command, db, args, reply);
+  if (state_.shard != nullptr) [[unlikely]]
+    GroupExecutor(*this).note_command(command);
+  if (state_.rehearsal != nullptr && command.kind == CommandClass::internal) [[unlikely]]
+    state_.rehearsal->note_control_command(command, args);
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);
@@ -305,7 +336,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
 
 void Executor::run_data(const CommandDefinition& command, uint8_t db,
                         std::span<const std::string_view> args, ReplyBuilder& reply) {
-  if (command.kind == CommandClass::read || command.number == number::revisions) {
+  if (command.kind == CommandClass::read || command.number == number::revisions ||
+      command.number == number::keys_in_slot) {
     return run_read(state_, next_chance(), command, db, args, reply, nullptr, this, user_);
   }
   if (command.kind != CommandClass::write && command.kind != CommandClass::blocking) {
@@ -329,18 +361,25 @@ void Executor::run_write(Execution& x) {
                        command.group != "scripting" && x.reply().size() == 0 &&
                        may_take_too_much(state_, x);
   if (!guarded) return run_function(x);
-  Undo undo(state_, effects_, pushed_, feeds_.journal());
-  x.context().undo = &undo;
+  std::optional<Undo> undo;
+  begin_undo(undo);
+  x.context().undo = &*undo;
   run_function(x);
   x.context().undo = nullptr;
   if (!x.reply().too_large()) return;
-  roll_back(undo);
+  roll_back(*undo);
   x.reply().take();
   x.reply().error(reply_refused_error(x.reply().bytes_max()));
 }
 
+void Executor::begin_undo(std::optional<Undo>& undo) {
+  undo.emplace(state_, effects_, pushed_, feeds_.journal(),
+               state_.rehearsal != nullptr ? state_.rehearsal->steps() : 0);
+}
+
 void Executor::roll_back(Undo& undo) {
   undo.roll_back();
+  if (state_.rehearsal != nullptr) state_.rehearsal->keep_steps(undo.steps_count());
   const size_t messages = effects_.published.size() - published_before_;
   published_sums_.resize(std::min(published_sums_.size(), messages));
 }
@@ -372,13 +411,17 @@ void Executor::wait(SessionId session, uint64_t number, const CommandView& comma
 }
 
 void Executor::answer(const Waiter& waiter, Reply reply) {
+  deliver(waiter, std::move(reply));
+  state_.waiters.remove(waiter.id);
+}
+
+void Executor::deliver(const Waiter& waiter, Reply reply) {
   Session* session = state_.sessions.find(waiter.session);
   COTERIE_ASSERT(session != nullptr);  // a session takes its waiters with it
   session->answered(waiter.number, reply);
   effects_.unblocked.push_back(session->node);
   if (effects_.wants_replies_of(waiter.session))
     effects_.replies.push_back({waiter.session, waiter.number, std::move(reply)});
-  state_.waiters.remove(waiter.id);
 }
 
 void Executor::time_out(uint64_t waiter_id) {
@@ -464,6 +507,7 @@ void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
 void Executor::serve_key(uint8_t db, std::string_view key) {
   const KeyPlace place(key);
   uint64_t last_asked = 0;
+  awaiters_woken_ = 0;
   while (const Waiter* next = state_.waiters.next(db, key, last_asked)) {
     if (state_.keyspace.find(db, place, state_.now_ms) == nullptr) return;
     last_asked = next->id;
@@ -473,6 +517,7 @@ void Executor::serve_key(uint8_t db, std::string_view key) {
 }
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
+  if (state_.shard != nullptr && GroupExecutor(*this).intercept_waiter(waiter, key)) return;
   const auto command = CommandView::check(waiter.command.view());
   COTERIE_ASSERT(command.has_value());
   const CommandDefinition* definition = command_by_number(command->command());

@@ -48,9 +48,7 @@ class Executor {
 
   // For scripts, which execute commands in turn.
   Execution::Context context(const CommandDefinition& command);
-  void begin_undo(std::optional<Undo>& undo) {
-    undo.emplace(state_, effects_, pushed_, feeds_.journal());
-  }
+  void begin_undo(std::optional<Undo>& undo);
   void roll_back(Undo& undo);  // instead of Undo::roll_back()
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
@@ -60,6 +58,12 @@ class Executor {
   bool has_published_too_much();
 
  private:
+  friend class GroupExecutor;
+
+  // As execute(), without regard to groups.
+  Reply execute_command(SessionId session, uint64_t number, const CommandView& request);
+  // As answer(), for a waiter that has left its lines.
+  void deliver(const Waiter& waiter, Reply reply);
   // nullptr: unknown, or of a higher feature level than the state's.
   const CommandDefinition* known(uint16_t number) const;
   void fill_context(Execution::Context& context, const CommandDefinition& command);
@@ -117,9 +121,16 @@ class Executor {
   bool in_import_ = false;       // likewise a command of an import
   uint32_t user_ = 0;            // of the request that is being executed
   bool users_changed_ = false;   // since the waiters were last checked
+  // In a sharded cluster (group_executor.h).
+  std::optional<uint64_t> fixed_chance_;  // of the step that is being executed
+  uint64_t awaiters_woken_ = 0;           // for the key that is being served
+  bool slots_left_ = false;               // since the waiters were last checked
   const size_t published_before_ = effects_.published.size();  // by earlier entries
   std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
 };
+
+// Whether it is a consumer that also waits for entries to become idle (stream_claims.h).
+bool waits_to_claim(const Waiter& waiter);
 
 // What every command gets. One that changes the state gets more, from Executor::context().
 Execution::Context reading_context(const StateData& state);

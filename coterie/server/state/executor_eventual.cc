@@ -45,6 +45,9 @@ std::string eventual_refusal(const StateData& state, const CommandDefinition* co
                              const EventualWrite& write) {
   if (command == nullptr)
     return fmt::format("ERR unknown command number {}", write.command.command());
+  // Its keys may be in any group.
+  if (state.shard != nullptr)
+    return "ERR not applied: the cluster was sharded while this write waited in a backlog";
   // After a restore, the id may have been given to another user.
   const Users& users = state.users != nullptr ? *state.users : Users::initial();
   const Account* account = users.find(write.command.caller().user);

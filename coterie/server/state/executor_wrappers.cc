@@ -21,6 +21,8 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/limit_changes.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/users.h"
@@ -160,7 +162,8 @@ bool Executor::guards_hold(std::string_view encoded, ReplyBuilder& reply) const 
     return false;
   }
   for (const Guard& guard : *guards) {
-    if (unchanged(state_, guard)) continue;
+    if (state_.shard != nullptr ? unchanged_in_group(state_, guard) : unchanged(state_, guard))
+      continue;
     reply.null_array();
     return false;
   }
@@ -223,8 +226,9 @@ void Executor::run_transaction(const CommandDefinition& transaction,
 
 void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
                                   size_t count, ReplyBuilder& reply) {
-  Undo undo(state_, effects_, pushed_, feeds_.journal());
-  undo.save_all();
+  std::optional<Undo> undo;
+  begin_undo(undo);
+  undo->save_all();
   SavedTables tables(state_);
   const bool bounded = state_.feature_level >= feature_level_of_memory_limits;
   const uint64_t counted_before = counted_bytes(state_);
@@ -245,7 +249,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
       own.error(reply_refused_error(replies.bytes_max()));
     }
     if (own.view().starts_with('-') && !own.too_large()) {
-      roll_back(undo);
+      roll_back(*undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
@@ -323,6 +327,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
+  if (state_.rehearsal != nullptr)
+    state_.rehearsal->note_control_step(OnceStep{std::string(client), *number, kept});
   state_.once.keep(client, *number, std::move(kept), state_.now_ms, retention);
 }
 
@@ -357,6 +363,8 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
         fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
                     Limits::fence_resources_max));
   }
+  if (state_.rehearsal != nullptr)
+    state_.rehearsal->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
 }
 

@@ -66,15 +66,9 @@ const Script* find_script(const StateData& state, std::string_view sha1) {
   return state.scripts.find(script::lower_case(sha1));
 }
 
-ScriptCache::Rules cache_rules(const StateData& state) {
-  if (state.feature_level < 5) return {};
-  return {.by_recent_use = true,
-          .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
-}
-
 Result<const Script*> add_script(Execution& x, ScriptCache::From from) {
   return within_budget(x, script::Limits::load_steps_max, [&](uint64_t& steps_left) {
-    return x.executor()->scripts().add(x.arg(0), from, cache_rules(x.state()), steps_left);
+    return x.executor()->scripts().add(x.arg(0), from, script_cache_rules(x.state()), steps_left);
   });
 }
 
@@ -96,7 +90,8 @@ void evalsha(Execution& x) {
   if (!invocation) return;
   const Script* kept = find_script(x.state(), x.arg(0));
   if (kept == nullptr) return x.reply().error(no_script);
-  if (x.executor() != nullptr) kept = x.executor()->scripts().use(*kept, cache_rules(x.state()));
+  if (x.executor() != nullptr)
+    kept = x.executor()->scripts().use(*kept, script_cache_rules(x.state()));
   run_kept(x, *invocation, *kept);
 }
 

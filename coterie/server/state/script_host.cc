@@ -18,6 +18,8 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/script_memory.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -85,6 +87,9 @@ class StateHost final : public script::Host {
       reply.error(error);
       if (command != nullptr && state_.observer != nullptr)
         state_.observer->refused(*command, error);
+    } else if (state_.shard != nullptr && command->run != nullptr &&
+               !script_may_call(state_, *command, words.subspan(command->name_words))) {
+      return leave_group();
     } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
       return stop_with(out_of_memory_error(state_));
     } else if (const std::string over = refusal_by_quota(*command, words); !over.empty()) {
@@ -92,6 +97,7 @@ class StateHost final : public script::Host {
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left) steps += execute(*command, words, reply);
+      if (state_.rehearsal != nullptr && state_.rehearsal->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
       if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
@@ -125,6 +131,9 @@ class StateHost final : public script::Host {
   // Why the script was stopped for the sake of the cluster's memory; empty: it was not.
   const std::string& memory_error() const { return memory_error_; }
 
+  // It was stopped because it needs what this state does not have.
+  bool left_group() const { return left_group_; }
+
   void roll_back() {
     if (undo_) executor_->roll_back(*undo_);
   }
@@ -137,6 +146,11 @@ class StateHost final : public script::Host {
   Answer stop_with(std::string_view error) {
     memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
     return {.reply = {}, .out_of_memory = true};
+  }
+
+  Answer leave_group() {
+    left_group_ = true;
+    return {.reply = {}, .out_of_memory = true};  // an ending that the script cannot catch
   }
 
   const CommandDefinition* find(Words words) const {
@@ -269,6 +283,7 @@ class StateHost final : public script::Host {
   uint64_t calls_ = 0;
   int lines_ = 0;  // of redis.log
   bool may_grow_;
+  bool left_group_ = false;
   const Account* account_;    // nullptr: it may do everything
   std::optional<Undo> undo_;  // from the first change on
   ScriptMemory memory_{state_};
@@ -307,6 +322,12 @@ uint64_t script_bytes_max(const StateData& state) {
   return std::min(script::Limits::heap_bytes_max, working_bytes(state));
 }
 
+ScriptCache::Rules script_cache_rules(const StateData& state) {
+  if (state.feature_level < 5) return {};
+  return {.by_recent_use = true,
+          .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
+}
+
 void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
   const bool read_only_command = (x.command().flags & flag_readonly) != 0;
   const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
@@ -327,7 +348,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
   const script::Outcome outcome = script::run(invocation, host);
   const bool exceeded = outcome.ending != script::Ending::answered;
-  budget.note(outcome.steps, exceeded);
+  budget.note(outcome.steps, exceeded && !host.left_group());
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.feature_level() >= feature_level_of_memory_limits && x.reply().too_large();
@@ -338,6 +359,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     return x.reply().error(reply_refused_error(x.reply().bytes_max()));
   }
   if (!exceeded) return;
+  if (host.left_group()) return x.reply().raw(refusal_answer(Refusal::spans).view());
   if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
   x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }

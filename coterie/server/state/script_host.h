@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "coterie/server/script/interpreter.h"
+#include "coterie/server/state/data/scripts.h"
 #include "coterie/server/state/execution/execution.h"
 
 namespace coterie::state {
@@ -29,6 +30,8 @@ class ScriptBudget {
 
 // The memory that a script may use: once for its heap, and once for what it holds outside the heap.
 uint64_t script_bytes_max(const StateData& state);
+
+ScriptCache::Rules script_cache_rules(const StateData& state);
 
 // Writes the reply of EVAL, FCALL and their variants. Of `invocation` it sets seed and steps.
 // `flags`: script::Flag; none for a script without a shebang.

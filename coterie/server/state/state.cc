@@ -2,6 +2,7 @@
 #include "coterie/server/state/state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/view_copies.h"
@@ -15,6 +16,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -43,13 +45,14 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
   return reply.take();
 }
 
+namespace {
+
 // Only a first argument is looked at: that is the key of nearly all commands.
-void State::prefetch(std::span<const CommandView> commands) const {
-  COTERIE_ASSERT(commands.size() <= prefetch_commands_max);
+void prefetch_keys(const Keyspace& keyspace, std::span<const CommandView> commands) {
   if (commands.size() < 2) return;
   const CommandTable& table = command_table();
   const uint8_t db = commands.front().db();
-  std::string_view keys[prefetch_commands_max];
+  std::string_view keys[State::prefetch_commands_max];
   size_t count = 0;
   for (const CommandView& command : commands) {
     const CommandDefinition* definition = table.by_number(command.command());
@@ -57,7 +60,33 @@ void State::prefetch(std::span<const CommandView> commands) const {
     if (command.db() == db && definition->keys.front().begin == definition->name_words)
       keys[count++] = command.arg(0);
   }
-  impl_->keyspace.prefetch(db, {keys, count});
+  keyspace.prefetch(db, {keys, count});
+}
+
+// In a sharded cluster, the commands of clients stand within routed requests.
+void prefetch_routed_keys(const Keyspace& keyspace, std::span<const CommandView> requests) {
+  CommandView group[State::prefetch_commands_max];
+  size_t count = 0;
+  size_t left = 512;  // more would push each other out of the cache
+  for (const CommandView& request : requests) {
+    if (request.command() != number::routed || request.argc() != 2) continue;
+    for (std::string_view rest = request.arg(1); !rest.empty() && left > 0; --left) {
+      const auto inner = CommandView::check(rest);
+      if (!inner) break;
+      rest.remove_prefix(inner->size_bytes());
+      group[count++] = *inner;
+      if (count == std::size(group)) prefetch_keys(keyspace, {group, std::exchange(count, 0)});
+    }
+  }
+  prefetch_keys(keyspace, {group, count});
+}
+
+}  // namespace
+
+void State::prefetch(std::span<const CommandView> commands) const {
+  COTERIE_ASSERT(commands.size() <= prefetch_commands_max);
+  prefetch_keys(impl_->keyspace, commands);
+  if (impl_->shard != nullptr) prefetch_routed_keys(impl_->keyspace, commands);
 }
 
 const StateData& State::data() const { return *impl_; }
@@ -87,8 +116,12 @@ uint16_t State::feature_level() const { return impl_->feature_level; }
 
 int64_t State::next_deadline_ms() const {
   if (is_counting(impl_->keyspace)) return impl_->now_ms;  // it goes on only in entries
-  const int64_t of_keys_ms = import_holds_expiry(*impl_) ? next_deadline_during_import(*impl_)
-                                                         : impl_->keyspace.next_deadline_ms();
+  int64_t of_keys_ms = import_holds_expiry(*impl_) ? next_deadline_during_import(*impl_)
+                                                   : impl_->keyspace.next_deadline_ms();
+  // Keys that wait for a lock's release hide later deadlines, so log time moves on in small steps.
+  constexpr int64_t held_step_ms = 100;
+  if (of_keys_ms <= impl_->now_ms && of_keys_ms > removal_time_ms(*impl_))
+    of_keys_ms = impl_->now_ms + held_step_ms;
   return std::min({of_keys_ms, impl_->waiters.next_deadline_ms(),
                    impl_->views != nullptr ? impl_->views->next_deadline_ms : no_deadline,
                    impl_->sessions.next_deadline_ms(impl_->now_ms)});
@@ -103,7 +136,9 @@ uint64_t State::keys_in(uint8_t db) const { return impl_->keyspace.size(db, impl
 uint64_t State::expiring_in(uint8_t db) const {
   return impl_->keyspace.expiring(db, impl_->now_ms);
 }
-uint64_t State::memory_bytes() const { return impl_->keyspace.memory_bytes(); }
+uint64_t State::memory_bytes() const {
+  return impl_->keyspace.memory_bytes() + import_bytes(*impl_);
+}
 
 State::SlotKeys State::keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const {
   SlotKeys keys{data().keyspace.slot_size(db, slot), {}};
@@ -165,6 +200,7 @@ uint64_t State::digest() const {
   add_import_to(digest, *impl_);
   add_feeds_to(digest, *impl_);
   add_views_to(digest, *impl_);
+  add_shard_state_to(digest, *impl_);
   impl_->subscribers.add_to(digest);
   if (impl_->scripts.size() + impl_->libraries.size() > 0) {
     digest.add(impl_->scripts.digest());

@@ -11,6 +11,7 @@
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/execution/permission.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -131,13 +132,15 @@ Result<void> view_open(Execution& x) {
         "wait until they expire");
   }
   StateData& state = x.state_for_write();
-  lease.id = new_view_id(state.applied, *x.chance());
+  // In a sharded cluster this is a rehearsal, and the groups open the view with a step each.
+  const bool is_rehearsal = state.rehearsal != nullptr;
+  lease.id = new_view_id(is_rehearsal ? Index() : state.applied, *x.chance());
   lease.db = x.db();
   lease.revision = state.revision;
   lease.time_ms = x.now_ms();
   lease.deadline_ms = x.now_ms() + lease.ttl_ms;
   describe_lease(lease, 0, x.reply());
-  watch_for_views(state).add(state, lease);
+  if (!is_rehearsal) watch_for_views(state).add(state, lease);
   store_view(state, std::move(lease));
   return {};
 }
@@ -195,6 +198,11 @@ Result<ViewRead> begin_read(Execution& x, std::string_view cursor) {
         x.command().name));
   }
   COTERIE_TRY(lease, require_lease(x));
+  if (x.state().shard != nullptr && cursor.starts_with(cursor_of_share)) {
+    cursor.remove_prefix(1);
+  } else if (shares_of_view(x.state(), lease->id) != nullptr) {
+    return refuse("VIEWLOST this node has only just learned of the view: ask again");
+  }
   const ViewCopies* copies = x.state().view_copies.get();
   const Keyspace* keys = copies != nullptr ? copies->find(lease->id) : nullptr;
   if (keys == nullptr) {

@@ -14,7 +14,7 @@ constexpr NodeId only_node{1};
 
 struct LoneNode final : world::Process {
   LoneNode(world::World& world, const state::SettingValues& parameters)
-      : node(*node::Node::start(world, options(), hub)),
+      : node(*shard::ShardedNode::start(world, options(), hub)),
         turns(world, hub, *node, only_node, parameters) {
     hub.attach(*node);
   }
@@ -33,7 +33,7 @@ struct LoneNode final : world::Process {
   }
 
   Hub hub{Settings()};
-  std::unique_ptr<node::Node> node;
+  std::unique_ptr<shard::ShardedNode> node;
   TurnRunner turns;
 };
 

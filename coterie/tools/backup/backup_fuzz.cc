@@ -1,10 +1,12 @@
 // Any bytes, as a part, as a time, and behind right checksums as what the parts of a chain hold: a
 // result, never a crash.
 #include "coterie/base/assert.h"
+#include "coterie/base/codec.h"
 #include "coterie/base/entry.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/backup/find.h"
 #include "coterie/tools/backup/memory_store_for_test.h"
+#include "coterie/tools/backup/merged_groups.h"
 #include "coterie/tools/backup/replay.h"
 
 namespace {
@@ -62,6 +64,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   } else if (way == 4) {
     header.kind = PartKind::snapshot;
     put_part(store, part_name(header.chain, header.kind), header, FrameKind::data, given);
+    MergedGroups groups(true);
+    const Payload list = to_wire(node::GroupList{{state::control_group}});
+    COTERIE_ASSERT(groups.feed(std::string(node::groups_magic) + list.text()));
+    if (groups.feed(given)) (void)groups.finish(Index(1));
   } else if (way < 7) {
     put_part(store, segment, header, way == 5 ? FrameKind::data : FrameKind::digests, given);
   } else {

@@ -16,6 +16,8 @@ struct Reading {
   const store::Keyring* keys = nullptr;
   // Called often, with the stored bytes that have been read. `total_bytes` 0: not known.
   std::function<void(uint64_t bytes, uint64_t total_bytes)> progress = [](auto, auto) {};
+  // False: the state is only checked, and may lack the keys of a sharded cluster.
+  bool needs_keys = true;
 };
 
 struct LogWalk {

@@ -10,12 +10,12 @@
 #include "coterie/server/node/replica/state_checks.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/tools/backup/merged_groups.h"
 
 namespace coterie::backup {
 
 namespace {
 
-constexpr uint64_t digest_step_bytes = 64u << 20;
 // Each digest of the log reads a 127th of the state. Those of a chain's last minutes are all
 // compared, and of the earlier ones only some.
 constexpr int64_t all_digests_within_ms = 300'000;
@@ -73,6 +73,7 @@ Result<Attempt> replay_chain(object_store::ObjectStore& store, const Chain& chai
   state::ApplyEffects effects;
   uint64_t digests = 0;
   const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
+    if (replayed.shards != nullptr) return false;  // no log belongs to such a snapshot
     const bool late = moment.time_ms && entry.stamp_ms > *moment.time_ms &&
                       !COTERIE_MUTANT("backup-restores-past-the-time");
     if (late || (moment.index && entry.index > *moment.index)) return false;
@@ -121,22 +122,26 @@ Result<Replayed> load_snapshot(object_store::ObjectReader& in, const Reading& re
   if (header.kind != PartKind::snapshot)
     return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
   state::SnapshotLoader loader;
-  while (true) {
+  std::optional<MergedGroups> groups;
+  for (bool first = true;; first = false) {
     COTERIE_TRY(frame, part.next());
     if (!frame) break;
-    if (frame->kind == FrameKind::data) COTERIE_CHECK(loader.feed(frame->bytes));
+    if (first && MergedGroups::begins_with(frame->bytes)) groups.emplace(reading.needs_keys);
+    if (frame->kind == FrameKind::data)
+      COTERIE_CHECK(groups ? groups->feed(frame->bytes) : loader.feed(frame->bytes));
     reading.progress(part.stored_bytes(), total_bytes);
+  }
+  const int64_t until_ms = header.until_ms;
+  if (groups) {
+    COTERIE_TRY(whole, groups->finish(header.position.index));
+    return Replayed{std::move(whole.state), std::move(header),    part.master_key(), until_ms,
+                    whole.groups,           std::move(whole.map), whole.keys};
   }
   COTERIE_TRY(state, loader.finish());
   if (!state.applied() || state.applied() != header.position.index ||
       state.applied_term() != header.position.term)
     return fail(Fault::corrupt, "it holds the state at another entry than its header says");
-  state::PartialDigest digest = node::digest_for_backup(state);
-  std::optional<uint64_t> value;
-  while (!value) value = digest.step(digest_step_bytes);
-  if (*value != part.digest())
-    return fail(Fault::corrupt, "the restored data differ from those that the node had");
-  const int64_t until_ms = header.until_ms;
+  COTERIE_CHECK(compare_digest(state, part.digest()));
   return Replayed{std::move(state), std::move(header), part.master_key(), until_ms, 1};
 }
 
@@ -165,11 +170,13 @@ Result<Verdict> verify(object_store::ObjectStore& store, const Chain& chain,
   Verdict verdict;
   verdict.problems = chain.problems;
   if (!chain.manifest) return verdict;
-  COTERIE_TRY(attempt, replay_chain(store, chain, {}, reading));
+  Reading checking = reading;
+  checking.needs_keys = false;
+  COTERIE_TRY(attempt, replay_chain(store, chain, {}, checking));
   verdict.problems = problems_of(attempt, chain);
   verdict.restorable = attempt.restorable;
   if (attempt.replayed) {
-    verdict.keys = attempt.replayed->state.keys();
+    verdict.keys = attempt.replayed->keys();
     verdict.digests_compared = attempt.replayed->digests_compared;
   }
   for (const Segment& segment : chain.segments) {

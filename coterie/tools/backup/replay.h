@@ -2,10 +2,12 @@
 // digests that the node has recorded on the way. A verification and a restore both do this.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/state/state.h"
 #include "coterie/tools/backup/log_walk.h"
 
@@ -17,6 +19,11 @@ struct Replayed {
   store::KeyId master_key = 0;
   int64_t until_ms = 0;  // the state is the cluster's at this time
   uint64_t digests_compared = 0;
+  // Of a cluster that was sharded: its map, and the keys of all groups. `state` is one group.
+  std::shared_ptr<const state::ShardMap> shards = {};
+  uint64_t keys_of_shards = 0;
+
+  uint64_t keys() const { return shards != nullptr ? keys_of_shards : state.keys(); }
 };
 
 // Errors as those of PartReader.

@@ -83,6 +83,12 @@ std::string change_of_key_text(store::KeyId before, store::KeyId now) {
                      store::key_id_text(before), store::key_id_text(now));
 }
 
+tl::unexpected<Error> no_continuous_backup() {
+  return fail(Fault::refused,
+              "a sharded cluster has no continuous backup, because each group has its own log: run "
+              "`coterie backup` at intervals, without --continuous");
+}
+
 // A backup is of use without the record, so a failure is only noted.
 bool record_time(Feed& feed, int64_t until_ms, const BackupOptions& options) {
   const Result<void> recorded = feed.record(false, until_ms);
@@ -117,6 +123,10 @@ Result<void> Shipper::work() {
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   if (feed_->failed()) return fail(Fault::timed_out, feed_->address() + ": the connection broke");
   if (!resumed_) COTERIE_CHECK(resume());
+  if (sharded_) {
+    chain_.reset();
+    reason_ = node::sharded_cluster_has_no_log;
+  }
   if (chain_) COTERIE_CHECK(continue_chain());
   learn_nodes();
   if (!chain_ || (!last_round_ && source_.now() >= snapshot_at_ && new_chain_is_due())) {
@@ -126,7 +136,7 @@ Result<void> Shipper::work() {
     snapshot_at_ = {INT64_MIN};
     // A restore takes the chain that reaches furthest. That must not be the old one, which has gone on
     // past the snapshot and may be damaged. The backup is complete even if this fails.
-    if (overlaps) (void)ship_log();
+    if (overlaps && !sharded_) (void)ship_log();
     remove_old();
   }
   if (!continuous_ || last_round_ || source_.now() >= record_at_) record();
@@ -135,9 +145,12 @@ Result<void> Shipper::work() {
 
 Result<void> Shipper::run() {
   continuous_ = true;
+  COTERIE_CHECK(connect());
+  if (sharded_) return no_continuous_backup();
   COTERIE_CHECK(round());
   std::string failure;
   for (Duration pause = options_.interval;;) {
+    if (sharded_ && failure.empty()) return no_continuous_backup();
     source_.wait(pause);
     if (source_.stopping()) break;
     const Result<void> done = round();
@@ -189,6 +202,7 @@ Result<void> Shipper::connect_to(size_t node) {
   }
   cluster_ = piece.about.cluster;
   cluster_ms_ = piece.about.until_ms;
+  sharded_ = piece.about.sharded;
   feed_ = std::move(feed);
   node_ = node;
   linked_ = false;
@@ -366,6 +380,7 @@ Result<void> Shipper::begin_chain() {
     return first ? fail(Fault::timed_out, connected->address() + " leads to two clusters")
                  : tl::unexpected(first.error());
   }
+  sharded_ = first->about.sharded;
   PartHeader header = header_of_snapshot(first->about, source_, earlier);
   Instant ship_at = source_.now() + options_.interval;
   const auto meanwhile = [&]() -> Result<void> {

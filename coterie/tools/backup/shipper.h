@@ -49,7 +49,8 @@ class Shipper {
   // Errors are those of the Feed and of the storage.
   Result<void> round();
   // Rounds until the source says to stop, and then a last one. Only an error of the first or the
-  // last round ends it: the others are tried again, on another node if need be.
+  // last round ends it: the others are tried again, on another node if need be. A sharded cluster
+  // ends it with Fault::refused: at once, or after a snapshot if it has been sharded meanwhile.
   Result<void> run();
 
   const BackupReport& report() const { return report_; }
@@ -91,7 +92,8 @@ class Shipper {
   std::optional<Feed> feed_;
   ClusterId cluster_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
-  bool linked_ = false;     // the feed's node is known to have the chain's history
+  bool sharded_ = false;
+  bool linked_ = false;  // the feed's node is known to have the chain's history
   // Until then the node keeps the feed's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
 

@@ -55,6 +55,9 @@ struct Operation {
   // Where the store says it stands in its order (a revision, a commit index), if it does. A hint: a
   // check may try this order first, and never proves a violation because of it.
   std::optional<uint64_t> order;
+  // Its place among the operations that the client sent at `called_ns` on one connection, without
+  // waiting for their answers. Only list_append/list_append.h checks their order.
+  std::optional<uint32_t> pipeline = {};
 
   bool operator==(const Operation&) const = default;
 };

@@ -200,14 +200,15 @@ Result<void> read_calls(const json::object& object, const ReadLimits& limits, Op
   if (op != "txn") {
     COTERIE_CHECK(check_fields(object,
                                {"client", "op", "key", "value", "args", "start_ns", "end_ns",
-                                "outcome", "result", "order"},
+                                "outcome", "result", "order", "pipeline"},
                                {"calls"}));
     COTERIE_TRY(call, call_of(object));
     out.calls.push_back(std::move(call));
     return {};
   }
   COTERIE_CHECK(check_fields(
-      object, {"client", "op", "calls", "start_ns", "end_ns", "outcome", "result", "order"},
+      object,
+      {"client", "op", "calls", "start_ns", "end_ns", "outcome", "result", "order", "pipeline"},
       {"key", "value", "args"}));
   const json::value* calls = field_of(object, "calls");
   if (calls == nullptr)
@@ -310,6 +311,12 @@ Result<Operation> operation_of_line(std::string_view line, const ReadLimits& lim
       operation.order = static_cast<uint64_t>(number);
     }
   }
+  if (const json::value* pipeline = field_of(object, "pipeline")) {
+    COTERIE_TRY(place, number_field(object, "pipeline"));
+    if (place < 0 || place > INT32_MAX)
+      return refuse_value("\"pipeline\"", *pipeline, "a number from 0 to 2147483647");
+    operation.pipeline = static_cast<uint32_t>(place);
+  }
   return operation;
 }
 
@@ -335,6 +342,7 @@ std::string line_of(const Operation& operation) {
                                                           : "unknown";
   if (operation.outcome == Outcome::ok) out["result"] = json_of(operation.result);
   if (operation.order) out["order"] = *operation.order;
+  if (operation.pipeline) out["pipeline"] = *operation.pipeline;
   return json::serialize(out);
 }
 

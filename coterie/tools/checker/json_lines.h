@@ -34,6 +34,11 @@ std::string line_of(const Operation& operation);
 Result<History> read_history(std::istream& in, const ReadLimits& limits = {},
                              const std::function<void(uint64_t)>& progress = {},
                              LineNumbers* places = nullptr);
+// The same without keeping them: each is given to `take`, whose error ends the reading and is
+// returned with the number of the line.
+Result<void> read_operations(std::istream& in, const std::function<Result<void>(Operation)>& take,
+                             const ReadLimits& limits = {},
+                             const std::function<void(uint64_t)>& progress = {});
 void write_history(const History& history, std::ostream& out);
 
 }  // namespace coterie::checker

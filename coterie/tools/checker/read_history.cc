@@ -91,4 +91,15 @@ Result<History> read_history(std::istream& in, const ReadLimits& limits, const P
   return history;
 }
 
+Result<void> read_operations(std::istream& in, const std::function<Result<void>(Operation)>& take,
+                             const ReadLimits& limits, const Progress& progress) {
+  size_t count = 0;
+  const auto take_object = [&](std::string_view object, uint64_t) -> Result<void> {
+    COTERIE_CHECK(check_count(++count, limits));
+    COTERIE_TRY(operation, operation_of_line(object, limits));
+    return take(std::move(operation));
+  };
+  return read_objects(in, limits, take_object, progress);
+}
+
 }  // namespace coterie::checker

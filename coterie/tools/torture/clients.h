@@ -51,7 +51,7 @@ class Clients {
   std::vector<std::string> pending() const;
   // A reply that no store should ever give, if there was one. REQUIRES: all have ended
   std::optional<std::string> surprise() const;
-  // REQUIRES: all have ended
+  // What has been seen since the last call.
   checker::History take_history();
 
  private:

@@ -18,6 +18,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
+#include "coterie/client/redis_link.h"
 
 namespace coterie::torture {
 
@@ -25,7 +26,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* small_disk_options = "size=128m,mode=0750";
+constexpr uint64_t small_disk_mib = 128;  // for each group
 constexpr size_t filler_block_bytes = 1u << 20, filler_rest_bytes = 4u << 10;
 
 std::string reason() { return std::strerror(errno); }
@@ -106,7 +107,8 @@ Result<void> Cluster::mount_small_disks() {
     fs::create_directories(disk, error);
     if (error) return fail(Fault::io, fmt::format("cannot make {}: {}", disk, error.message()));
     if (!options_.small_disks.contains(node)) continue;
-    if (::mount("tmpfs", disk.c_str(), "tmpfs", 0, small_disk_options) != 0)
+    const std::string size = fmt::format("size={}m,mode=0750", small_disk_mib * options_.groups);
+    if (::mount("tmpfs", disk.c_str(), "tmpfs", 0, size.c_str()) != 0)
       return fail(Fault::refused, fmt::format("cannot mount a small disk: {}", reason()));
   }
   return {};
@@ -138,6 +140,12 @@ Result<client::NodeView> Cluster::ask(uint64_t node, Duration patience) const {
   client::RedisUrl url;
   url.port = at(node).resp_port;
   return client::ask_node(url, patience);
+}
+
+Result<resp::Value> Cluster::command(uint64_t node, const std::vector<std::string>& words,
+                                     Duration patience) const {
+  COTERIE_TRY(link, client::RedisLink::connect(urls().at(node - 1), {patience, patience}));
+  return link.command(std::vector<std::string_view>(words.begin(), words.end()));
 }
 
 std::vector<std::string> Cluster::arguments_of(uint64_t node) const {

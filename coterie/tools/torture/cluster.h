@@ -17,6 +17,7 @@
 #include "coterie/base/time.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/redis_url.h"
+#include "coterie/server/resp/value.h"
 #include "coterie/tools/process/process.h"
 #include "coterie/tools/torture/cluster_events.h"
 #include "coterie/tools/torture/proxy.h"
@@ -30,6 +31,7 @@ struct ClusterOptions {
   std::string program = "/proc/self/exe";
   std::string disk_shim{};           // a library that lets syncs fail; empty: none
   std::set<uint64_t> small_disks{};  // nodes whose data lie on a small disk that can be filled
+  uint64_t groups = 1;  // of which a node may hold replicas; a small disk has room for each
 };
 
 // A node whose process has ended by itself.
@@ -55,6 +57,9 @@ class Cluster {
   std::string log_of(uint64_t node) const;
   // What it says of itself.
   Result<client::NodeView> ask(uint64_t node, Duration patience) const;
+  // The answer to a command, on a connection of its own.
+  Result<resp::Value> command(uint64_t node, const std::vector<std::string>& words,
+                              Duration patience) const;
 
   bool running(uint64_t node) const { return at(node).process.pid != 0; }
   Result<void> launch(uint64_t node);  // if it is not running

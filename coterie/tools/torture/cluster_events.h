@@ -34,6 +34,13 @@ struct Struck {
   Instant end = Instant::never();  // it is under way
 };
 
+// What has finished in a sharded cluster.
+struct MoveCounts {
+  uint64_t changes = 0;   // commands of the operator
+  uint64_t slots = 0;     // that were seen with another group
+  uint64_t replicas = 0;  // that were seen on another node
+};
+
 // Both in the order in which they came. Of another store than our own: no nodes, and nothing.
 struct ClusterEvents {
   uint64_t nodes = 0;

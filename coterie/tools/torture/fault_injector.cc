@@ -14,6 +14,8 @@ constexpr Duration ask_patience = milliseconds(500);
 constexpr Duration aim_patience = milliseconds(200);  // of each node that is asked who leads
 constexpr Duration whole_patience = seconds(60);      // before a wipe
 constexpr Duration whole_interval = milliseconds(100);
+// The shard map learns only after a moment that a wiped node has lost its replicas.
+constexpr Duration condition_lag = seconds(2);
 constexpr Duration reset_interval = milliseconds(250);
 // A sync that has failed may still be on its way when the disk is well again.
 constexpr Duration stop_patience = seconds(5);
@@ -72,7 +74,11 @@ Result<void> FaultInjector::turn(Instant now) {
 bool FaultInjector::ready_for(const ScheduledFault& fault, Instant now) {
   if (fault.kind != FaultKind::wipe) return true;
   if (waits_since_ == Instant::never()) waits_since_ = now;
-  return active_.empty() && whole().has_value();
+  const bool is_whole = active_.empty() && whole().has_value();
+  whole_since_ = is_whole ? std::min(whole_since_, now) : Instant::never();
+  if (!is_whole || (condition_ && now - whole_since_ < condition_lag)) return false;
+  whole_since_ = Instant::never();
+  return true;
 }
 
 Instant FaultInjector::next_turn(Instant now) const {
@@ -275,7 +281,7 @@ Result<void> FaultInjector::whole() const {
       return not_whole("knows no leader, or another than the others");
     leader = view->leader;
   }
-  return {};
+  return condition_ ? condition_() : Result<void>();
 }
 
 std::string FaultInjector::testimony() const {

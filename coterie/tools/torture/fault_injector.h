@@ -40,6 +40,10 @@ class FaultInjector {
   // Every node is ready, is in the one cluster as a voter, and names the same leader. Otherwise
   // which node is not, and why.
   Result<void> whole() const;
+  // The cluster is whole only if this succeeds too; before a wipe, for some time.
+  void also_require(std::function<Result<void>()> condition) { condition_ = std::move(condition); }
+  // The next fault waits for the cluster to become whole.
+  bool waits() const { return waits_since_ != Instant::never(); }
   // What every node says of itself, a line each: for the message of a stall.
   std::string testimony() const;
 
@@ -76,10 +80,12 @@ class FaultInjector {
   std::vector<Active> active_;
   Random random_;
   std::function<void(const std::string&)> note_;
+  std::function<Result<void>()> condition_;
   std::vector<Struck> struck_;
 
   Instant begun_ = Instant::never();  // the schedule's zero; moves on while it waits
   Instant waits_since_ = Instant::never();
+  Instant whole_since_ = Instant::never();  // while it waits
   Instant last_turn_;
   Instant next_reset_;
   bool refusing_ = false;                 // within a fault of the kind reset

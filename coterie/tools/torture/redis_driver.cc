@@ -43,14 +43,19 @@ workload::Answer RedisDriver::perform(const workload::Step& step) {
   const Instant deadline = monotonic_now() + step.patience;
   if (link_ && link_->broken()) link_.reset();
   if (!link_ && (step.same_connection || stopping() || !connect())) return lost(false);
-  const std::vector<std::string_view> words(step.words.begin(), step.words.end());
-  if (!link_->send(words)) return lost(true);
+  const auto send = [this](const std::vector<std::string>& words) {
+    return link_->send(std::vector<std::string_view>(words.begin(), words.end())).has_value();
+  };
+  if (!std::all_of(step.ahead.begin(), step.ahead.end(), send) || !send(step.words))
+    return lost(true);
   workload::Answer answer{.value = {}, .sent = true, .connection = connection_, .pushed = {}};
   answer.value = receive(deadline, answer.pushed);
-  if (answer.value) return answer;
-  workload::Answer nothing = lost(true);
-  nothing.pushed = std::move(answer.pushed);
-  return nothing;
+  while (answer.value && answer.ahead.size() < step.ahead.size()) {
+    answer.ahead.push_back({std::move(answer.value), true, connection_, {}});
+    answer.value = receive(deadline, answer.pushed);
+  }
+  if (!answer.value) lost(true);
+  return answer;
 }
 
 std::optional<resp::Value> RedisDriver::receive(Instant deadline,

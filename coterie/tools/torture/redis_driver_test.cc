@@ -41,6 +41,28 @@ class RedisDriverTest : public testing::Test {
   std::thread server_;
 };
 
+TEST_F(RedisDriverTest, HandsOverTheAnswersOfAPipelineAsFarAsTheyCame) {
+  serve([](const TestSocket& client) {
+    client.receive_through("THIRD\r\n");
+    client.send(":1\r\n:2\r\n:3\r\n");
+    client.receive_through("THIRD\r\n");
+    client.send(":4\r\n");
+    return false;
+  });
+  RedisDriver driver({url()}, 1);
+  workload::Step pipeline = step({"THIRD"});
+  pipeline.ahead = {{"FIRST"}, {"SECOND"}};
+  const workload::Answer whole = driver.perform(pipeline);
+  ASSERT_EQ(whole.ahead.size(), 2u);
+  EXPECT_EQ(whole.ahead[1].value.value().integer, 2);
+  EXPECT_EQ(whole.value.value().integer, 3);
+  const workload::Answer cut = driver.perform(pipeline);
+  ASSERT_EQ(cut.ahead.size(), 1u);
+  EXPECT_EQ(cut.ahead[0].value.value().integer, 4);
+  EXPECT_TRUE(cut.sent);
+  EXPECT_FALSE(cut.value);
+}
+
 TEST_F(RedisDriverTest, KeepsItsConnectionAndHandsOverWhatWasPushed) {
   serve([](const TestSocket& client) {
     client.receive_through("PING\r\n");

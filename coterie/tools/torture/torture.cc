@@ -13,6 +13,8 @@
 #include "coterie/tools/torture/fault_injector.h"
 #include "coterie/tools/torture/redis_driver.h"
 #include "coterie/tools/torture/register_script.h"
+#include "coterie/tools/torture/shard_operator.h"
+#include "coterie/tools/workload/list_append.h"
 
 namespace coterie::torture {
 
@@ -26,6 +28,8 @@ constexpr Duration heal_patience = seconds(60);    // until a healed one is
 constexpr Duration finish_patience = seconds(40);  // until all clients are at their ends
 constexpr Duration calm_length = seconds(1);       // in which every command must be answered
 constexpr Duration look_interval = milliseconds(100);
+// The faults wait meanwhile. A change goes only to a node that has just listed its groups.
+constexpr Duration list_patience = milliseconds(500), change_patience = seconds(3);
 constexpr uint64_t acknowledged_min = 10;  // operations of each client, or the run is vacuous
 
 // Clients come in pairs of one kind, so that no client is alone with its keys (and a publisher has
@@ -53,6 +57,8 @@ workload::ScriptOptions script_options(const LoadOptions& load, uint32_t client,
   options.seed = mix_seed(mix_seed(load.seed, 4), client);
   options.hurry = 0.01;
   options.plain_redis = plain_redis;
+  if (load.rate != 0)
+    options.pause_mean = nanoseconds(seconds(load.clients).ns / static_cast<int64_t>(load.rate));
   return options;
 }
 
@@ -80,7 +86,17 @@ DriverFactory redis_drivers(const LoadOptions& load, const std::vector<client::R
 class Runner {
  public:
   Runner(const LoadOptions& load, const Surroundings& surroundings)
-      : load_(load), surroundings_(surroundings) {}
+      : load_(load), surroundings_(surroundings) {
+    if (load.workload == Workload::list_append)
+      run_.lists = std::make_shared<checker::ListHistory>();
+  }
+
+  ScriptFactory scripts(bool plain_redis) const {
+    if (!run_.lists) return redis_scripts(load_, plain_redis);
+    return [this, plain_redis](uint32_t client) {
+      return list_append_.script(script_options(load_, client, plain_redis));
+    };
+  }
 
   void start(const ScriptFactory& scripts, const DriverFactory& drivers) {
     begun_ = run_.begun = monotonic_now();
@@ -90,6 +106,7 @@ class Runner {
   // Waits and tells how it goes; false when the run is over before its end.
   bool wait(Instant until, const std::string& doing) {
     if (clients_) surroundings_.progress({monotonic_now() - begun_, clients_->counts(), doing});
+    if (clients_ && run_.lists && !keep(clients_->take_history())) return false;
     if (!surroundings_.interrupted_before(until)) return true;
     run_.end = RunEnd::interrupted;
     run_.why = "interrupted";
@@ -102,7 +119,12 @@ class Runner {
     return false;
   }
 
-  bool enough() const { return clients_->counts().all() >= operations_max; }
+  bool has_too_few() const {
+    return clients_->counts().acknowledged < acknowledged_min * load_.clients;
+  }
+  bool enough() const {
+    return clients_->counts().all() >= (run_.lists ? list_transactions_max : operations_max);
+  }
 
   // The clients come to their ends; `watch` is called meanwhile and may stop the run.
   bool finish_clients(Clients& clients, const std::function<bool()>& watch) {
@@ -117,11 +139,14 @@ class Runner {
   }
 
   // What was acknowledged is read once more, when all is quiet.
-  bool read_all(std::unique_ptr<workload::Script> script, const DriverFactory& drivers,
+  bool read_all(bool plain_redis, const DriverFactory& drivers,
                 const std::function<bool()>& watch) {
-    Clients reader(
-        1, [&](uint32_t) { return std::move(script); },
-        [&](uint32_t) { return drivers(load_.clients); });
+    const auto script = [&](uint32_t) {
+      return run_.lists
+                 ? list_append_.closing_reads(script_options(load_, load_.clients, plain_redis))
+                 : closing_script(load_, plain_redis);
+    };
+    Clients reader(1, script, [&](uint32_t) { return drivers(load_.clients); });
     reader.demand_answers();
     const Instant deadline = monotonic_now() + finish_patience;
     while (!reader.wait_for_end({})) {
@@ -138,7 +163,8 @@ class Runner {
     clients_->stop();
     take(*clients_);
     run_.operations = clients_->counts();
-    run_.vacuous = run_.operations.acknowledged < acknowledged_min * load_.clients;
+    run_.vacuous = has_too_few() || (run_.lists && run_.appending == 0) ||
+                   (run_.moves && run_.moves->slots == 0);
     return std::move(run_);
   }
 
@@ -153,17 +179,33 @@ class Runner {
     return text;
   }
 
+  bool keep(checker::History more) {
+    if (!run_.lists) {
+      run_.history.insert(run_.history.end(), std::make_move_iterator(more.begin()),
+                          std::make_move_iterator(more.end()));
+      return true;
+    }
+    const auto appends = [](const checker::Call& call) { return !call.args.empty(); };
+    for (const checker::Operation& one : more) {
+      if (const Result<void> added = run_.lists->add(one); !added)
+        return stall("no store should answer so: " + added.error().message);
+      if (one.outcome == checker::Outcome::ok &&
+          std::any_of(one.calls.begin(), one.calls.end(), appends))
+        ++run_.appending;
+    }
+    return true;
+  }
+
   // REQUIRES: all have ended
   void take(Clients& clients) {
-    checker::History more = clients.take_history();
-    run_.history.insert(run_.history.end(), std::make_move_iterator(more.begin()),
-                        std::make_move_iterator(more.end()));
+    keep(clients.take_history());
     if (const auto surprise = clients.surprise(); surprise && run_.end == RunEnd::complete)
       stall("no store should answer so: " + *surprise);
   }
 
   LoadOptions load_;
   Surroundings surroundings_;
+  workload::ListAppend list_append_{workload::ListAppendOptions()};
   Instant begun_;
   std::unique_ptr<Clients> clients_;
   Run run_;
@@ -184,6 +226,7 @@ class ClusterRun {
                               .events = cluster_->events(),
                               .faults = fault_injector_->struck()};
     }
+    if (operator_) runner_.run().moves = operator_->counts();
     if (runner_.run().end == RunEnd::stalled && fault_injector_)
       runner_.run().why += "\nwhat the nodes say of themselves:\n" + fault_injector_->testimony();
     return runner_.result();
@@ -227,6 +270,7 @@ class ClusterRun {
                            .seed = options_.load.seed,
                            .folder = options_.folder,
                            .program = options_.program};
+    if (options_.shards > 0) options.groups += ShardOperator::groups_max(options_.shards);
     if (options_.kinds.contains(FaultKind::sync)) options.disk_shim = options_.disk_shim;
     for (const ScheduledFault& fault : faults) {
       if (fault.kind == FaultKind::full)
@@ -238,21 +282,41 @@ class ClusterRun {
     fault_injector_ =
         std::make_unique<FaultInjector>(*cluster_, faults, mix_seed(options_.load.seed, 2), note_);
     if (!become_whole(start_patience, "the cluster starts")) return false;
+    if (options_.shards > 0 && !shard()) return false;
     note_("the cluster is ready");
-    runner_.start(redis_scripts(options_.load, false),
-                  redis_drivers(options_.load, cluster_->urls()));
+    runner_.start(runner_.scripts(false), redis_drivers(options_.load, cluster_->urls()));
     return true;
+  }
+
+  bool shard() {
+    const auto ask = [this](uint64_t node, const ShardOperator::Words& words) {
+      return cluster_->command(node, words, words[2] == "LIST" ? list_patience : change_patience);
+    };
+    operator_ = std::make_unique<ShardOperator>(options_.nodes, options_.shards,
+                                                mix_seed(options_.load.seed, 6), ask, note_);
+    fault_injector_->also_require([this] { return operator_->shard(); });
+    if (!become_whole(start_patience, "the cluster is sharded")) return false;
+    fault_injector_->also_require([this] { return operator_->settled(); });
+    return become_whole(start_patience, "the cluster is sharded");
   }
 
   bool holds(const Result<void>& result) { return result || runner_.stall(result.error().message); }
 
+  // A short run on a slow machine goes on until it has moved something, and answered its clients.
+  bool time_is_over() {
+    const bool idle = operator_ && (operator_->counts().slots == 0 || runner_.has_too_few());
+    return monotonic_now() >=
+           runner_.begun() + options_.load.duration + (idle ? heal_patience : Duration{});
+  }
+
   bool strike() {
-    while (!fault_injector_->done() || monotonic_now() < runner_.begun() + options_.load.duration) {
+    while (!fault_injector_->done() || !time_is_over()) {
       if (runner_.enough()) {
         note_("ended early: more operations than can be judged");
         return true;
       }
       if (!holds(fault_injector_->turn(monotonic_now()))) return false;
+      if (operator_) operator_->turn(monotonic_now(), !fault_injector_->waits());
       if (!runner_.wait(fault_injector_->next_turn(monotonic_now()), "faults strike")) return false;
     }
     return true;
@@ -284,15 +348,14 @@ class ClusterRun {
   bool end() {
     const auto watch = [this] { return holds(fault_injector_->watch(monotonic_now())); };
     if (!runner_.finish_clients(runner_.clients(), watch)) return false;
-    const LoadOptions& load = options_.load;
-    return runner_.read_all(closing_script(load, false), redis_drivers(load, cluster_->urls()),
-                            watch);
+    return runner_.read_all(false, redis_drivers(options_.load, cluster_->urls()), watch);
   }
 
   ClusterTortureOptions options_;
   std::function<void(const std::string&)> note_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<FaultInjector> fault_injector_;
+  std::unique_ptr<ShardOperator> operator_;
   Runner runner_;
 };
 
@@ -309,7 +372,7 @@ Run torture_target(const Target& target, const LoadOptions& load,
   DriverFactory drivers = redis_drivers(load, target.nodes);
   ScriptFactory scripts;
   if (redis) {
-    scripts = redis_scripts(load, true);
+    scripts = runner.scripts(true);
   } else {
     std::vector<uint16_t> ports;
     ports.reserve(target.nodes.size());
@@ -329,7 +392,7 @@ Run torture_target(const Target& target, const LoadOptions& load,
   }
   const auto watch = [] { return true; };
   if (runner.finish_clients(runner.clients(), watch) && redis) {
-    runner.read_all(closing_script(load, true), drivers, watch);
+    runner.read_all(true, drivers, watch);
   }
   return runner.result();
 }

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -14,6 +16,7 @@
 #include "coterie/base/result.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/history.h"
+#include "coterie/tools/checker/list_append/list_history.h"
 #include "coterie/tools/torture/clients.h"
 #include "coterie/tools/torture/cluster_events.h"
 #include "coterie/tools/torture/fault_schedule.h"
@@ -35,10 +38,17 @@ struct Surroundings {
   std::function<void(const Progress&)> progress;
 };
 
+enum class Workload : uint8_t {
+  mixed,        // clients of many kinds, for the linearizability checkers
+  list_append,  // transactions on lists, for the checker of dependency cycles
+};
+
 struct LoadOptions {
   uint64_t seed = 0;
   uint32_t clients = 12;
   Duration duration = seconds(60);
+  Workload workload = Workload::mixed;
+  uint64_t rate = 0;  // conversations a second of all clients, at most; 0: 50 for each client
 };
 
 struct ClusterTortureOptions {
@@ -48,6 +58,7 @@ struct ClusterTortureOptions {
   std::string folder;  // of the nodes' data and logs; it exists
   std::string program = "/proc/self/exe";
   std::string disk_shim{};  // empty: there is none
+  uint64_t shards = 0;      // data groups at the start; 0: the cluster is not sharded
 };
 
 enum class RunEnd : uint8_t {
@@ -61,21 +72,25 @@ struct Run {
   RunEnd end = RunEnd::complete;
   std::string why;  // of all but complete: a line, for a stall followed by what each node says
   checker::History history;
+  std::shared_ptr<checker::ListHistory> lists;  // instead of that, for Workload::list_append
+  uint64_t appending = 0;                       // its acknowledged transactions that append
+  std::optional<MoveCounts> moves;              // of a sharded cluster
   OperationCounts operations;
   ClusterEvents events;
   Instant begun;           // when the clients did
   checker::Bounds bounds;  // for the checkers
-  // Too little was acknowledged to say anything.
+  // Too little was acknowledged or moved to say anything.
   bool vacuous = false;
 };
 
 // A run longer than that holds too much to be checked: it is ended early, and says so.
 inline constexpr uint64_t operations_max = 2'000'000;
+inline constexpr uint64_t list_transactions_max = 10'000'000;
 
 // The thread that calls it starts the nodes, and no node is there when it returns.
 Run torture_cluster(const ClusterTortureOptions& options, const Surroundings& surroundings);
 
-// REQUIRES: prepare_target(target)
+// REQUIRES: prepare_target(target); Workload::mixed for etcd
 Run torture_target(const Target& target, const LoadOptions& load, const Surroundings& surroundings);
 
 }  // namespace coterie::torture

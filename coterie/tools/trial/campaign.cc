@@ -31,6 +31,8 @@ std::string in_words(const CampaignOptions& options) {
   std::string text =
       fmt::format("seeds {}..{}, {} nodes, {} clients, {} s", options.first_seed, options.last_seed,
                   options.plan.nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
+  if (options.plan.shards > 0) text += fmt::format(", {} groups", options.plan.shards);
+  if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
   if (options.plan.quotas) text += ", quotas";
   if (options.plan.documents) text += ", documents";
   if (options.plan.members) text += ", members change";
@@ -82,7 +84,7 @@ CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& af
     if ((seed - options.first_seed) % options.shards != options.shard - 1) continue;
     PlanOptions plan = options.plan;
     plan.seed = seed;
-    const TrialReport report = run_trial(draw_plan(plan));
+    const TrialReport report = options.run(draw_plan(plan), {});
     add(results, seed, report);
     auto now = reached_now();
     for (const auto& [name, count] : now) results.in_seeds[name] += count > before[name] ? 1 : 0;

@@ -85,7 +85,7 @@ bool FaultInjector::whole(NodeId node) const {
 
 bool FaultInjector::all_are_whole() const {
   const auto is_whole = [&](NodeId node) { return whole(node); };
-  if (!astray_.empty()) return false;
+  if (!astray_.empty() || (groups_ != nullptr && !groups_->are_whole())) return false;
   if (members_ == nullptr) return std::ranges::all_of(nodes_, is_whole);
   return members_->settled() && std::ranges::all_of(members_->members(), is_whole);
 }
@@ -118,7 +118,8 @@ std::optional<std::string> FaultInjector::unexplained_stop() const {
   for (NodeId node : nodes_) {
     const auto reason = simulation_.stop_reason(node);
     // Who is joining cannot do so on a full disk, and says so.
-    const bool joining = !been_whole_ || damaged_.contains(node) || members_ != nullptr;
+    const bool joining = (!been_whole_ || damaged_.contains(node) || members_ != nullptr) &&
+                         !(reason && reason->starts_with("group "));  // a data group waits instead
     if (reason && members_ != nullptr && members_->explains_stop(node)) continue;
     if (reason && !may_stop(node) && !(joining && full_.contains(node)))
       return fmt::format("node {} stopped: {}", node, *reason);

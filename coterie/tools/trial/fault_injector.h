@@ -36,6 +36,20 @@ struct InjectionCount {
 
 class FaultInjector {
  public:
+  // What it must know of a sharded cluster besides the group that all nodes are members of.
+  class DataGroups {
+   public:
+    // Each of them has three voters at least, and all its members have all their data.
+    virtual bool are_whole() const = 0;
+    // These two choose a group by the seed, which may be the control group.
+    virtual std::optional<NodeId> some_leader(uint64_t seed) const = 0;
+    virtual std::string some_prefix(NodeId node, uint64_t seed) const = 0;  // of a replica's files
+    virtual std::string prefix_of(std::string_view file) const = 0;
+
+   protected:
+    ~DataGroups() = default;
+  };
+
   // `links` is how all links are without faults.
   FaultInjector(sim::Simulation& simulation, const Plan& plan, const sim::LinkOptions& links);
 
@@ -44,6 +58,8 @@ class FaultInjector {
   // Only its members count for a majority, and only they lose data. Before start(), if the plan's
   // members change; `members` outlives this.
   void follow(const MemberOperator& members) { members_ = &members; }
+  // Faults then strike the leaders and files of any group. Before start(); `groups` outlives this.
+  void follow(const DataGroups& groups) { groups_ = &groups; }
   // Times in the plan count from now.
   void start();
   // No further fault strikes. A majority is healed and will stay so; whoever is not of it stays as
@@ -108,7 +124,9 @@ class FaultInjector {
   bool crash(NodeId node, sim::CrashKind kind, uint64_t seed, Duration down,
              sim::Survival survival = sim::Survival::drawn);
   bool crash_all(const PlannedFault& fault, sim::CrashKind kind);
-  std::optional<std::pair<std::string, uint64_t>> damageable(const sim::SimDisk& disk) const;
+  std::optional<std::pair<std::string, uint64_t>> damageable(const PlannedFault& fault) const;
+  std::string prefix_for(const PlannedFault& fault) const;
+  std::vector<std::string> files_for(const PlannedFault& fault) const;
   bool damage_log(const PlannedFault& fault);
   bool damage_state(const PlannedFault& fault);
   bool damage_snapshot(const PlannedFault& fault);
@@ -122,6 +140,7 @@ class FaultInjector {
                         uint64_t seed);
   void look_in_storm();
   std::optional<NodeId> leader() const;
+  std::optional<NodeId> leader_for(const PlannedFault& fault) const;
   bool depose(const PlannedFault& fault);
   bool lag(const PlannedFault& fault);
   bool needs_snapshot(const raft::Raft& leader) const;
@@ -162,6 +181,7 @@ class FaultInjector {
   sim::LinkOptions links_;
   std::vector<NodeId> nodes_;
   const MemberOperator* members_ = nullptr;
+  const DataGroups* groups_ = nullptr;
   uint64_t injected_ = 0;
   std::map<FaultKind, Instant> until_;  // of those that have struck
   std::map<FaultKind, InjectionCount> by_kind_;

@@ -23,7 +23,7 @@ uint32_t side_of(NodeId node) { return uint32_t{1} << (node.value - 1); }
 }  // namespace
 
 bool FaultInjector::depose(const PlannedFault& fault) {
-  const auto leading = leader();
+  const auto leading = leader_for(fault);
   if (!leading || nodes_.size() < 3) return false;
   COTERIE_COVERAGE_MARK("simulated leader cut off");
   PlannedFault single;

@@ -190,16 +190,31 @@ bool FaultInjector::inject_disk(const PlannedFault& fault) {
   }
 }
 
+std::string FaultInjector::prefix_for(const PlannedFault& fault) const {
+  return groups_ == nullptr ? "" : groups_->some_prefix(fault.node, fault.seed);
+}
+
+// Those of the one replica that the fault strikes.
+std::vector<std::string> FaultInjector::files_for(const PlannedFault& fault) const {
+  std::vector<std::string> names = simulation_.disk(fault.node).names();
+  if (groups_ == nullptr) return names;
+  const std::string prefix = prefix_for(fault);
+  std::erase_if(names, [&](const std::string& name) { return groups_->prefix_of(name) != prefix; });
+  return names;
+}
+
 // The oldest segment of a log that has newer batches behind the place to be damaged, and how much
 // of it is in use; nothing when there is none. A bad newest batch is another matter: it cannot be
 // told from one that was being written.
 std::optional<std::pair<std::string, uint64_t>> FaultInjector::damageable(
-    const sim::SimDisk& disk) const {
+    const PlannedFault& fault) const {
+  const sim::SimDisk& disk = simulation_.disk(fault.node);
   constexpr uint64_t page_bytes = 4'096;
-  const uint64_t largest_batch_bytes = plan_.clients.size() * (plan_.value_bytes + page_bytes / 16);
+  const uint64_t values = groups_ == nullptr ? plan_.clients.size() : 100;  // a move brings many
+  const uint64_t largest_batch_bytes = values * (plan_.value_bytes + page_bytes / 16);
   std::optional<std::pair<std::string, uint64_t>> oldest;
   bool followed = false;
-  for (const std::string& name : disk.names()) {
+  for (const std::string& name : files_for(fault)) {
     if (!name.ends_with(".log")) continue;
     const size_t last = disk.content(name).find_last_not_of('\0');
     const uint64_t used = last == std::string::npos ? 0 : last + 1;
@@ -217,7 +232,7 @@ std::optional<std::pair<std::string, uint64_t>> FaultInjector::damageable(
 bool FaultInjector::damage_log(const PlannedFault& fault) {
   if (!may_lose_data(fault.node)) return false;
   sim::SimDisk& disk = simulation_.disk(fault.node);
-  const auto segment = damageable(disk);
+  const auto segment = damageable(fault);
   if (!segment) return false;
   kill_damaged(fault);
   const auto& [name, used] = *segment;
@@ -246,7 +261,7 @@ void FaultInjector::kill_damaged(const PlannedFault& fault) {
 bool FaultInjector::damage_state(const PlannedFault& fault) {
   if (!may_lose_data(fault.node)) return false;
   Random random(fault.seed);
-  const std::string name = random.chance(0.5) ? "state" : "identity";
+  const std::string name = prefix_for(fault) + (random.chance(0.5) ? "state" : "identity");
   sim::SimDisk& disk = simulation_.disk(fault.node);
   if (!disk.exists(name)) return false;
   kill_damaged(fault);
@@ -254,7 +269,7 @@ bool FaultInjector::damage_state(const PlannedFault& fault) {
   damaged_.insert(fault.node);
   // Each half holds a copy; with one of the identity the other is used.
   const uint64_t half_bytes = disk.content(name).size() / 2;
-  const bool one = name == "identity" && random.chance(0.5);
+  const bool one = name.ends_with("identity") && random.chance(0.5);
   for (uint64_t half = 0; half < (one ? 1u : 2u); ++half)
     disk.flip_bit(name, half * half_bytes + 16 + random.below(16),
                   static_cast<unsigned>(random.below(8)));
@@ -264,7 +279,7 @@ bool FaultInjector::damage_state(const PlannedFault& fault) {
 bool FaultInjector::damage_snapshot(const PlannedFault& fault) {
   if (!may_lose_data(fault.node)) return false;
   sim::SimDisk& disk = simulation_.disk(fault.node);
-  for (const std::string& name : disk.names()) {
+  for (const std::string& name : files_for(fault)) {
     if (!name.ends_with(".snap")) continue;
     kill_damaged(fault);
     if (!disk.exists(name)) return false;
@@ -284,7 +299,7 @@ bool FaultInjector::stop(const PlannedFault& fault) {
   const NodeId node = fault.node;
   if (!may_crash(node)) return false;
   return simulation_.poke(node, [this, node, length = fault.length, generation = generation_] {
-    node::Node* served = static_cast<ServedNode*>(simulation_.process(node))->node();
+    shard::ShardedNode* served = static_cast<ServedNode*>(simulation_.process(node))->sharded();
     if (served == nullptr) return;
     served->shut_down([this, node, length, generation] {
       sim::CrashOptions end;

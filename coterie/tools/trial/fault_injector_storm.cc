@@ -32,6 +32,10 @@ std::optional<NodeId> FaultInjector::leader() const {
   return newest ? std::optional(newest->second) : std::nullopt;
 }
 
+std::optional<NodeId> FaultInjector::leader_for(const PlannedFault& fault) const {
+  return groups_ == nullptr ? leader() : groups_->some_leader(fault.seed);
+}
+
 void FaultInjector::decided_in_storm(FaultKind kind, NodeId node, Duration length, int64_t amount,
                                      uint64_t seed) {
   PlannedFault single;
@@ -52,7 +56,7 @@ bool FaultInjector::crash_in_storm(NodeId node, sim::CrashKind kind, uint64_t se
 }
 
 bool FaultInjector::storm(const PlannedFault& fault) {
-  const auto leading = leader();
+  const auto leading = leader_for(fault);
   storm_ = &fault;
   if (!leading || !crash_in_storm(*leading, sim::CrashKind::process, fault.seed)) return false;
   COTERIE_COVERAGE_MARK("simulated storm in an election");

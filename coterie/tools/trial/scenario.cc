@@ -27,7 +27,9 @@ std::string ranges_of(const std::set<uint64_t>& numbers) {
 }
 
 std::string client_line(uint32_t number, const PlannedClient& client) {
-  std::string line = fmt::format("client {} {}", number, workload::kind_name(client.kind));
+  std::string line = fmt::format(
+      "client {} {}", number,
+      client.across ? shard_client_name(*client.across) : workload::kind_name(client.kind));
   if (client.hurry_permille != 0) line += fmt::format(" hurry {}", client.hurry_permille);
   if (client.shares) line += fmt::format(" shares {}", *client.shares);
   if (!client.held.empty()) return line + "\n";
@@ -52,6 +54,8 @@ std::vector<std::string> timed_lines(const Plan& plan) {
   timed.reserve(plan.faults.size());
   for (const PlannedFault& fault : plan.faults) timed.emplace_back(fault.at, describe(fault));
   for (const PlannedChange& change : plan.changes) timed.emplace_back(change.at, describe(change));
+  for (const PlannedShardChange& change : plan.shard_changes)
+    timed.emplace_back(change.at, describe(change));
   for (const auto& [number, client] : plan.clients) {
     for (const auto& [conversation, held] : client.held)
       timed.emplace_back(held.at, held_line(number, conversation, held));
@@ -95,6 +99,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   text += fmt::format("seed {}\nnodes {}\nduration {}\n", plan.seed, plan.nodes,
                       write_ms(plan.duration));
   if (plan.spares != 0) text += fmt::format("spares {}\n", plan.spares);
+  if (plan.shards != 0) text += fmt::format("shards {}\n", plan.shards);
   if (plan.pause_us != Plan().pause_us) text += fmt::format("pause {}us\n", plan.pause_us);
   text += fmt::format("keys {}\n", plan.keys);
   if (plan.restricted != 0) text += fmt::format("restricted {}\n", plan.restricted);

@@ -108,6 +108,10 @@ const std::vector<Setting>& scenario_settings() {
        [](std::string_view value, Scenario& scenario) {
          return read_number_to(value, 0, 8, scenario.plan.spares);
        }},
+      {"shards", "a whole number up to 16",
+       [](std::string_view value, Scenario& scenario) {
+         return read_number_to(value, 0, 16, scenario.plan.shards);
+       }},
       {"duration", "a time from 1ms to 1h, such as 1800ms",
        [](std::string_view value, Scenario& scenario) {
          return parse_ms(value, scenario.plan.duration) &&
@@ -157,7 +161,7 @@ std::string all_client_kinds() {
   std::string names;
   for (size_t i = 0; i < workload::kinds; ++i)
     names += fmt::format("{}{}", i == 0 ? "" : ", ", kind_name(static_cast<workload::Kind>(i)));
-  return names;
+  return names + ", " + all_shard_clients();
 }
 
 // Reads one line after the other into a scenario.
@@ -177,6 +181,7 @@ class Reader {
     if (words_.empty()) return {};
     if (words_[0] == "at" && words_.size() > 2 && words_[2] == "client") return held();
     if (words_[0] == "at" && words_.size() > 2 && words_[2] == "member") return change();
+    if (words_[0] == "at" && words_.size() > 2 && words_[2] == "shard") return shard_change();
     if (words_[0] == "at") {
       COTERIE_TRY(fault, parse_fault(fmt::format("{}", fmt::join(words_, " "))));
       if (scenario.plan.faults.size() == faults_max) return bad("at most 10000 faults");
@@ -197,6 +202,7 @@ class Reader {
         return fail(Fault::invalid, describe(fault) + ": there is no such node");
     }
     COTERIE_CHECK(finish_changes());
+    COTERIE_CHECK(finish_shards());
     for (auto& [number, held] : planned_) {
       const auto client = scenario.plan.clients.find(number);
       if (client == scenario.plan.clients.end())
@@ -230,11 +236,12 @@ class Reader {
     if (words_.size() < 3 || !parse_number(words_[1], number) || number >= 100)
       return bad("expected `client NUMBER KIND`, numbers below 100");
     const auto kind = workload::kind_of(words_[2]);
-    if (!kind) {
+    client.across = shard_client_of(words_[2]);
+    if (!kind && !client.across) {
       return bad(fmt::format("there are no clients of kind `{}`; there are: {}", words_[2],
                              all_client_kinds()));
     }
-    client.kind = *kind;
+    client.kind = kind.value_or(client.kind);
     if (words_.size() % 2 == 0) return bad("a word has no value");
     for (size_t i = 3; i < words_.size(); i += 2) {
       const std::string_view word = words_[i], value = words_[i + 1];
@@ -282,6 +289,34 @@ class Reader {
         return bad(describe(one) + ": there is no such node");
     }
     std::ranges::stable_sort(plan.changes, {}, &PlannedChange::at);
+    return {};
+  }
+
+  Result<void> shard_change() {
+    COTERIE_TRY(read, parse_shard_change(fmt::format("{}", fmt::join(words_, " "))));
+    if (scenario.plan.shard_changes.size() == changes_max)
+      return bad("at most 10000 changes of shards");
+    scenario.plan.shard_changes.push_back(read);
+    return {};
+  }
+
+  Result<void> finish_shards() {
+    Plan& plan = scenario.plan;
+    std::ranges::stable_sort(plan.shard_changes, {}, &PlannedShardChange::at);
+    for (const auto& [number, client] : plan.clients) {
+      if (client.across && plan.shards == 0)
+        return bad(fmt::format("client {} needs a sharded cluster: add a line `shards 3`", number));
+      if (workload::is_generated(client.kind) && plan.shards != 0)
+        return bad(fmt::format("client {} does not work in a sharded cluster", number));
+    }
+    if (plan.shards == 0 && !plan.shard_changes.empty())
+      return bad("changes of shards need a sharded cluster: add a line `shards 3`");
+    const bool others = plan.restricted + plan.eventual + plan.recipes + plan.feeds > 0;
+    if (plan.shards != 0 &&
+        (others || plan.changes_members() || plan.sites || plan.encryption || plan.early))
+      return bad(
+          "`shards` does not go with changes of members, `spares`, `restricted`, `eventual`, "
+          "`recipes`, `feeds`, `sites`, `encryption` or `early`");
     return {};
   }
 

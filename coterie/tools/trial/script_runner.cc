@@ -72,12 +72,14 @@ void ScriptRunner::begin(const workload::Step& first) {
 void ScriptRunner::send(const workload::Step& step) {
   if (script_->conversations() != conversation_) begin(step);
   asked_at_ = simulation_.now();
-  for (const std::vector<std::string>& words : step.ahead) {
-    connection_->command({{}, {}, words, step.patience, step.same_connection},
-                         [](const workload::Answer&) {});
+  const auto ahead = std::make_shared<std::vector<workload::Answer>>(step.ahead.size());
+  for (size_t i = 0; i < step.ahead.size(); ++i) {
+    connection_->command({{}, {}, step.ahead[i], step.patience, step.same_connection},
+                         [ahead, i](workload::Answer answer) { (*ahead)[i] = std::move(answer); });
   }
-  connection_->command(step, [this, called = *asked_at_](const workload::Answer& answer) {
+  connection_->command(step, [this, ahead, called = *asked_at_](workload::Answer answer) {
     if (done_) return;
+    answer.ahead = *ahead;
     take(answer, called);
     go_on();
   });

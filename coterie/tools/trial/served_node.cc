@@ -20,7 +20,7 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
                        const server::ConnectionLimits& limits)
     : hub_(settings(world, limits)) {
-  auto started = node::Node::start(world, options, hub_);
+  auto started = shard::ShardedNode::start(world, options, hub_);
   if (!started) {
     world.stop(started.error().message);
     return;

@@ -108,6 +108,8 @@ bool Shrinker::shorter() {
                   [&](const PlannedFault& fault) { return fault.at >= plan.duration; });
     std::erase_if(plan.changes,
                   [&](const PlannedChange& change) { return change.at >= plan.duration; });
+    std::erase_if(plan.shard_changes,
+                  [&](const auto& change) { return change.at >= plan.duration; });
     for (auto& [number, client] : plan.clients) {
       if (client.held.empty()) continue;
       std::erase_if(client.held, [&](const auto& one) { return one.second.at >= plan.duration; });
@@ -133,13 +135,18 @@ bool Shrinker::fewer_faults() {
 }
 
 bool Shrinker::fewer_changes() {
-  const size_t before = best_.plan.changes.size();
+  const size_t before = best_.plan.changes.size() + best_.plan.shard_changes.size();
   take_away(best_.plan.changes, [&](const std::vector<PlannedChange>& rest) {
     Plan plan = best_.plan;
     plan.changes = rest;
     return plan;
   });
-  return best_.plan.changes.size() < before;
+  take_away(best_.plan.shard_changes, [&](const std::vector<PlannedShardChange>& rest) {
+    Plan plan = best_.plan;
+    plan.shard_changes = rest;
+    return plan;
+  });
+  return best_.plan.changes.size() + best_.plan.shard_changes.size() < before;
 }
 
 bool Shrinker::fewer_clients() {

@@ -21,6 +21,7 @@ template <class Visit>
 void for_each_time(Plan& plan, Visit visit) {
   for (PlannedFault& fault : plan.faults) visit(fault.at);
   for (PlannedChange& change : plan.changes) visit(change.at);
+  for (PlannedShardChange& change : plan.shard_changes) visit(change.at);
   for (auto& [number, client] : plan.clients) {
     for (auto& [conversation, held] : client.held) visit(held.at);
   }
@@ -90,6 +91,7 @@ bool Shrinker::rounder_together() {
         if (may_move(fault)) fault.at = nearest(fault.at, unit_ns);
       }
       for (PlannedChange& change : plan.changes) change.at = nearest(change.at, unit_ns);
+      for (PlannedShardChange& change : plan.shard_changes) change.at = nearest(change.at, unit_ns);
       for (auto& [number, client] : plan.clients) {
         for (auto& [conversation, held] : client.held) held.at = nearest(held.at, unit_ns);
       }

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/assert.h"
 #include "coterie/server/raft/invariants.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/checker/check_history.h"
@@ -563,6 +564,7 @@ std::string_view failure_word(Failure failure) {
 }
 
 TrialReport run_trial(const Plan& plan, const TrialOptions& options) {
+  COTERIE_ASSERT(plan.shards == 0);
   // What an earlier trial of this thread has left to be freed would give this one's nodes turns.
   state::reclaim_all();
   return Trial(plan, options).run();

@@ -79,6 +79,7 @@ struct TrialOptions {
   std::function<void(const TrialReport&)> ended;
 };
 
+// REQUIRES: plan.shards == 0; shards/shard_trial.h runs the others
 TrialReport run_trial(const Plan& plan, const TrialOptions& options = {});
 
 }  // namespace coterie::trial

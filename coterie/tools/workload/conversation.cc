@@ -22,12 +22,6 @@ bool says_not_known_yet(std::string_view error) {
          error.ends_with("when all nodes run this version");
 }
 
-bool says_not_executed(std::string_view error) {
-  return says_not_known_yet(error) ||
-         std::any_of(std::begin(not_executed), std::end(not_executed),
-                     [&](std::string_view start) { return error.starts_with(start); });
-}
-
 std::string joined(const std::vector<std::string>& words) {
   std::string text;
   for (const std::string& word : words) {
@@ -37,6 +31,12 @@ std::string joined(const std::vector<std::string>& words) {
 }
 
 }  // namespace
+
+bool says_not_executed(std::string_view error) {
+  return says_not_known_yet(error) ||
+         std::any_of(std::begin(not_executed), std::end(not_executed),
+                     [&](std::string_view start) { return error.starts_with(start); });
+}
 
 bool is_message(const resp::Value& value) {
   if (value.elements.empty()) return false;
@@ -91,7 +91,13 @@ Step Conversation::step(Words words, Duration pause, bool same) {
 
 void Conversation::answered(const Answer& answer, int64_t called_ns, int64_t returned_ns) {
   COTERIE_ASSERT(!under_way_.empty());
+  follows_ = heard(hear(answer, called_ns, returned_ns));
+  under_way_.clear();
+}
+
+Heard Conversation::hear(const Answer& answer, int64_t called_ns, int64_t returned_ns) {
   Heard what;
+  what.answer = &answer;
   what.connection = answer.connection;
   what.called_ns = called_ns;
   what.returned_ns = returned_ns;
@@ -103,13 +109,24 @@ void Conversation::answered(const Answer& answer, int64_t called_ns, int64_t ret
     what.value = *answer.value;
   } else if (answer.value && !answer.value->text.starts_with("UNKNOWN")) {
     what.outcome = checker::Outcome::failed;
-    if (!says_not_executed(answer.value->text) && !surprise_) {
-      surprise_ = fmt::format("client {}: {} was answered: {}", options_.client, joined(under_way_),
-                              answer.value->text);
-    }
+    if (!says_not_executed(answer.value->text)) surprised(answer.value->text);
   }
-  follows_ = heard(what);
-  under_way_.clear();
+  return what;
+}
+
+Heard Conversation::heard_ahead(const Heard& last, size_t index) {
+  if (index < last.answer->ahead.size())
+    return hear(last.answer->ahead[index], last.called_ns, last.returned_ns);
+  Heard nothing = last;
+  nothing.value = {};
+  nothing.outcome = last.answer->sent ? checker::Outcome::unknown : checker::Outcome::failed;
+  return nothing;
+}
+
+void Conversation::surprised(std::string_view answer) {
+  if (surprise_) return;
+  surprise_ =
+      fmt::format("client {}: {} was answered: {}", options_.client, joined(under_way_), answer);
 }
 
 void Conversation::abandon() {
@@ -120,8 +137,7 @@ void Conversation::abandon() {
 }
 
 std::string Conversation::describe() const {
-  return fmt::format("client {} ({}), conversation {}: {}", options_.client,
-                     kind_name(options_.kind), begun_,
+  return fmt::format("client {} ({}), conversation {}: {}", options_.client, role(), begun_,
                      joined(under_way_.empty() ? follows_ : under_way_));
 }
 

@@ -20,6 +20,7 @@ struct Heard {
   uint64_t connection = 0;
   int64_t called_ns = 0, returned_ns = 0;
   std::vector<resp::Value> pushed;
+  const Answer* answer = nullptr;  // valid during Conversation::heard()
 };
 
 class Conversation : public Script {
@@ -61,7 +62,13 @@ class Conversation : public Script {
   virtual bool same_connection() const { return false; }
   // The commands that go out in a pipeline ahead of the words that were just given.
   virtual std::vector<Words> take_ahead() { return {}; }
+  // For describe().
+  virtual std::string_view role() const { return kind_name(options_.kind); }
 
+  // What came of one of the commands that went out ahead of `last`.
+  Heard heard_ahead(const Heard& last, size_t index);
+  // The command under way "was answered" so, which no store should do.
+  void surprised(std::string_view answer);
   const ScriptOptions& options() const { return options_; }
   Random& random() { return random_; }  // of this conversation
   std::string own_name();               // a new one; unique among all clients
@@ -73,6 +80,7 @@ class Conversation : public Script {
                                checker::Value result) const;
 
  private:
+  Heard hear(const Answer& answer, int64_t called_ns, int64_t returned_ns);
   Step step(Words words, Duration pause, bool same);
   std::optional<Step> next_by_the_clock();
   Duration draw_pause();
@@ -102,6 +110,9 @@ class SingleCommand : public Conversation {
  private:
   Draft draft_;
 };
+
+// Whether an error, of Coterie or Redis, says that the cluster could not execute a command.
+bool says_not_executed(std::string_view error);
 
 // Readings of replies.
 checker::Value as_text(const resp::Value& value);  // bulk, integer or null

@@ -33,7 +33,7 @@ struct Step {
   // On the connection of the last answer or not at all: when that has ended, the answer is not
   // sent.
   bool same_connection = false;
-  // Sent just before `words`, as a pipeline; the script is not told their answers.
+  // Sent just before `words`, as a pipeline.
   std::vector<std::vector<std::string>> ahead = {};
 };
 
@@ -44,6 +44,8 @@ struct Answer {
   bool sent = true;  // false: it cannot have reached a node
   uint64_t connection = 0;  // counts the client's connections: what belongs to one ends with it
   std::vector<resp::Value> pushed;  // messages (is_message) that came before it on this connection
+  // What came of Step::ahead, in order. Those that are missing at the end have no value.
+  std::vector<Answer> ahead = {};
 };
 
 // A message of a subscription, or an invalidation: it answers no command. These clients speak RESP3.

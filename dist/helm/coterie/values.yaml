@@ -14,6 +14,11 @@ membersHook:
   enabled: true
   deadlineSeconds: 280
 
+# The data groups of a sharded cluster (docs/sharding.md). 0: the cluster is not sharded. A hook adds groups, and never removes one.
+shards: 0
+# Opens port 7429, at which Cluster clients see the shards.
+clusterPort: false
+
 # Further settings of `coterie serve` (docs/configuration.md), such as maxmemory-policy: allkeys-lru.
 settings: {}
 
@@ -66,7 +71,7 @@ service:
 networkPolicy:
   # Only the nodes reach the peer port. Without TLS, nothing else protects it.
   enabled: true
-  # Who reaches the client port and the HTTP port, as in the `from` of a NetworkPolicy. Empty: everybody.
+  # Who reaches the client ports and the HTTP port, as in the `from` of a NetworkPolicy. Empty: everybody.
   from: []
 
 probes:
@@ -102,5 +107,5 @@ backup:
     existingClaim: ""
     size: 20Gi
     className: ""
-  # Verification holds all data in memory. Empty: the same as the nodes.
+  # Verification holds all data in memory, or those of one group. Empty: the same as the nodes.
   resources: {}

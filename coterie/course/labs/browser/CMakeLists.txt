@@ -16,12 +16,12 @@ set(flags --target=wasm32-wasi -Wno-deprecated -std=c++20 -Oz -fno-exceptions -f
 list(JOIN flags " " CMAKE_CXX_FLAGS)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${root}/coterie/*.cc)
-set(modules base "client/(balance|guard)" "server/(connection|log|log_time|node|raft|resp|state|turn|world)"
+set(modules base "client/(balance|guard)" "server/(connection|log|log_time|node|raft|resp|shard|state|turn|world)"
             "course/(algorithms|lab_runner|labs/[0-9][^/]*)" "tools/(checker|encoding|picture|raft_cluster|sim|trial|workload)")
 list(JOIN modules | modules)
 # What needs files, processes, sockets, JSON, Lua or RE2. A call into it ends the run, with the name of the function.
 set(left_out "_(test|fuzz)\\.cc$" "/real[^/]*(/|\\.cc$)" base/crc32c "checker/(json_|read_history)" course/lab_runner/export status_json
-             tools/trial/campaign tools/trial/recipe pattern_re2)
+             tools/trial/campaign tools/trial/recipe tools/trial/shards pattern_re2)
 list(JOIN left_out | left_out)
 add_library(modules STATIC ${NATIVE}/modules/course/labs/all.cc ${NATIVE}/modules/tools/picture/page_parts.cc)
 foreach(source ${sources})

@@ -29,6 +29,7 @@ struct SocketFacts {
   bool tls = false;
   // The user that the client's verified certificate names (--tls-auth-clients-user). Empty: none.
   std::string certificate_user = {};
+  bool cluster_port = false;  // it has connected there
 };
 
 // The socket side of one connection. Outlives its stream's last call: valid until on_disconnect()

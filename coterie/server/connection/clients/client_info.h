@@ -44,6 +44,7 @@ struct ClientInfo {
   bool awaits_catch_up = false;      // its next read waits there
   bool uses_data = false;            // it has sent a command that is not local
   bool throttled = false;            // its next request waits for a rate limit
+  bool direct = false;               // it has come in by the cluster port; see topology.h
   bool no_evict = false;
   bool no_touch = false;
   bool reads_backup = false;   // it has sent COTERIE BACKUP

@@ -1,6 +1,8 @@
 // See errors.h.
 #include "coterie/server/connection/clients/errors.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 namespace coterie::server {
@@ -34,8 +36,17 @@ std::string unknown_command_error(Words words) {
 }
 
 std::string unknown_subcommand_error(std::string_view command, std::string_view subcommand) {
-  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
-                     shown(subcommand, shown_bytes_max), upper_case(command));
+  // Tools such as `redis-cli --cluster reshard` send these.
+  constexpr std::string_view assign_slots[] = {
+      "ADDSLOTS",     "ADDSLOTSRANGE", "CANCELSLOTMIGRATIONS",
+      "DELSLOTS",     "DELSLOTSRANGE", "FLUSHSLOTS",
+      "MIGRATESLOTS", "MIGRATION",     "SETSLOT"};
+  const std::string_view name = shown(subcommand, shown_bytes_max);
+  if (command == "cluster" && std::ranges::count(assign_slots, upper_case(name)) > 0)
+    return fmt::format(
+        "ERR unknown subcommand '{}'. Slots are moved with `coterie shard`, or COTERIE SHARD.",
+        name);
+  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", name, upper_case(command));
 }
 
 std::string subcommand_syntax_error(Words words) {

@@ -28,13 +28,14 @@ bool keeps_a_cache_valid(const ClientInfo& client) {
 }
 
 // Libraries move by swapping the socket for a new one: what the old one has set up since its
-// handshake would be lost unnoticed. A closed connection they notice.
+// handshake would be lost unnoticed. A closed connection they notice. Clients of the cluster port
+// follow the slots instead.
 bool can_move(const Client& connection) {
   const ClientInfo& client = connection.info();
   return takes_pushes(connection) && !connection.subscriptions().any() &&
          !connection.pipeline().blocked() && !connection.transaction().active() &&
          connection.watches().empty() && !keeps_a_cache_valid(client) && !client.monitor &&
-         !client.bounded_reads && client.replies == ClientInfo::Replies::on;
+         !client.bounded_reads && client.replies == ClientInfo::Replies::on && !client.direct;
 }
 
 Payload failover_message(bool begins, int64_t number, Duration patience) {

@@ -12,6 +12,8 @@
 #include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/clients/tenants.h"
 #include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/primaries/primaries.h"
+#include "coterie/server/node/messages/shards.h"
 
 namespace coterie::server {
 
@@ -24,6 +26,18 @@ RequestKind request_kind_of(const PendingReply& reply) {
   if (reply.route == Route::none) return RequestKind::other;
   const bool reads = reply.route == Route::read || reply.timed->has(state::flag_readonly);
   return reads ? RequestKind::read : RequestKind::write;
+}
+
+node::Asker asker_of(const Services& services, const ClientInfo& client) {
+  if (!client.direct) return {client.id};
+  return {client.id, true, services.primaries().groups_here()};
+}
+
+// Bounds and tokens speak of the control group's log alone. A linearizable read keeps every bound.
+bool may_read_stale(Services& services, const ClientInfo& client) {
+  if (!client.bounded_reads) return true;
+  const node::Shards* shards = services.gateway().shards();
+  return shards == nullptr || shards->map() == nullptr;
 }
 
 }  // namespace
@@ -53,13 +67,15 @@ void Pipeline::decide_reads(Route route) {
   auto& [reads, words] = services_.requests().undecided_reads();
   if (reads.empty()) return;
   Words rest = words;
+  const node::Asker asker = asker_of(services_, client_.info());
   for (const UndecidedReads::Read& read : reads) {
     const Words args = rest.first(read.words_count);
     rest = rest.subspan(read.words_count);
     const node::Ticket ticket =
         route == Route::log
-            ? services_.gateway().write(*read.command, read.db, args, read.caller)
-            : services_.gateway().read(*read.command, read.db, args, read.stale, read.caller);
+            ? services_.gateway().write_for(asker, *read.command, read.db, args, read.caller)
+            : services_.gateway().read_for(asker, *read.command, read.db, args, read.stale,
+                                           read.caller);
     expect(read.sequence, ticket, route);
   }
   reads.clear();
@@ -79,7 +95,8 @@ void Pipeline::answer(Reply reply) {
 void Pipeline::defer_read(const CommandDefinition& command, Words args) {
   auto& [reads, words] = services_.requests().undecided_reads();
   const ClientInfo& info = client_.info();
-  reads.emplace_back() = {&command,    info.db,         info.stale_reads,
+  const bool stale = info.stale_reads && may_read_stale(services_, info);
+  reads.emplace_back() = {&command,    info.db,         stale,
                           args.size(), owe_reply(args), services_.logins().caller(info)};
   for (const std::string_view& word : args) words.emplace_back(word.data(), word.size());
 }
@@ -99,7 +116,8 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
   const uint64_t sequence = owe_reply(args);
   if (plan != nullptr) replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = services_.logins().caller(client_.info());
-  expect(sequence, services_.gateway().write(command, db, args, caller), Route::log);
+  const node::Asker asker = asker_of(services_, client_.info());
+  expect(sequence, services_.gateway().write_for(asker, command, db, args, caller), Route::log);
 }
 
 void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
@@ -109,7 +127,10 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
   const uint64_t sequence = owe_reply(args);
   replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = services_.logins().caller(client_.info());
-  expect(sequence, services_.gateway().read(command, db, args, stale, caller), Route::read);
+  const node::Asker asker = asker_of(services_, client_.info());
+  stale = stale && may_read_stale(services_, client_.info());
+  expect(sequence, services_.gateway().read_for(asker, command, db, args, stale, caller),
+         Route::read);
 }
 
 uint64_t Pipeline::answer_later(node::Ticket ticket) {

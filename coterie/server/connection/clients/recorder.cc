@@ -106,6 +106,14 @@ void Recorder::set_monitor(ClientInfo& client, bool monitor) {
   choose_nodes();
 }
 
+Duration Recorder::wants_words_from() const {
+  if (!monitors_.empty() || settings_.audit != nullptr) return {};
+  constexpr int64_t never = 1'000'000'000;
+  // Replaying a command adds a little to its time.
+  const int64_t slow = settings_.slow_microseconds < 0 ? never : settings_.slow_microseconds;
+  return microseconds(std::min(slow, never) / 2);
+}
+
 void Recorder::begin(ObservedCall& call) {
   call.outer = innermost_;
   if (!monitors_.empty()) [[unlikely]] {

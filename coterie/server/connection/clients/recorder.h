@@ -42,6 +42,8 @@ class Recorder final : public state::Observer {
     ++statistics.of(command).failed;
   }
 
+  Duration wants_words_from() const override;
+
   // A connection has executed a command by itself.
   void executed_locally(const Client& client, const state::ObservedCall& call, bool failed);
   // `error`: its code first.

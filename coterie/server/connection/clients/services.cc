@@ -11,6 +11,7 @@
 #include "coterie/server/connection/clients/redirects.h"
 #include "coterie/server/connection/clients/tenants.h"
 #include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::server {
@@ -32,6 +33,7 @@ Services::Services(Settings settings, const state::CommandTable& commands)
   tenants_ = std::make_unique<Tenants>(*this);
   bounded_reads_ = std::make_unique<BoundedReads>(*this);
   drain_ = std::make_unique<Drain>(*this);
+  primaries_ = std::make_unique<Primaries>();
   recorder_ = std::make_unique<Recorder>(*this);
   logins_ = std::make_unique<Logins>(*this);
   permissions_ = std::make_unique<Permissions>(*this);

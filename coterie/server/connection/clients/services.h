@@ -29,6 +29,7 @@ class Permissions;   // permissions.h
 class Tenants;       // tenants.h
 class BoundedReads;  // bounded_reads.h
 class Drain;         // drain.h
+class Primaries;     // server/connection/primaries/primaries.h
 
 class Services {
  public:
@@ -67,6 +68,7 @@ class Services {
   Tenants& tenants() const { return *tenants_; }
   BoundedReads& bounded_reads() const { return *bounded_reads_; }
   Drain& drain() const { return *drain_; }
+  Primaries& primaries() const { return *primaries_; }
   OtherNodes& other_nodes() { return other_nodes_; }
   Failovers& failovers() { return failovers_; }
   Logins& logins() const { return *logins_; }
@@ -116,6 +118,7 @@ class Services {
   std::unique_ptr<Tenants> tenants_;
   std::unique_ptr<BoundedReads> bounded_reads_;
   std::unique_ptr<Drain> drain_;
+  std::unique_ptr<Primaries> primaries_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<Logins> logins_;
   std::unique_ptr<Permissions> permissions_;

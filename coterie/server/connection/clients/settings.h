@@ -118,6 +118,7 @@ struct Settings {
   int64_t failed_login_rate_per_address = 20;  // a second
   bool failed_login_rate_given = false;        // false: that rate holds only once there are users
   Personality personality = Personality::any;
+  bool has_cluster_port = false;
   std::string sentinel_name = "mymaster";
   // A node that has known no leader for this long says that the primary is down.
   Duration election_patience = seconds(2);

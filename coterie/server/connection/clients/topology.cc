@@ -8,6 +8,10 @@
 #include "coterie/base/host.h"
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/primaries/primaries.h"
+#include "coterie/server/node/messages/shards.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -40,17 +44,34 @@ std::string id_of(const node::NodeStatus& status, NodeId node) {
   return fmt::format("{:08x}{:0>32}", node.value, status.cluster);
 }
 
-bool shows_roles(const Services& services) {
+const state::ShardMap* newest_map(const Services& services) {
+  const node::Shards* shards = services.gateway().shards();
+  return shards == nullptr ? nullptr : shards->map();
+}
+
+bool shows_roles(const Services& services, const Client& asker) {
+  if (asker.info().direct) return newest_map(services) == nullptr;
   const Personality personality = services.settings().personality;
   return personality == Personality::cluster || personality == Personality::sentinel;
 }
 
 // Those that this node names as its own.
-std::vector<Endpoint> own_replicas(const Services& services) {
-  if (!shows_roles(services) || appears_as_replica(services)) return {};
-  std::vector<Endpoint> replicas = Topology(services).replicas;
+std::vector<Endpoint> own_replicas(const Services& services, const Client& asker) {
+  if (!shows_roles(services, asker) || appears_as_replica(services, asker)) return {};
+  std::vector<Endpoint> replicas = Topology(services, &asker).replicas;
   std::erase_if(replicas, [](const Endpoint& replica) { return !replica.online; });
   return replicas;
+}
+
+// Whether a client can take MOVED for an answer now. Within a transaction it would have to begin again,
+// and without replies it would lose the command.
+bool can_be_redirected(const Client& client) {
+  return !client.transaction().active() && client.watches().empty() && !client.info().silent();
+}
+
+bool has_recent_map(const Services& services) {
+  const std::optional<Now> complete_at = services.gateway().freshness().complete_at;
+  return complete_at && services.now().monotonic - complete_at->monotonic < Primaries::map_age_max;
 }
 
 }  // namespace
@@ -64,6 +85,8 @@ Topology::Topology(const Services& services, const Client* asker) {
   };
   majority = static_cast<size_t>(std::ranges::count_if(status.members, counts)) / 2 + 1;
   const NodeId leader = services.gateway().leader();
+  const bool direct = asker != nullptr && asker->info().direct;
+  sharded = direct && newest_map(services) != nullptr;
   for (const node::MemberStatus& member : status.members) {
     if (member.resp_address.empty()) continue;
     const bool own = member.node == status.node;
@@ -76,12 +99,16 @@ Topology::Topology(const Services& services, const Client* asker) {
     const Endpoint endpoint{.node = member.node,
                             .id = id_of(status, member.node),
                             .host = as_connected ? host_reached_by(asker) : host,
-                            .port = port_in(member.resp_address),
+                            .port = direct && member.cluster_port != 0
+                                        ? member.cluster_port
+                                        : port_in(member.resp_address),
                             .peer_port = port_in(member.peer_address),
                             .offset = static_cast<int64_t>(offset.value),
                             .online = up && !member.draining,
                             .as_connected = as_connected,
-                            .draining = up && member.draining};
+                            .draining = up && member.draining,
+                            .cluster_port = member.cluster_port};
+    members.push_back(endpoint);
     if (own) self = endpoint;
     if (leader ? member.node == leader : own) {
       primary = endpoint;
@@ -98,27 +125,31 @@ std::vector<Endpoint> Topology::all() const {
   return nodes;
 }
 
-std::string_view mode_name(const Services& services) {
-  return services.settings().personality == Personality::cluster ? "cluster" : "standalone";
+Personality personality_for(const Services& services, const Client& asker) {
+  return asker.info().direct ? Personality::cluster : services.settings().personality;
 }
 
-bool appears_as_replica(const Services& services) {
-  if (!shows_roles(services)) return false;
+std::string_view mode_name(const Services& services, const Client& asker) {
+  return personality_for(services, asker) == Personality::cluster ? "cluster" : "standalone";
+}
+
+bool appears_as_replica(const Services& services, const Client& asker) {
+  if (!shows_roles(services, asker)) return false;
   const node::NodeStatus status = services.gateway().status();
   return status.leader != status.node;
 }
 
-std::string replication_info(const Services& services) {
+std::string replication_info(const Services& services, const Client& asker) {
   const node::NodeStatus status = services.gateway().status();
   std::string text = "role:master\r\n";
-  if (appears_as_replica(services)) {
-    const Endpoint primary = Topology(services).primary;
+  if (appears_as_replica(services, asker)) {
+    const Endpoint primary = Topology(services, &asker).primary;
     text = fmt::format(
         "role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
         "master_sync_in_progress:0\r\nslave_repl_offset:{}\r\nslave_read_only:0\r\n",
         primary.host, primary.port, primary.online ? "up" : "down", status.applied);
   }
-  const std::vector<Endpoint> replicas = own_replicas(services);
+  const std::vector<Endpoint> replicas = own_replicas(services, asker);
   text += fmt::format("connected_slaves:{}\r\n", replicas.size());
   for (size_t i = 0; i < replicas.size(); ++i) {
     text += fmt::format("slave{}:ip={},port={},state=online,offset={},lag=0\r\n", i,
@@ -131,10 +162,10 @@ std::string replication_info(const Services& services) {
                      status.applied);
 }
 
-void reply_role(const Services& services, ReplyBuilder& reply) {
+void reply_role(const Services& services, const Client& asker, ReplyBuilder& reply) {
   const auto offset = static_cast<int64_t>(services.gateway().status().applied.value);
-  if (appears_as_replica(services)) {
-    const Endpoint primary = Topology(services).primary;
+  if (appears_as_replica(services, asker)) {
+    const Endpoint primary = Topology(services, &asker).primary;
     reply.array(5);
     reply.bulk("slave");
     reply.bulk(primary.host);
@@ -143,7 +174,7 @@ void reply_role(const Services& services, ReplyBuilder& reply) {
     reply.integer(offset);
     return;
   }
-  const std::vector<Endpoint> replicas = own_replicas(services);
+  const std::vector<Endpoint> replicas = own_replicas(services, asker);
   reply.array(3);
   reply.bulk("master");
   reply.integer(offset);
@@ -154,6 +185,60 @@ void reply_role(const Services& services, ReplyBuilder& reply) {
     reply.bulk(std::to_string(replica.port));
     reply.bulk(std::to_string(replica.offset));
   }
+}
+
+bool is_candidate(const Topology& topology, const Endpoint& node) {
+  return node.node == topology.self.node ||
+         (node.cluster_port != 0 && (node.online || node.draining));
+}
+
+void update_primaries(const Services& services, const Topology& topology) {
+  const state::ShardMap* map = newest_map(services);
+  if (map == nullptr || !topology.self.node) return;
+  std::vector<Primaries::Candidate> candidates;
+  for (const Endpoint& node : topology.members) {
+    if (!is_candidate(topology, node)) continue;
+    candidates.push_back(
+        {node.node, fmt::format("{}:{}", node.host, node.cluster_port), !node.online});
+  }
+  node::Gateway& gateway = services.gateway();
+  const auto leader_of = [&gateway](GroupId group) {
+    return group == state::control_group ? gateway.leader()
+                                         : gateway.shards()->group_status(group).leader;
+  };
+  services.primaries().update(*map, std::move(candidates), leader_of, topology.self.node,
+                              services.now().monotonic);
+}
+
+void update_primaries_if_due(const Services& services) {
+  const state::ShardMap* map = newest_map(services);
+  if (map != nullptr && services.primaries().is_due(*map, services.now().monotonic))
+    update_primaries(services, Topology(services));
+}
+
+std::string cluster_port_error(const Services& services, const Client& client,
+                               const state::CommandDefinition& command, Words words) {
+  const Primaries& primaries = services.primaries();
+  if (primaries.version() == 0 || is_local(command)) return {};
+  const state::Request request = state::innermost_request(services.commands(), {&command, words});
+  if (request.command == nullptr) return {};
+  // It would swap only the groups that are shown here.
+  if (request.command->name == "swapdb")
+    return "ERR SWAPDB is not allowed in cluster mode: send it to the ordinary port";
+  if (!can_be_redirected(client)) return {};
+  const Words args = request.words.subspan(request.command->name_words);
+  const Primaries::Candidate* target = nullptr;
+  uint16_t first_slot = 0;
+  for (const state::ArgumentRun& run : state::keys_of_request(*request.command, args).keys) {
+    for (size_t i = 0; i < run.count; ++i) {
+      const uint16_t slot = state::key_slot(args[run.first + i * run.step]);
+      const Primaries::Candidate* primary = primaries.elsewhere(slot, services.now().monotonic);
+      if (primary == nullptr || (target != nullptr && primary != target)) return {};
+      if (std::exchange(target, primary) == nullptr) first_slot = slot;
+    }
+  }
+  if (target == nullptr || !has_recent_map(services)) return {};
+  return fmt::format("MOVED {} {}", first_slot, target->address);
 }
 
 }  // namespace coterie::server

@@ -1,4 +1,4 @@
-// CLUSTER, SENTINEL and FAILOVER: the nodes as one shard that has all slots, and as one primary
+// CLUSTER, SENTINEL and FAILOVER: the nodes as the shards of a Redis Cluster, and as one primary
 // with its replicas, of which every node is a Sentinel too. See topology.h.
 #include <algorithm>
 
@@ -8,7 +8,10 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
@@ -93,7 +96,7 @@ Outcome run_as_failover(LocalCall& call, const std::vector<std::string_view>& wo
 
 template <Function function>
 Outcome as_cluster(LocalCall& call) {
-  const Personality personality = call.services.settings().personality;
+  const Personality personality = personality_for(call.services, call.client);
   if (personality == Personality::any || personality == Personality::cluster) return function(call);
   return call.refuse("ERR This instance has cluster support disabled");
 }
@@ -103,88 +106,146 @@ std::string_view host_for_cluster(const Endpoint& node) {
   return node.as_connected ? std::string_view() : node.host;
 }
 
-void describe_slots(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+// What a client is shown.
+struct ShownCluster {
+  struct Shard {
+    std::vector<Endpoint> nodes;  // the primary first
+    state::SlotRanges slots;
+  };
+
+  ShownCluster(const Services& services, const Topology& topology)
+      : self(topology.self.node), epoch(topology.epoch), serves(topology.primary.online) {
+    if (!topology.sharded) {
+      shards.push_back({topology.all(), {{0, state::slots - 1}}});
+      return;
+    }
+    update_primaries(services, topology);
+    const Primaries& primaries = services.primaries();
+    epoch = static_cast<int64_t>(primaries.version());
+    serves = primaries.any_group_is_led();
+    for (Endpoint node : topology.members) {
+      if (!is_candidate(topology, node)) continue;
+      node.online = true;  // one that drains has no slots, unless all do
+      shards.push_back({{node}, primaries.slots_at(node.node)});
+    }
+  }
+
+  std::string line(const Shard& shard, const Endpoint& node) const {
+    const Endpoint& primary = shard.nodes.front();
+    const bool is_primary = node.node == primary.node, own = node.node == self;
+    std::string text =
+        fmt::format("{} {}:{}@{} {}{}{} {} 0 0 {} {}", node.id, host_for_cluster(node), node.port,
+                    node.peer_port, own ? "myself," : "", is_primary ? "master" : "slave",
+                    node.online ? "" : ",fail", is_primary ? "-" : primary.id, epoch,
+                    node.online || own ? "connected" : "disconnected");
+    if (!is_primary) return text;
+    for (const auto [first, last] : shard.slots)
+      text += first == last ? fmt::format(" {}", first) : fmt::format(" {}-{}", first, last);
+    return text;
+  }
+
+  std::vector<Shard> shards;
+  NodeId self;
+  int64_t epoch;
+  bool serves;
+};
+
+void describe_slots(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  ShownCluster cluster(services, topology);
   // On this error clients ask another node.
-  if (!topology.primary.online) return reply.error("CLUSTERDOWN The cluster is down");
-  std::vector<Endpoint> nodes = topology.all();
-  std::erase_if(nodes, [](const Endpoint& node) { return !node.online; });
-  reply.array(1);
-  reply.array(2 + nodes.size());
-  reply.integer(0);
-  reply.integer(state::slots - 1);
-  for (const Endpoint& node : nodes) {
-    reply.array(4);
-    reply.bulk(host_for_cluster(node));
-    reply.integer(node.port);
-    reply.bulk(node.id);
-    reply.map(0);
+  if (!cluster.serves) return reply.error("CLUSTERDOWN The cluster is down");
+  std::vector<std::pair<state::SlotRange, const ShownCluster::Shard*>> ranges;
+  for (ShownCluster::Shard& shard : cluster.shards) {
+    std::erase_if(shard.nodes, [](const Endpoint& node) { return !node.online; });
+    for (const state::SlotRange& range : shard.slots) ranges.emplace_back(range, &shard);
+  }
+  std::ranges::sort(ranges, {}, [](const auto& one) { return one.first.first; });
+  reply.array(ranges.size());
+  for (const auto& [range, shard] : ranges) {
+    reply.array(2 + shard->nodes.size());
+    reply.integer(range.first);
+    reply.integer(range.last);
+    for (const Endpoint& node : shard->nodes) {
+      reply.array(4);
+      reply.bulk(host_for_cluster(node));
+      reply.integer(node.port);
+      reply.bulk(node.id);
+      reply.map(0);
+    }
   }
 }
 
-void describe_shards(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+void describe_shards(const Services& services, const Topology& topology, ReplyBuilder& reply) {
   const auto text = [&reply](std::string_view name, std::string_view value) {
     reply.bulk(name);
     reply.bulk(value);
   };
-  reply.array(1);
-  reply.map(2);
-  reply.bulk("slots");
-  reply.array(2);
-  reply.integer(0);
-  reply.integer(state::slots - 1);
-  reply.bulk("nodes");
-  reply.array(1 + topology.replicas.size());
-  for (const Endpoint& node : topology.all()) {
-    reply.map(7);
-    text("id", node.id);
-    reply.bulk("port");
-    reply.integer(node.port);
-    text("ip", host_for_cluster(node));
-    text("endpoint", host_for_cluster(node));
-    text("role", node.node == topology.primary.node ? "master" : "replica");
-    reply.bulk("replication-offset");
-    reply.integer(node.offset);
-    text("health", node.online ? "online" : "fail");
+  const ShownCluster cluster(services, topology);
+  reply.array(cluster.shards.size());
+  for (const ShownCluster::Shard& shard : cluster.shards) {
+    reply.map(2);
+    reply.bulk("slots");
+    reply.array(2 * shard.slots.size());
+    for (const state::SlotRange& range : shard.slots) {
+      reply.integer(range.first);
+      reply.integer(range.last);
+    }
+    reply.bulk("nodes");
+    reply.array(shard.nodes.size());
+    for (const Endpoint& node : shard.nodes) {
+      reply.map(7);
+      text("id", node.id);
+      reply.bulk("port");
+      reply.integer(node.port);
+      text("ip", host_for_cluster(node));
+      text("endpoint", host_for_cluster(node));
+      text("role", node.node == shard.nodes.front().node ? "master" : "replica");
+      reply.bulk("replication-offset");
+      reply.integer(node.offset);
+      text("health", node.online ? "online" : "fail");
+    }
   }
 }
 
-std::string node_line(const Topology& topology, const Endpoint& node) {
-  const bool primary = node.node == topology.primary.node, own = node.node == topology.self.node;
-  return fmt::format("{} {}:{}@{} {}{}{} {} 0 0 {} {}{}", node.id, host_for_cluster(node),
-                     node.port, node.peer_port, own ? "myself," : "", primary ? "master" : "slave",
-                     node.online ? "" : ",fail", primary ? "-" : topology.primary.id,
-                     topology.epoch, node.online || own ? "connected" : "disconnected",
-                     primary ? fmt::format(" 0-{}", state::slots - 1) : "");
-}
-
-void describe_nodes(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
+void describe_nodes(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  const ShownCluster cluster(services, topology);
   std::string text;
-  for (const Endpoint& node : topology.all()) text += node_line(topology, node) + "\n";
+  for (const ShownCluster::Shard& shard : cluster.shards) {
+    for (const Endpoint& node : shard.nodes) text += cluster.line(shard, node) + "\n";
+  }
   reply.raw(resp::reply_text(text).view());
 }
 
-void describe_cluster(const Services& /*services*/, const Topology& topology, ReplyBuilder& reply) {
-  const unsigned served = topology.primary.online ? state::slots : 0;
+void describe_cluster(const Services& services, const Topology& topology, ReplyBuilder& reply) {
+  const ShownCluster cluster(services, topology);
+  const unsigned served = cluster.serves ? state::slots : 0;
+  size_t nodes = 0, with_slots = 0;
+  for (const ShownCluster::Shard& shard : cluster.shards) {
+    nodes += shard.nodes.size();
+    with_slots += shard.slots.empty() ? 0 : 1;
+  }
   const std::string text = fmt::format(
       "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\n"
       "cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
-      "cluster_size:1\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n",
-      served > 0 ? "ok" : "fail", state::slots, served, state::slots - served,
-      1 + topology.replicas.size(), topology.epoch, topology.epoch);
+      "cluster_size:{}\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n",
+      served > 0 ? "ok" : "fail", state::slots, served, state::slots - served, nodes, with_slots,
+      cluster.epoch, cluster.epoch);
   reply.raw(resp::reply_text(text).view());
 }
 
 Outcome run_cluster_replicas(LocalCall& call) {
-  const Topology topology(call.services, &call.client);
+  const ShownCluster cluster(call.services, Topology(call.services, &call.client));
   const std::string_view id = call.words[2];
-  for (const Endpoint& replica : topology.replicas) {
-    if (replica.id == id) return call.refuse("ERR The specified node is not a master");
+  for (const ShownCluster::Shard& shard : cluster.shards) {
+    const auto found = std::ranges::find(shard.nodes, id, &Endpoint::id);
+    if (found == shard.nodes.end()) continue;
+    if (found != shard.nodes.begin()) return call.refuse("ERR The specified node is not a master");
+    call.reply.array(shard.nodes.size() - 1);
+    for (const Endpoint& replica : std::span(shard.nodes).subspan(1))
+      call.reply.bulk(cluster.line(shard, replica));
+    return Outcome::done;
   }
-  if (id != topology.primary.id)
-    return call.refuse(fmt::format("ERR Unknown node {}", id.substr(0, 128)));
-  call.reply.array(topology.replicas.size());
-  for (const Endpoint& replica : topology.replicas) call.reply.bulk(node_line(topology, replica));
-  return Outcome::done;
+  return call.refuse(fmt::format("ERR Unknown node {}", id.substr(0, 128)));
 }
 
 Outcome run_myid(LocalCall& call) {
@@ -193,7 +254,8 @@ Outcome run_myid(LocalCall& call) {
 }
 
 Outcome run_cluster_myshardid(LocalCall& call) {
-  call.reply.bulk(Topology(call.services).shard_id);
+  const Topology topology(call.services, &call.client);
+  call.reply.bulk(topology.sharded ? topology.self.id : topology.shard_id);
   return Outcome::done;
 }
 
@@ -202,7 +264,20 @@ Outcome run_cluster_keyslot(LocalCall& call) {
   return Outcome::done;
 }
 
-// COUNTKEYSINSLOT slot and GETKEYSINSLOT slot count, of what this node has applied.
+// `count`: none, or the word that says how many keys to list.
+Outcome ask_group_for_keys(LocalCall& call, uint16_t slot, Words count) {
+  if (call.in_transaction)
+    return call.refuse("ERR in a sharded cluster, ask for the keys of a slot outside MULTI");
+  const std::string key = state::some_key_in(slot);
+  std::vector<std::string_view> args{key};
+  args.insert(args.end(), count.begin(), count.end());
+  Client& client = call.client;
+  client.pipeline().ask_read(*state::command_by_number(state::number::keys_in_slot),
+                             client.info().db, args, client.info().stale_reads, nullptr);
+  return Outcome::done;
+}
+
+// COUNTKEYSINSLOT slot and GETKEYSINSLOT slot count. Without shards: of what this node has applied.
 Outcome run_cluster_keys_in_slot(LocalCall& call) {
   const bool lists = call.words.size() == 4;
   const auto slot = state::parse_integer(call.words[2]);
@@ -213,6 +288,8 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
   const state::State* state = call.services.gateway().local_state();
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
+  if (state::shard_map(state->data()) != nullptr)
+    return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
   const auto keys = state->keys_in_slot(call.client.info().db, static_cast<uint16_t>(*slot),
                                         static_cast<uint64_t>(*count));
   lists ? call.reply.array(keys.first.size())
@@ -226,7 +303,8 @@ Outcome run_cluster_failover(LocalCall& call) {
   if (call.words.size() > 2)
     return call.refuse("ERR CLUSTER FAILOVER takes no options: only a majority makes a leader");
   const Endpoint self = Topology(call.services).self;
-  if (self.node == call.services.gateway().leader())
+  if (self.node == call.services.gateway().leader() ||
+      Topology(call.services, &call.client).sharded)
     return call.refuse("ERR You should send CLUSTER FAILOVER to a replica");
   return run_as_failover(call, {"failover", "to", self.host, std::to_string(self.port)});
 }
@@ -244,7 +322,7 @@ bool is_our_name(const LocalCall& call) {
 
 template <Function function>
 Outcome as_sentinel(LocalCall& call) {
-  const Personality personality = call.services.settings().personality;
+  const Personality personality = personality_for(call.services, call.client);
   if (personality == Personality::any || personality == Personality::sentinel)
     return function(call);
   return call.refuse(unknown_command_error(call.words));
@@ -399,7 +477,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .arity = 2,
      .flags = flag_stale,
      .tips = tip_nondeterministic_output,
-     .summary = "The shard with its slots and nodes.",
+     .summary = "The shards with their slots and nodes.",
      .local = &runs<as_cluster<about_primary<describe_shards>>>},
     {.name = "cluster|slaves",
      .arity = 3,
@@ -410,7 +488,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .arity = 2,
      .flags = flag_stale,
      .tips = tip_nondeterministic_output,
-     .summary = "The range of all slots, with the primary and the replicas that are online.",
+     .summary = "The ranges of slots, each with its primary and the replicas that are online.",
      .local = &runs<as_cluster<about_primary<describe_slots>>>},
     state::help_of("cluster|help"),
 };
@@ -477,7 +555,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .arity = -2,
      .kind = state::CommandClass::cluster,
      .group = "server",
-     .summary = "The nodes as a Redis Cluster of one shard.",
+     .summary = "The nodes as a Redis Cluster.",
      .arguments = "SLOTS | SHARDS | NODES | INFO | KEYSLOT key | MYID | FAILOVER | ...",
      .subcommands = cluster_subcommands},
     {.number = 1603,

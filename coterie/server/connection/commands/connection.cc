@@ -141,9 +141,9 @@ void reply_hello(LocalCall& call) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(info.id));
   reply.bulk("mode");
-  reply.bulk(mode_name(call.services));
+  reply.bulk(mode_name(call.services, call.client));
   reply.bulk("role");
-  reply.bulk(appears_as_replica(call.services) ? "replica" : "master");
+  reply.bulk(appears_as_replica(call.services, call.client) ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }

@@ -7,6 +7,7 @@
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/member.h"
 #include "coterie/server/connection/commands/migration.h"
+#include "coterie/server/connection/commands/shard.h"
 #include "coterie/server/connection/commands/sites.h"
 #include "coterie/server/connection/commands/status_json.h"
 #include "coterie/server/state/text/numbers.h"
@@ -27,7 +28,7 @@ Outcome run_coterie_status(LocalCall& call) {
   node::Gateway& gateway = call.services.gateway();
   node::NodeStatus status = gateway.status();
   if (with_digest) status.state_digest = gateway.state_digest();
-  call.reply.bulk(status_json(status));
+  call.reply.bulk(status_json(status, gateway.shards()));
   return Outcome::done;
 }
 
@@ -127,6 +128,18 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .arguments = "LIST | ADD <node> <address> [READREPLICA] | REMOVE <node> | PROMOTE <node> | "
                   "UPDATE <node> <address> [DRYRUN]",
      .local = &runs<run_coterie_member>},
+    {.name = "coterie|shard",
+     .arity = -3,
+     .flags = changes_limits,
+     .summary =
+         "List the groups of the cluster in JSON, or change them while it serves. The first ADD\n"
+         "shards the cluster. Options: COPIES <n>, ZONES <a,b>, PINNEDONLY (YES|NO), RATE "
+         "<bytes>,\n"
+         "REPLACEAFTER <seconds>, and DRYRUN, which only shows the plan.",
+     .arguments = "LIST | ADD [<count> | TOTAL <count>] | REMOVE <group> | REBALANCE | MOVE "
+                  "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> "
+                  "[<option> ...]",
+     .local = &runs<run_coterie_shard>},
     {.name = "coterie|import",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi,

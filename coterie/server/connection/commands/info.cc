@@ -19,6 +19,7 @@
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/commands/sites.h"
+#include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/state/blocking_counts.h"
 #include "coterie/server/state/changes/view_figures.h"
@@ -76,7 +77,7 @@ std::string server_section(const Facts& facts) {
   out.add("redis_version", services.settings().redis_version);
   out.add("redis_git_sha1", "00000000");  // as in a Redis that was not built from its repository
   out.add("redis_git_dirty", 0);
-  out.add("redis_mode", facts.asked_as_sentinel ? "sentinel" : mode_name(services));
+  out.add("redis_mode", facts.asked_as_sentinel ? "sentinel" : mode_name(services, *facts.asker));
   out.add("coterie_version", services.settings().version);
   out.add("os", facts.process.system);
   out.add("arch_bits", sizeof(void*) * 8);
@@ -135,8 +136,11 @@ void add_memory_limits(Fields& out, const Facts& facts) {
   }
   out.bytes("memory_ceiling", facts.services.cluster_settings().memory_ceiling);
   constexpr std::string_view levels[] = {"ok", "nearly_full", "full"};
-  if (const state::State* state = facts.services.gateway().local_state())
+  if (facts.shards != nullptr) {
+    out.add("memory_level", levels[std::min<size_t>(facts.shards->memory_level(), 2)]);
+  } else if (const state::State* state = facts.services.gateway().local_state()) {
     out.add("memory_level", levels[static_cast<size_t>(state::memory_level(state->data()))]);
+  }
 }
 
 void add_views(Fields& out, const state::ViewFigures& views) {
@@ -184,7 +188,8 @@ std::string memory_section(const Facts& facts) {
       facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
   if (local != nullptr) add_views(out, state::view_figures(local->data()));
   out.add("mem_counted_for_evict", counted);
-  out.add("mem_not_counted_for_evict", excess(used, counted));
+  out.add("mem_not_counted_for_evict",
+          excess(used, facts.shards != nullptr ? facts.shards->own_bytes : counted));
   out.add("mem_replication_backlog", facts.status.log_bytes);
   out.add("mem_clients_normal", facts.clients_bytes);
   if (!memory.allocator.empty()) out.add("mem_allocator", memory.allocator);
@@ -333,12 +338,12 @@ std::string latencystats_section(const Facts& facts) {
 }
 
 std::string replication_section(const Facts& facts) {
-  return "# Replication\r\n" + replication_info(facts.services);
+  return "# Replication\r\n" + replication_info(facts.services, *facts.asker);
 }
 
 std::string cluster_section(const Facts& facts) {
   return fmt::format("# Cluster\r\ncluster_enabled:{:d}\r\n",
-                     mode_name(facts.services) == "cluster");
+                     mode_name(facts.services, *facts.asker) == "cluster");
 }
 
 std::string keyspace_section(const Facts& facts) {
@@ -380,8 +385,18 @@ std::string coterie_section(const Facts& facts) {
                         member.node, member.peer_address, member.resp_address, member.http_address,
                         member.voter ? 1 : 0, member.connected ? 1 : 0, member.match);
   }
+  for (const node::MemberStatus& member : status.members) {
+    if (member.node == status.node && member.cluster_port != 0)
+      text += fmt::format("cluster_port:{}\r\n", member.cluster_port);
+  }
   text += site_info(status);
   return text;
+}
+
+// Empty unless the cluster is sharded.
+std::string sharding_section(const Facts& facts) {
+  if (facts.shards == nullptr) return {};
+  return Fields("Sharding").text + node::shard_health_info(*facts.shards);
 }
 
 // Empty without TLS.
@@ -413,6 +428,7 @@ constexpr Section sections[] = {
     {"cluster", cluster_section},
     {"keyspace", keyspace_section},
     {"coterie", coterie_section},
+    {"sharding", sharding_section},
     {"limits", limits_section, false},
 };
 
@@ -424,7 +440,8 @@ Outcome run_info(LocalCall& call) {
   const bool all = named("all") || named("everything");
   const bool defaults = call.words.size() == 1 || named("default");
   Facts facts(call.services);
-  facts.asked_as_sentinel = call.services.settings().personality == Personality::sentinel &&
+  facts.asker = &call.client;
+  facts.asked_as_sentinel = personality_for(call.services, call.client) == Personality::sentinel &&
                             call.client.info().use == ClientInfo::Use::sentinel;
   std::string text;
   for (const Section& section : sections) {
@@ -438,7 +455,7 @@ Outcome run_info(LocalCall& call) {
 }
 
 Outcome run_role(LocalCall& call) {
-  reply_role(call.services, call.reply);
+  reply_role(call.services, call.client, call.reply);
   return Outcome::done;
 }
 
@@ -477,6 +494,7 @@ std::string human_bytes(uint64_t bytes) {
 
 NodeFacts::NodeFacts(Services& of)
     : services(of), status(of.gateway().status()), process(of.process().facts()) {
+  if (const node::Shards* all = of.gateway().shards()) shards = all->health();
   for (const auto& [id, client] : services.clients().all()) {
     clients_bytes += client->total_bytes();
     largest_input_bytes = std::max<uint64_t>(largest_input_bytes, client->input_bytes());

@@ -10,31 +10,54 @@
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/clients/services.h"
+#include "coterie/server/resp/value.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
 
 namespace {
 
-Reply usage_reply(Services& services, uint8_t db, std::string_view key, bool frequency) {
+struct Usage {
+  int64_t idle_seconds = 0;
+  int64_t frequency = 0;
+};
+
+std::optional<Usage> usage_here(Services& services, uint8_t db, std::string_view key) {
   const state::State* state = services.gateway().local_state();
   const state::KeyUsage* usage =
       state != nullptr ? state::find_usage(state->data(), db, key) : nullptr;
-  const state::ClusterSettings& settings = services.cluster_settings();
+  if (usage == nullptr) return std::nullopt;
   const int64_t now_ms = services.activity().now_ms;
+  return Usage{std::max<int64_t>(now_ms / 1'000 - usage->last_ms() / 1'000, 0),
+               usage->frequency(now_ms, services.cluster_settings().lfu_decay_time)};
+}
+
+// `answer`: of number::key_usage.
+std::optional<Usage> usage_at_owner(const Reply& answer) {
+  resp::ReplyParser parser;
+  parser.feed(answer.view());
+  const auto pair = parser.next();
+  if (!pair || !*pair || (*pair)->elements.size() != 2) return std::nullopt;
+  return Usage{state::parse_integer((*pair)->elements[0].text).value_or(0),
+               state::parse_integer((*pair)->elements[1].text).value_or(0)};
+}
+
+Reply usage_reply(Services& services, const std::optional<Usage>& usage, bool frequency) {
+  const state::ClusterSettings& settings = services.cluster_settings();
   ReplyBuilder reply;
-  if (usage == nullptr) {
+  if (!usage) {
     reply.null();
   } else if (frequency != state::goes_by_frequency(settings.policy())) {
     reply.error(fmt::format(
         "ERR An LFU maxmemory policy is {} not tracked. Please note that when switching between "
         "policies at runtime LRU and LFU data will take some time to adjust.",
         frequency ? "not selected, access frequency" : "selected, idle time"));
-  } else if (frequency) {
-    reply.integer(usage->frequency(now_ms, settings.lfu_decay_time));
   } else {
-    reply.integer(std::max<int64_t>(now_ms / 1'000 - usage->last_ms() / 1'000, 0));
+    reply.integer(frequency ? usage->frequency : usage->idle_seconds);
   }
   return reply.take();
 }
@@ -43,18 +66,26 @@ Outcome run_object_usage(LocalCall& call) {
   Client& client = call.client;
   const uint8_t db = client.info().db;
   const bool frequency = same_word(call.words[1], "freq");
+  const state::State* state = call.services.gateway().local_state();
+  const bool sharded = state != nullptr && state->data().shard != nullptr;
+  if (call.in_transaction && sharded)
+    return call.refuse("ERR in a sharded cluster, send this command outside the transaction");
   if (call.in_transaction) {
-    call.reply.raw(usage_reply(call.services, db, call.words[2], frequency).view());
+    const std::optional<Usage> usage = usage_here(call.services, db, call.words[2]);
+    call.reply.raw(usage_reply(call.services, usage, frequency).view());
     return Outcome::done;
   }
   if (client.pipeline().waiting()) return Outcome::held;
   if (const auto stopped = call.services.bounded_reads().stop_read(client)) return *stopped;
-  FunctionPlan plan{
-      [&services = call.services, db, key = std::string(call.words[2]), frequency](Reply answer) {
-        return is_error(answer) ? answer : usage_reply(services, db, key, frequency);
-      }};
-  client.pipeline().ask_read(*state::command_by_number(state::number::revisions), db,
-                             call.words.subspan(2), client.info().stale_reads,
+  FunctionPlan plan{[&services = call.services, db, key = std::string(call.words[2]), frequency,
+                     sharded](Reply answer) {
+    if (is_error(answer)) return answer;
+    return usage_reply(services, sharded ? usage_at_owner(answer) : usage_here(services, db, key),
+                       frequency);
+  }};
+  const uint16_t asked = sharded ? state::number::key_usage : state::number::revisions;
+  client.pipeline().ask_read(*state::command_by_number(asked), db, call.words.subspan(2),
+                             client.info().stale_reads,
                              std::make_unique<ReplyPlan>(std::move(plan)));
   client.pipeline().hold_what_follows();
   return Outcome::done;

@@ -8,6 +8,7 @@
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/services.h"
 #include "coterie/server/node/messages/roster.h"
+#include "coterie/server/node/messages/shards.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -105,7 +106,11 @@ Outcome run_coterie_member(LocalCall& call) {
   const Result<node::MemberChange> change = parse_member_change(call.words.subspan(2));
   if (!change) return call.refuse(change.error().message);
   if (call.client.pipeline().waiting()) return Outcome::held;
-  const node::Ticket ticket = call.services.gateway().change_members(*change);
+  node::Ticket ticket = 0;
+  node::Shards* shards = call.services.gateway().shards();
+  if (shards != nullptr && change->kind == node::MemberChange::Kind::remove)
+    ticket = shards->vacate(change->node, change->dry_run);
+  if (ticket == 0) ticket = call.services.gateway().change_members(*change);
   if (ticket == 0) return call.refuse("LOADING not executed: this node is in no cluster yet");
   call.services.requests().expect(ticket, call.client, call.client.pipeline().answer_later(ticket));
   return Outcome::done;

@@ -42,6 +42,11 @@ Reply begin_export(Services& services, Client& client) {
     return reply_error(
         "NOPERM an RDB file holds all data: the user must be allowed to read every key with DUMP");
   }
+  if (transfer.wants_keys && state->data().shard != nullptr) {
+    return reply_error(
+        "ERR a sharded cluster makes no RDB file, because no node has all its keys: use `coterie "
+        "backup`, or SCAN and DUMP");
+  }
   if (transfer.wants_keys && is_exporting_keys(services))
     return reply_error("TRYAGAIN this node is already sending an RDB file: wait, or ask another");
   transfer.begin(state->data(), services.process().random_bits().value_or(state->applied().value));

@@ -8,6 +8,10 @@
 #include "coterie/server/connection/clients/host_process.h"
 #include "coterie/server/connection/clients/services.h"
 
+namespace coterie::node {
+struct ShardHealth;
+}
+
 namespace coterie::server {
 
 inline uint64_t excess(uint64_t value, uint64_t over) { return value > over ? value - over : 0; }
@@ -33,9 +37,11 @@ struct NodeFacts {
   Services& services;
   node::NodeStatus status;
   ProcessFacts process;
+  std::shared_ptr<const node::ShardHealth> shards;  // nullptr: the cluster is not sharded
   uint64_t clients_bytes = 0;
   uint64_t largest_input_bytes = 0, largest_output_bytes = 0;  // of one client
   uint64_t subscribers = 0, watching_clients = 0, paused_clients = 0;
+  const Client* asker = nullptr;   // of INFO
   bool asked_as_sentinel = false;  // ClientInfo::Use
 };
 

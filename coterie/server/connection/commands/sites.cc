@@ -137,7 +137,8 @@ Outcome run_coterie_undrain(LocalCall& call) {
 Outcome run_coterie_drains(LocalCall& call) {
   const node::NodeStatus status = call.services.gateway().status();
   const state::Drains& drains = call.services.cluster_settings().drains;
-  call.reply.bulk(drains_json(status, drains, call.services.gateway().leader()));
+  call.reply.bulk(drains_json(status, drains, call.services.gateway().leader(),
+                              call.services.gateway().shards()));
   return Outcome::done;
 }
 

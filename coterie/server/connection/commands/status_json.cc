@@ -1,8 +1,14 @@
 // See status_json.h.
 #include "coterie/server/connection/commands/status_json.h"
 
+#include <algorithm>
+#include <set>
+
 #include <boost/json.hpp>
 #include <fmt/format.h>
+
+#include "coterie/server/node/messages/shard_health.h"
+#include "coterie/server/node/messages/shards.h"
 
 namespace coterie::server {
 
@@ -56,9 +62,33 @@ boost::json::object drained_node_json(const node::MemberStatus& member) {
   return out;
 }
 
+// A majority of all nodes says nothing about the few that hold a data group.
+void add_drained_groups(const node::NodeStatus& status, const node::Shards& shards,
+                        boost::json::object& out) {
+  std::set<NodeId> drained, left;
+  for (const node::MemberStatus& member : status.members) {
+    if (member.draining) drained.insert(member.node);
+    if (member.healthy && !member.draining) left.insert(member.node);
+  }
+  boost::json::array led, at_risk;
+  for (const state::GroupRecord& group : shards.map()->groups) {
+    const auto holds = [&](const std::set<NodeId>& nodes) {
+      return static_cast<size_t>(
+          std::ranges::count_if(group.members, [&](NodeId id) { return nodes.contains(id); }));
+    };
+    if (holds(drained) == 0) continue;
+    if (holds(left) <= group.members.size() / 2) at_risk.emplace_back(group.id.value);
+    if (holds(left) > 0 && drained.contains(shards.group_status(group.id).leader))
+      led.emplace_back(group.id.value);
+  }
+  if (!at_risk.empty()) out["majority_left"] = false;
+  out["groups_without_majority"] = std::move(at_risk);
+  out["groups_led"] = std::move(led);
+}
+
 }  // namespace
 
-std::string status_json(const node::NodeStatus& status) {
+std::string status_json(const node::NodeStatus& status, const node::Shards* shards) {
   boost::json::array members;
   const node::MemberStatus* own = nullptr;
   for (const node::MemberStatus& member : status.members) {
@@ -105,11 +135,15 @@ std::string status_json(const node::NodeStatus& status) {
   if (own != nullptr) add_site(*own, out);
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
+  if (const auto health = shards == nullptr ? nullptr : shards->health()) {
+    boost::system::error_code error;
+    out["shards"] = boost::json::parse(node::shard_health_json(*health), error);
+  }
   return boost::json::serialize(out);
 }
 
-std::string drains_json(const node::NodeStatus& status, const state::Drains& drains,
-                        NodeId leader) {
+std::string drains_json(const node::NodeStatus& status, const state::Drains& drains, NodeId leader,
+                        const node::Shards* shards) {
   boost::json::array targets, nodes;
   for (const auto& [target, grace] : drains.grace_seconds) {
     if (drains.cluster == status.cluster) targets.emplace_back(target);
@@ -120,10 +154,11 @@ std::string drains_json(const node::NodeStatus& status, const state::Drains& dra
     voters += member.voter ? 1 : 0;
     voters_left += member.voter && member.healthy && !member.draining ? 1 : 0;
   }
-  const boost::json::object out{
+  boost::json::object out{
       {"drained", std::move(targets)},  {"nodes", std::move(nodes)},
       {"leader", node_or_null(leader)}, {"voters", voters},
       {"voters_left", voters_left},     {"majority_left", voters_left > voters / 2}};
+  if (shards != nullptr && shards->map() != nullptr) add_drained_groups(status, *shards, out);
   return boost::json::serialize(out);
 }
 

@@ -11,9 +11,10 @@ namespace coterie::server {
 
 // One object on one line: id, pid, alive, role, leader (null: none known), term, commit, applied,
 // last, resp, http, keys and more. Fields are only ever added.
-std::string status_json(const node::NodeStatus& status);
+std::string status_json(const node::NodeStatus& status, const node::Shards* shards = nullptr);
 
-// What COTERIE DRAINS answers: the drained nodes and zones, and the voters that are left.
-std::string drains_json(const node::NodeStatus& status, const state::Drains& drains, NodeId leader);
+// What COTERIE DRAINS answers: the drained nodes and zones, and the voters that are left. `shards` may be null.
+std::string drains_json(const node::NodeStatus& status, const state::Drains& drains, NodeId leader,
+                        const node::Shards* shards);
 
 }  // namespace coterie::server

@@ -41,6 +41,10 @@ function showVerdict(tone, headline, lines) {
 
 const isBehind = member => member.lag !== null && member.lag.ms >= 3000;
 
+const hasOldLock = group => group.leader !== null && group.oldest_lock_ms > 30000;
+const isStuck = move => move.stalled_ms > 300000;
+const isFounded = group => group.members.length > 0;
+
 // What is wrong, the worst first: [tone, text].
 function findings(node) {
   const found = [];
@@ -51,12 +55,24 @@ function findings(node) {
   note(node.divergence, "error", "Replicas differ: " + node.divergence);
   note(!node.ready, "error", "This node is not ready: " + node.reason);
   note(node.diskFull, "error", "The disk of this node is full");
+  const groups = (node.shards?.groups ?? []).filter(isFounded), dataGroups = groups.filter(group => group.id > 1);
+  for (const group of dataGroups) note(group.leader === null, "error", `Group ${group.id} has no leader: its keys are unavailable`);
+  for (const group of groups) {
+    note(group.mismatches > 0, "error", `Group ${group.id} has run ${counted(group.mismatches, "step")} of transactions with another result than in the rehearsal`);
+    note(hasOldLock(group), "error", `A transaction has held locks in group ${group.id} for ${span(group.oldest_lock_ms)}`);
+  }
   note(node.memoryLevel === 2, "error", "Memory is full: writes that add data are refused");
   note(node.votersReachable === majority && majority < node.voters, "warning", `One more failure would stop the cluster: this node reaches ${reached}`);
   for (const member of node.members) {
     note(!member.reachable, "warning", `Node ${member.id} cannot be reached`);
     note(member.reachable && isBehind(member), "warning", `Node ${member.id} is ${span(member.lag?.ms)} behind`);
     note(member.draining, "warning", `Node ${member.id} is drained for maintenance`);
+  }
+  for (const group of dataGroups) {
+    note(group.leader !== null && group.copies_up < group.copies, "warning", `Group ${group.id} has ${group.copies_up} of its ${group.copies} copies`);
+  }
+  for (const move of node.shards?.moves ?? []) {
+    note(isStuck(move), "warning", `No slot has moved from group ${move.from} to group ${move.to} for ${span(move.stalled_ms)}` + (move.error && ": " + move.error));
   }
   note(node.memoryLevel === 1, "warning", "Memory is nearly full");
   note(node.backlog > 0 && !node.ready, "warning", `${counted(node.backlog, "write")} of EVENTUAL not applied yet`);
@@ -122,6 +138,33 @@ function showMembers(node) {
   }));
 }
 
+function groupState(group) {
+  if (!isFounded(group)) return ["info", "starting"];
+  if (group.leader === null) return ["error", "no leader"];
+  if (group.memory_level === "full" || group.disks_full) return ["error", "full"];
+  if (hasOldLock(group)) return ["error", "locked"];
+  if (group.copies_up < group.copies) return ["warning", `${group.copies_up} of ${group.copies} up`];
+  return group.leaving ? ["info", "leaving"] : ["good", "up"];
+}
+
+function showGroups(shards) {
+  byId("sharding").hidden = !shards;
+  if (!shards) return;
+  byId("settled").textContent = shards.pending.join("; ") || "nothing is moving";
+  fill(byId("groups").tBodies[0], shards.groups.map(group => {
+    const [tone, state] = groupState(group);
+    const replicas = group.id === 1 ? "all nodes" : group.members.map(id => id + (group.unreachable.includes(id) ? " (down)" : "")).join(", ");
+    const moves = shards.moves.filter(move => move.from === group.id).map(move => `${move.slots} to group ${move.to}`);
+    return element("tr", {},
+      element("td", {}, `Group ${group.id} `, element("small", {}, group.id === 1 ? "control" : "")),
+      element("td", {}, group.leader === null ? "–" : `Node ${group.leader}`),
+      element("td", {}, element("span", {class: "dot " + tone}, state)),
+      element("td", {"data-label": "Replicas"}, replicas || "–"),
+      element("td", {"data-label": "Slots"}, group.slots.toLocaleString("en") + (moves.length ? `, moving ${moves.join(", ")}` : "")),
+      element("td", {"data-label": "Data"}, `${counted(group.keys, "key")}, ${bytes(group.bytes)}`));
+  }));
+}
+
 function drawCharts() {
   if (!latest) return;
   const all = latest.samples.map(row => Object.fromEntries(COLUMNS.map((name, i) => [name, row[i]])));
@@ -158,6 +201,7 @@ function show(node) {
   showFindings(node);
   showFigures(node);
   showMembers(node);
+  showGroups(node.shards);
   drawCharts();
   showSlowCommands(node);
   fill(byId("events"), node.events.map(event =>

@@ -16,6 +16,8 @@ namespace coterie::node {
 
 // The code of the error that says that the log does not have the entry that was asked for.
 inline constexpr std::string_view no_log_error = "NOLOG";
+inline constexpr std::string_view sharded_cluster_has_no_log =
+    "the cluster is sharded, so each backup is a snapshot";
 
 // An entry, named so that it cannot be mistaken for one of another history.
 struct LogPosition {
@@ -41,6 +43,7 @@ struct BackupPiece {
   uint64_t keys = 0;     // of the snapshot
   uint64_t digest = 0;   // of the snapshot, in its last piece: digest_for_backup()
   std::vector<StateDigest> digests;  // that the node has taken after these entries (state_checks.h)
+  bool sharded = false;  // it has no log to read, and its snapshot is as in backup_groups.h
 };
 
 // Reads the whole state, in the order in which a snapshot does.

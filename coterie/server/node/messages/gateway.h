@@ -32,6 +32,7 @@ namespace coterie::node {
 
 using Ticket = uint64_t;
 struct MemberChange;  // roster.h
+class Shards;         // shards.h
 
 // A question or an answer is not sent if more than this would then wait on its link.
 inline constexpr size_t question_bytes_max = 16u << 20;
@@ -109,6 +110,7 @@ struct MemberStatus {
   // Of the frames that were sent to it while compression was on: before and after compression.
   uint64_t frame_bytes = 0;
   uint64_t frame_bytes_sent = 0;
+  uint16_t cluster_port = 0;  // on the host of `resp_address`; 0: it has none
 };
 
 // What the node's process takes of the machine's memory. In the simulator there is no process of
@@ -227,6 +229,15 @@ struct ClusterSize {
   bool may_change = false;  // while the node runs
 };
 
+// The connection that a request comes from. A sharded cluster keeps the order of each one's requests.
+struct Asker {
+  uint64_t connection = 0;
+  // It has come in by the cluster port. Its requests keep their order only within a group, and commands
+  // about all keys concern only the groups that are shown at this node.
+  bool direct = false;
+  std::span<const GroupId> shown = {};  // those groups, ascending; valid during the call
+};
+
 class Gateway {
  public:
   virtual ~Gateway() = default;
@@ -241,6 +252,18 @@ class Gateway {
   virtual Ticket read(const state::CommandDefinition& definition, uint8_t db,
                       std::span<const std::string_view> args, bool stale,
                       state::Caller caller = {}) = 0;
+  // The same two for a client. The node's own requests above go to the control group.
+  virtual Ticket write_for(Asker /*asker*/, const state::CommandDefinition& definition, uint8_t db,
+                           std::span<const std::string_view> args, state::Caller caller) {
+    return write(definition, db, args, caller);
+  }
+  virtual Ticket read_for(Asker /*asker*/, const state::CommandDefinition& definition, uint8_t db,
+                          std::span<const std::string_view> args, bool stale,
+                          state::Caller caller) {
+    return read(definition, db, args, stale, caller);
+  }
+  // For commands about the groups of the cluster. nullptr: this gateway cannot be sharded.
+  virtual Shards* shards() { return nullptr; }
   // Answered when the write is on this node's disk; it is applied later (eventual_writes.h). `user`
   // is the name of the caller. 0: this gateway has no disk.
   virtual Ticket write_eventually(const state::CommandDefinition& /*definition*/, uint8_t /*db*/,

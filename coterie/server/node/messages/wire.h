@@ -98,6 +98,8 @@ struct Hello {
   bool draining = false;
   uint64_t old_clients = 0;  // both as in DrainProgress
   uint64_t new_clients = 0;
+  uint64_t ceiling_of_node = 0;  // for all its groups together; 0: `memory_ceiling` is all of it
+  uint16_t cluster_port = 0;     // as in MemberStatus
 
   static constexpr size_t wire_fields_min = 19;
 

@@ -10,6 +10,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/log/entry_reader.h"
 #include "coterie/server/node/messages/backup_piece.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
@@ -65,6 +66,11 @@ BackupReaders::BackupReaders(world::World& world, const store::Log& log, const r
 
 BackupReaders::~BackupReaders() = default;
 
+std::string BackupReaders::too_many_error() {
+  return fmt::format("TRYAGAIN {} backups are reading from this node: wait, or use another node",
+                     readers_max);
+}
+
 void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& request,
                            ClusterId cluster, uint64_t next_round) {
   world_.want_turn();
@@ -73,11 +79,7 @@ void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& requ
   };
   if (request.kind != BackupRequest::Kind::next) {
     end(id);
-    if (readers_.size() >= readers_max) {
-      return reject(
-          fmt::format("TRYAGAIN {} backups are reading from this node: wait, or use another node",
-                      readers_max));
-    }
+    if (readers_.size() >= readers_max) return reject(too_many_error());
     Reader& reader = *(readers_[id] = std::make_unique<Reader>());
     reader.of_snapshot = request.kind == BackupRequest::Kind::snapshot;
     reader.piece.cluster = cluster;
@@ -146,7 +148,7 @@ void BackupReaders::end_turn(uint64_t applied_round, Now now) {
     } else if (reader.round > applied_round && !COTERIE_MUTANT("backup-without-read-index")) {
       if (now.monotonic >= reader.deadline) refuse(reader, "CLUSTERDOWN not executed: no majority");
     } else {
-      if (std::exchange(reader.round, 0) != 0) begin(reader);
+      if (std::exchange(reader.round, 0) != 0 && !begin(reader)) continue;
       reader.of_snapshot ? serve_snapshot(reader) : serve_log(reader);
     }
   }
@@ -161,17 +163,26 @@ Instant BackupReaders::next_deadline() const {
   return next;
 }
 
-void BackupReaders::begin(Reader& reader) {
+// False: the reader is refused. The control group must not pass for a whole sharded cluster.
+bool BackupReaders::begin(Reader& reader) {
+  reader.piece.sharded = state_.data().shard != nullptr;
+  if (reader.piece.sharded && (reader.of_snapshot || reader.next)) {
+    refuse(reader, reader.of_snapshot
+                       ? "TRYAGAIN the cluster has just been sharded"
+                       : fmt::format("{} {}", no_log_error, sharded_cluster_has_no_log));
+    return false;
+  }
   const Entry* entry = raft_.entry_at(state_.applied());
   BackupPiece& piece = reader.piece;
   piece.position = {state_.applied(), state_.applied_term(),
                     entry == nullptr ? 0 : LogPosition::of(*entry).checksum, state_.now_ms()};
   reader.applied_bytes = applied_bytes_;
   if (!reader.next) reader.next = state_.applied().next();
-  if (!reader.of_snapshot) return;
+  if (!reader.of_snapshot) return true;
   piece.keys = state_.keys();
   reader.source.emplace(state_);
   reader.digest = digest_for_backup(state_);
+  return true;
 }
 
 size_t BackupReaders::piece_bytes(Reader& reader) const {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,8 @@ class BackupReaders {
   static constexpr Duration idle_limit = seconds(60);  // then a reader loses its place
   static constexpr size_t digests_kept = 1'024;
   static constexpr size_t terms_kept = 4'096;  // the disk's log is not read further back
+
+  static std::string too_many_error();
 
   // All four outlive this object. No piece has much more than `piece_bytes_max`.
   BackupReaders(world::World& world, const store::Log& log, const raft::Raft& raft,
@@ -62,7 +65,7 @@ class BackupReaders {
   void begin_term(const Entry& entry);
   bool is_committed(const Entry& entry) const;
   void await_round(Reader& reader, uint64_t round);
-  void begin(Reader& reader);
+  bool begin(Reader& reader);
   size_t piece_bytes(Reader& reader) const;
   void serve_snapshot(Reader& reader);
   void serve_log(Reader& reader);

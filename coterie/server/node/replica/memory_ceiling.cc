@@ -33,7 +33,8 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
     const bool ignored = !member.voter || (COTERIE_MUTANT("ceiling-of-first-node-only") &&
                                            member.node != ceilings_.begin()->first);
     if (!ignored)
-      smallest = std::min(smallest, known == ceilings_.end() ? current : or_none(known->second));
+      smallest = std::min(smallest,
+                          known == ceilings_.end() ? current : or_none(known->second / divisor_));
   }
   if (smallest != current) return smallest == none ? 0 : smallest;
   settled_for_ = raft.membership_index();

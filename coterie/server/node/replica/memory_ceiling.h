@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
@@ -34,6 +35,10 @@ class CeilingProposer {
     ceilings_[node] = ceiling;
     settled_for_.reset();
   }
+  // The group gets only that part of each node's ceiling.
+  void divide_by(uint64_t divisor) {
+    if (std::exchange(divisor_, divisor) != divisor) settled_for_.reset();
+  }
   // False: due() has found nothing to write, and nothing that it depends on has changed since.
   bool may_be_due(const raft::Raft& raft) const { return settled_for_ != raft.membership_index(); }
   // The ceiling that the leader should write now, if any. It falls as soon as one voter needs that,
@@ -49,6 +54,7 @@ class CeilingProposer {
 
  private:
   std::map<NodeId, uint64_t> ceilings_;
+  uint64_t divisor_ = 1;
   Index proposed_at_;
   std::optional<Index> settled_for_;  // the membership for which the ceiling is right
 };

@@ -9,8 +9,10 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/sharding/admission.h"
 
 namespace coterie::node {
 
@@ -139,6 +141,13 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
   const auto command = state::CommandView::trusted(bytes.view());
   command.args(args_);
   if (state::Observer* observer = state.observer()) observer->set_origin({{}, read.ticket, true});
+  if (state.data().shard != nullptr) [[unlikely]] {
+    if (auto refusal = state::refuse_misrouted_read(state.data(), state::command_table(),
+                                                    *read.definition, command, args_)) {
+      answers_.emplace_back(read.ticket, *std::move(refusal));
+      return answers_.back().second.size();
+    }
+  }
   if (state.users() != nullptr && !COTERIE_MUTANT("acl-read-checked-by-connection-only")) {
     if (auto error = state::refuse_read(state, command.caller(), *read.definition, args_)) {
       answers_.emplace_back(read.ticket, *std::move(error));

@@ -9,9 +9,11 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/user_changes.h"
 namespace coterie::node {
@@ -248,7 +250,7 @@ void Replica::lead_or_follow() {
 
 void Replica::give_writes_to_leader() {
   link_is_full_ = false;
-  if (!last_leader_) return;
+  if (!sends_own_writes()) return;
   uint64_t given = leads_ ? 0 : world_.network().queued_bytes(last_leader_);
   while (given < writes_given_bytes_max) {
     const Payload blocks = session_.flush(world_.now());
@@ -282,7 +284,9 @@ void Replica::gather_writes() {
                       "malformed commands from node " + std::to_string(from.value));
     }
     for (const ForwardRefused& refusal : refusals) {
-      if (own) {
+      if (options_.remote_sessions != nullptr) {
+        options_.remote_sessions->refused(from, refusal);
+      } else if (own) {
         session_.refused(refusal.session, refusal.expected, refusal.pass);
       } else {
         world_.network().send(from, encode_frame(NodeMessage{refusal}));
@@ -363,6 +367,7 @@ void Replica::propose_batches(Now now) {
     proposals_.fill(body, bytes_max, raft_.last_index().next(), from);
     catch_up_.proposed(body.size());
     propose(EntryKind::commands, body);
+    if (options_.remote_sessions != nullptr) continue;  // no follower waits for replies of its own
     for (NodeId node : from) {
       if (node != options_.raft.node) step(raft::EagerCommit{node, raft_.last_index()});
     }
@@ -411,7 +416,7 @@ void Replica::apply_committed() {
 
 void Replica::apply(const Entry& entry) {
   applied_.clear();
-  applied_.replies_of = session_.id();
+  if (options_.remote_sessions == nullptr) applied_.replies_of = session_.id();
   if (state::Observer* observer = state_.observer()) observer->own_session = session_.id();
   key_reports_.before_apply();
   const Revision revision_before = state_.revision();
@@ -419,16 +424,21 @@ void Replica::apply(const Entry& entry) {
   Applying* applying = options_.applying;
   if (applying != nullptr) {
     applying->command = 0;
-    applying->index = entry.index.value;
+    const uint64_t group = options_.remote_sessions == nullptr ? 0 : options_.raft.group.value;
+    applying->index = entry.index.value | (group << Applying::index_bits);
     applied_.current_command = &applying->command;
   }
   state_.apply(entry, applied_);
   if (applying != nullptr) applying->index = 0;
   state_checks_.applied(state_, before_ms);
   backup_readers_.committed(entry);
-  key_reports_.after_apply(session_);
-  if (state::is_revision_skip(entry))
-    saves_.skipped(state_.revision().value - revision_before.value);
+  if (options_.remote_sessions == nullptr) key_reports_.after_apply(session_);
+  const uint64_t revisions = state_.revision().value - revision_before.value;
+  if (state::is_revision_skip(entry)) {
+    saves_.skipped(revisions);
+  } else if (revisions > entry.bytes.size() && state_.data().shard != nullptr) {
+    saves_.skipped(revisions - 1);  // a transaction has brought the revision of another group
+  }
   if (entry.kind == EntryKind::commands && entry.term == raft_.term()) cold_ = false;
   if (entry.kind == EntryKind::membership) {
     if (auto membership = from_wire<raft::Membership>(entry.body()))
@@ -436,6 +446,8 @@ void Replica::apply(const Entry& entry) {
     if (!applied_membership_.context.empty())
       log_time_.set_majority(applied_membership_.majority());
   }
+  if (options_.remote_sessions != nullptr)
+    return options_.remote_sessions->applied(state_, applied_);
   const Now now = world_.now();
   for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, now);
   for (SessionId closed : applied_.closed) session_.closed(closed);
@@ -464,14 +476,14 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
 
 Instant Replica::next_deadline() const {
   Instant next = std::min({raft_.next_deadline(), reads_.next_deadline(), probe_at_,
-                           copies_.next_deadline(), session_.next_deadline(bool{last_leader_})});
+                           copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
   next = std::min(next, snapshot_step_at_);
   if (!backup_readers_.idle()) next = std::min(next, backup_readers_.next_deadline());
   if (reencryption_) next = std::min(next, reencryption_->next_deadline());
   if (link_is_full_) next = std::min(next, world_.now().monotonic + full_link_look);
   if (state::reclaim_backlog() > 0)
     next = std::min(next, world_.now().monotonic + reclaim_interval);
-  if (proposing()) {
+  if (proposing() && !successor_needs_own_vote(raft_)) {
     next = std::min({next, housekeeping_at_, batch_closes_at()});
     const int64_t due_ms = state_.next_deadline_ms();
     if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {

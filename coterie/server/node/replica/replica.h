@@ -46,6 +46,20 @@ namespace coterie::node {
 // Those of the server: with pacing.
 raft::Options default_raft_options();
 
+// For a replica of a data group. Its node keeps no session in it: the sessions of all nodes are served
+// by the leader (server/shard/groups/group_service.h).
+class RemoteSessions {
+ public:
+  // After each entry, with the replies of all sessions.
+  virtual void applied(const state::State& state, const state::ApplyEffects& effects) = 0;
+  virtual void refused(NodeId from, const ForwardRefused& refusal) = 0;
+  // With each heartbeat, while writes wait for a follower that is catching up (catch_up.h).
+  virtual void holds_writes() = 0;
+
+ protected:
+  ~RemoteSessions() = default;
+};
+
 struct ReplicaOptions {
   raft::Options raft = default_raft_options();  // group, node, replica, seed and timing
   Duration request_timeout = seconds(10);
@@ -65,9 +79,10 @@ struct ReplicaOptions {
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
-  bool resumes = false;          // the directory held this replica before this process
-  uint64_t memory_ceiling = 0;   // of this node (MemoryPlan); 0: it has none
-  Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
+  bool resumes = false;                       // the directory held this replica before this process
+  uint64_t memory_ceiling = 0;                // of this node (MemoryPlan); 0: it has none
+  Applying* applying = nullptr;               // kept up to date if it is set; outlives the replica
+  RemoteSessions* remote_sessions = nullptr;  // likewise
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
 };
@@ -120,11 +135,17 @@ class Replica {
   std::vector<std::pair<Ticket, Reply>> take_answers();
   void transfer_leadership(NodeId to);
   void set_reluctant(bool reluctant) { raft_.set_reluctant(reluctant); }
+  // As in raft::Raft, but the limit is lifted when writers would otherwise wait for the copy.
+  void set_copy_rate(uint64_t bytes_per_second) { copy_rate_ = bytes_per_second; }
   // The log is being closed: what its disk completes from now on changes nothing here.
   void retire() { retired_ = true; }
   // Whether the disk of this node is full, and whether those of a majority are. A leader with a full
   // disk hands over. While a majority is full, new writes are refused with DISKFULL.
   void disks_full(bool own, bool majority);
+  bool majority_is_full() const { return majority_full_; }
+  CeilingProposer& ceiling() { return ceiling_; }
+  // It leads, and has applied all that earlier leaders have committed.
+  bool proposing() const;
 
   void set_parameters(const NodeParameters& parameters) {
     levels_.hold(options_.raft.node, parameters.feature_level_max);
@@ -200,7 +221,7 @@ class Replica {
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
   void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);
-  bool proposing() const;
+  bool sends_own_writes() const { return last_leader_ && options_.remote_sessions == nullptr; }
   void excuse_requests(Duration time, Now now);
   void watch_followers(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;
@@ -235,6 +256,7 @@ class Replica {
       raft_, {options_.snapshot_log_bytes, options_.snapshot_log_percent, options_.keep_log_bytes}};
   CatchUp catch_up_{raft_, options_.catch_up_log_bytes,
                     in_proportion(CatchUp::usual_patience, options_.raft.election_timeout_min)};
+  uint64_t copy_rate_ = 0;
   Instant slowed_note_at_{INT64_MIN};
   LongWork long_work_{world_, raft_, options_.raft, options_.busy_limit, options_.feature_level};
   SnapshotPace snapshot_pace_;

@@ -40,9 +40,12 @@ Duration Replica::excuse_own_work() {
 void Replica::watch_followers(Now now) {
   catch_up_.observe({state_.memory_bytes(), snapshots_.making_at(), snapshots_.made_bytes()},
                     now.monotonic);
+  const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
+  raft_.set_copy_rate(hurries ? 0 : copy_rate_);
   if (!catch_up_.slows_writers() || proposals_.empty() || !long_work_.tell_peers(now.monotonic))
     return;
   excuse_requests(long_work_.on_busy(options_.raft.node, now.monotonic), now);
+  if (options_.remote_sessions != nullptr) options_.remote_sessions->holds_writes();
   if (now.monotonic < slowed_note_at_) return;
   slowed_note_at_ = now.monotonic + slowed_note_interval;
   callbacks_.note(world::LogLevel::warning,

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/replica/successor_vote.h"
 
 namespace coterie::node {
 
@@ -59,7 +60,7 @@ void Replica::propose_entries(Now now) {
   gather_writes();
   if (catch_up_.has_work()) watch_followers(now);
   group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
-  if (!proposing()) return;
+  if (!proposing() || successor_needs_own_vote(raft_)) return;
   propose_batches(now);
   propose_housekeeping(now);
 }
@@ -84,7 +85,9 @@ void Replica::answer_clients(Now now) {
   saves_.answer_up_to(raft_.snapshot().index, now);
   if (!backup_readers_.idle()) backup_readers_.end_turn(reads_.applied_round(), now);
   key_reports_.after_reads(applied_membership_, options_.raft.node);
-  if (proposing() && !evictor_.holds_writes(state_) && evictor_.due(state_)) world_.want_turn();
+  if (proposing() && !evictor_.holds_writes(state_) && evictor_.due(state_) &&
+      !successor_needs_own_vote(raft_))
+    world_.want_turn();
 }
 
 bool Replica::has_work_left() const {

@@ -45,7 +45,10 @@ void Session::submit(Ticket ticket, const state::CommandDefinition& definition, 
   request.ticket = last_ticket_;
   request.own = ticket == 0;
   request.size_bytes = static_cast<uint32_t>(size_bytes);
-  request.blocking = class_of_request(definition, args) == state::CommandClass::blocking;
+  const state::CommandClass kind = class_of_request(definition, args);
+  request.blocking =
+      kind == state::CommandClass::blocking ||
+      (kind == state::CommandClass::internal && definition.has(state::flag_blocking));
   request.wanted = ticket != 0;
   request.deadline = now.monotonic + options_.request_timeout;
   if (request.wanted) pending_bytes_ += memory_of(request);
@@ -355,12 +358,14 @@ void Session::set_aside(size_t position) {
 
 void Session::advanced(const state::State& state, Now now) {
   if (!id_) return;
-  const auto view = state.session(id_);
-  if (!view) return;
-  replies_full_ = view->replies_full;
-  if (view->last_applied < first_number_) return;
-  if (view->last_applied > last_applied_) progress_ = now.monotonic;
-  last_applied_ = std::max(last_applied_, view->last_applied);
+  if (const auto view = state.session(id_)) advanced(view->last_applied, view->replies_full, now);
+}
+
+void Session::advanced(uint64_t last_applied, bool replies_full, Now now) {
+  replies_full_ = replies_full;
+  if (last_applied < first_number_) return;
+  if (last_applied > last_applied_) progress_ = now.monotonic;
+  last_applied_ = std::max(last_applied_, last_applied);
   for (size_t i = 0; i < sent_ && first_number_ + i <= last_applied_; ++i) {
     if (!requests_[i].answered) set_aside(i);
   }
@@ -368,9 +373,18 @@ void Session::advanced(const state::State& state, Now now) {
 }
 
 void Session::reconcile(const state::State& state, Now now) {
-  if (!id_) return;
   const auto view = state.session(id_);
-  if (!view) {
+  const auto kept = [&](uint64_t number) {
+    std::optional<Reply> reply = state.kept_reply(id_, number);
+    return reply || !state.waiting(id_, number) ? reply : Reply();
+  };
+  reconcile(view ? std::optional(view->last_applied) : std::nullopt, kept, now);
+}
+
+void Session::reconcile(std::optional<uint64_t> last_applied,
+                        const std::function<std::optional<Reply>(uint64_t)>& kept, Now now) {
+  if (!id_) return;
+  if (!last_applied) {
     // Closed somewhere in what the snapshot skipped: what had been sent may or may not have been
     // applied.
     COTERIE_COVERAGE_MARK("session: found closed in a snapshot");
@@ -385,7 +399,7 @@ void Session::reconcile(const state::State& state, Now now) {
     return;
   }
   COTERIE_COVERAGE_MARK("session: replies taken from a snapshot");
-  last_applied_ = std::max(last_applied_, view->last_applied);
+  last_applied_ = std::max(last_applied_, *last_applied);
   progress_ = now.monotonic;
   for (size_t i = 0; i < sent_ && first_number_ + i <= last_applied_; ++i) {
     if (!requests_[i].answered) set_aside(i);
@@ -393,10 +407,10 @@ void Session::reconcile(const state::State& state, Now now) {
   drop_answered();
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [number, ticket] = one;
-    auto kept = state.kept_reply(id_, number);
-    if (!kept && state.waiting(id_, number)) return false;
+    std::optional<Reply> reply = kept(number);
+    if (reply && reply->empty()) return false;
     if (ticket != 0)
-      answers_.emplace_back(ticket, kept ? *std::move(kept) : reply_error(not_known));
+      answers_.emplace_back(ticket, reply ? *std::move(reply) : reply_error(not_known));
     return true;
   });
 }

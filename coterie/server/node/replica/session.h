@@ -20,6 +20,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -83,6 +84,12 @@ class Session {
   void advanced(const state::State& state, Now now);
   // After a snapshot has replaced the state: replies come from what it has kept.
   void reconcile(const state::State& state, Now now);
+  // The same two for a node that hears of them from the group's leader. `last_applied` is none if the
+  // session is closed. `kept` returns the reply to a number that was applied: an empty one if the
+  // request waits, and none if the state knows nothing of it.
+  void advanced(uint64_t last_applied, bool replies_full, Now now);
+  void reconcile(std::optional<uint64_t> last_applied,
+                 const std::function<std::optional<Reply>(uint64_t)>& kept, Now now);
 
   // Answers requests whose time is over and decides to send again.
   void tick(Now now);

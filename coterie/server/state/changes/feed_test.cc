@@ -186,6 +186,13 @@ TEST_F(ChangeFeed, AfterARestoreOnlyReadersWhoSawLostEntriesAreOvertaken) {
   EXPECT_EQ(entries().size(), 5u);
 }
 
+TEST_F(ChangeFeed, TheReadersOfAnEmptyFeedGoOnAfterARestartOfAllNodes) {
+  apply(block_of({}, {encoded({"#14", "1000000"})}));
+  fill(3);
+  state = reloaded();
+  EXPECT_EQ(entries().size(), 3u);
+}
+
 TEST_F(ChangeFeed, AReadEndsAtItsCountOrPosition) {
   fill(5);
   const auto two = ask({"feed", "read", "f", position, "count", "2"}).elements;

@@ -2,11 +2,15 @@
 #include "coterie/server/state/changes/feed_writer.h"
 
 #include <algorithm>
+#include <map>
 
+#include "coterie/server/state/changes/feed_merge.h"
 #include "coterie/server/state/changes/value_patch.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
@@ -32,6 +36,17 @@ void trim_feed(StreamEntries& entries, uint64_t limit_bytes) {
   }
 }
 
+void append_to_feed(Stream& stream, uint64_t epoch, StreamFields fields, uint64_t limit_bytes,
+                    uint16_t feature_level) {
+  // No entry has the id at which the readers of an empty feed stand, and the next one will not tell it.
+  if (stream.entries.size() == 0 && epoch > stream.last_id.ms && feature_level >= 9)
+    stream.highest_deleted = stream.last_id;
+  stream.last_id = {std::max(epoch, stream.last_id.ms), stream.last_id.sequence + 1};
+  stream.entries.append(stream.last_id, fields, feed_block_size);
+  ++stream.entries_added;
+  trim_feed(stream.entries, limit_bytes);
+}
+
 std::string_view event_of(const ChangeNote& note) {
   if (note.kind == ChangeNote::Kind::flush) return "flush";
   return note.kind == ChangeNote::Kind::swap ? "swapdb" : note.event.view();
@@ -44,6 +59,7 @@ void trim_feeds(StateData& state) {
     const Stream* stream = stream_of(state, feed);
     const uint64_t limit_bytes = feed_limit_bytes(state, feed);
     if (stream == nullptr || !is_too_long(stream->entries, limit_bytes)) continue;
+    if (state.shard != nullptr && is_locked(state, KeyPlace(feed.name))) continue;
     Record& own = *state.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state.now_ms);
     const uint64_t bytes_before = own.value.content_bytes();
     trim_feed(own.value.stream().change().entries, limit_bytes);
@@ -53,12 +69,27 @@ void trim_feeds(StateData& state) {
 
 void FeedWriter::write_journal() {
   if (state_.feeds != nullptr) {
-    for (const Feed& feed : state_.feeds->all) write_to(feed);
+    for (const Feed& feed : state_.feeds->all) {
+      find_changes(feed);
+      if (changes_.empty()) continue;
+      state_.shard == nullptr ? write_to(feed)
+                              : write_to_outbox(feed, nullptr, tick_feed_clock(state_));
+    }
   }
   journal_.clear();
 }
 
-void FeedWriter::write_to(const Feed& feed) {
+void FeedWriter::end_part(const TransactionId& id, uint64_t clock) {
+  if (state_.feeds != nullptr) {
+    for (const Feed& feed : state_.feeds->all) {
+      find_changes(feed);
+      write_to_outbox(feed, &id, clock);
+    }
+  }
+  journal_.clear();
+}
+
+void FeedWriter::find_changes(const Feed& feed) {
   changes_.clear();
   journal_.visit([&](const ChangeNote& note) {
     if (note.db != feed.db) return;
@@ -71,7 +102,9 @@ void FeedWriter::write_to(const Feed& feed) {
     const Record* record = state_.keyspace.find(note.db, place, state_.now_ms);
     if (record != nullptr || note.existed) changes_.push_back({&note, record});
   });
-  if (changes_.empty()) return;
+}
+
+void FeedWriter::write_to(const Feed& feed) {
   Record* own = state_.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state_.now_ms);
   if (own == nullptr || !own->value.is(ValueType::stream)) return;  // readers are told so
   const uint64_t bytes_before = own->value.content_bytes();
@@ -79,13 +112,54 @@ void FeedWriter::write_to(const Feed& feed) {
   Stream& stream = own->value.stream().change();
   for (const Change& change : changes_) {
     describe(feed, change, limit_bytes, &change == &changes_.back());
-    stream.last_id = {std::max(feed.epoch, stream.last_id.ms), stream.last_id.sequence + 1};
-    stream.entries.append(stream.last_id, fields_.views(), feed_block_size);
-    ++stream.entries_added;
-    trim_feed(stream.entries, limit_bytes);
+    append_to_feed(stream, feed.epoch, fields_.views(), limit_bytes, state_.feature_level);
   }
-  own->revision = state_.revision;
-  state_.keyspace.update_size(feed.db, *own, bytes_before);
+  announce_entries(feed, *own, bytes_before);
+}
+
+void FeedWriter::write_to_outbox(const Feed& feed, const TransactionId* origin, uint64_t clock) {
+  const uint64_t limit_bytes = feed_limit_bytes(state_, feed);
+  std::map<uint64_t, PayloadBuilder> by_clock;
+  for (const Change& change : changes_) {
+    const uint64_t earlier =
+        origin != nullptr ? 0 : clock_of_locked_key(state_, change.note->key.view());
+    PayloadBuilder& entries = by_clock[earlier != 0 ? earlier : clock];
+    if (entries.size() > FeedOutbox::chunk_bytes_max) continue;  // they are lost anyway
+    // No entry carries much more than recorded_bytes_least, so that it fits into a chunk.
+    describe(feed, change, std::min(limit_bytes, 4 * recorded_bytes_least), false);
+    encode_command(entries, 0, 0, fields_.views());
+  }
+  for (auto& [own_clock, entries] : by_clock) {
+    const ShardState& shard = *state_.shard;
+    add_to_outbox(state_, {feed.db, feed.name},
+                  {own_clock, origin != nullptr ? *origin : TransactionId{{}, shard.group.value},
+                   static_cast<uint16_t>(shard.owned.count()), entries.take()},
+                  limit_bytes);
+  }
+}
+
+void FeedWriter::append_collected(const AppendStep& step) {
+  const Feed* feed = find_feed(state_, step.feed.db, step.feed.name);
+  if (feed == nullptr || stream_of(state_, *feed) == nullptr) return;
+  Record& own = *state_.keyspace.find_for_write(feed->db, KeyPlace(feed->name), state_.now_ms);
+  const uint64_t bytes_before = own.value.content_bytes();
+  const uint64_t limit_bytes = feed_limit_bytes(state_, *feed);
+  Stream& stream = own.value.stream().change();
+  if (step.after_loss) {
+    stream.entries.trim({.length = 0, .below = std::nullopt});
+    stream.last_id = {std::max(step.epoch, stream.last_id.ms), stream.last_id.sequence + 1};
+    ++stream.entries_added;
+  }
+  visit_merged_entries(step.chunks, [&](StreamFields fields) {
+    append_to_feed(stream, step.epoch, fields, limit_bytes, state_.feature_level);
+  });
+  state_.revision = state_.revision.next();  // readers that wait in other groups look at it
+  announce_entries(*feed, own, bytes_before);
+}
+
+void FeedWriter::announce_entries(const Feed& feed, Record& stream, uint64_t bytes_before) {
+  stream.revision = state_.revision;
+  state_.keyspace.update_size(feed.db, stream, bytes_before);
   announce_change(state_, effects_, EventClass::stream, "xadd", feed.db, feed.name);
   if (!state_.waiters.empty()) pushed_.emplace_back(feed.db, Bytes(feed.name));
 }

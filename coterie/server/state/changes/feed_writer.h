@@ -1,6 +1,8 @@
 // Appends what a transaction has changed to the streams of the feeds that cover it, and trims them
 // to their limits. That is part of applying the transaction's own log entry, so a change and its
 // record are committed together. It takes no revision.
+//
+// In a sharded cluster the entries go to the group's outbox first (sharding/feed_outbox.h).
 #pragma once
 
 #include <cstdint>
@@ -13,8 +15,10 @@
 
 namespace coterie::state {
 
+struct AppendStep;
 struct Feed;
 struct Stream;
+struct TransactionId;
 
 // For feeds whose limit has fallen while nothing was recorded. REQUIRES: the state has feeds
 void trim_feeds(StateData& state);
@@ -31,6 +35,9 @@ class FeedWriter {
   void end_transaction() {
     if (!journal_.empty()) write_journal();
   }
+  // Instead of end_transaction(), for this group's part of a transaction across groups.
+  void end_part(const TransactionId& id, uint64_t clock);
+  void append_collected(const AppendStep& step);
 
  private:
   struct Change {
@@ -40,6 +47,10 @@ class FeedWriter {
 
   void write_journal();
   void write_to(const Feed& feed);
+  void find_changes(const Feed& feed);
+  // Without an origin, it is a transaction within the group.
+  void write_to_outbox(const Feed& feed, const TransactionId* origin, uint64_t clock);
+  void announce_entries(const Feed& feed, Record& stream, uint64_t bytes_before);
   void describe(const Feed& feed, const Change& change, uint64_t limit_bytes, bool is_last);
   void begin_entry(const Change& change, std::string_view op, bool is_last);
 

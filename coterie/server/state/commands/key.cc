@@ -9,6 +9,7 @@
 #include "coterie/server/state/commands/publish.h"
 #include "coterie/server/state/commands/scan_elements.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/glob.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -183,6 +184,14 @@ class KeysReply final : public LargeReply {
 
 void keys(Execution& x) { x.reply_large<KeysReply>(x); }
 
+// The first slot behind the cursor that belongs to another group. The next call goes there.
+unsigned end_of_scan(Execution& x, uint64_t cursor) {
+  if (x.context().state == nullptr || x.state().shard == nullptr) return slots;
+  uint64_t end = decode_cursor(cursor, cursor_form).slot;
+  while (end < slots && x.state().shard->owned[static_cast<size_t>(end)]) ++end;
+  return static_cast<unsigned>(std::min<uint64_t>(end, slots));
+}
+
 void scan(Execution& x) {
   const auto cursor = cursor_arg(x, 0);
   if (!cursor) return;
@@ -191,13 +200,17 @@ void scan(Execution& x) {
   const bool long_cursors = x.feature_level() < 2;
   if (!long_cursors && may_be_rounded(*cursor)) return x.reply().error(errors::rounded_cursor);
   std::vector<std::string_view> found;
+  const unsigned end = end_of_scan(x, *cursor);
   const auto take = [&](const Record& record) {
+    if (end < slots && key_slot(record.key()) >= end) return;
     if (options->type && !same_word(*options->type, type_name(record.value.type()))) return;
     if (options->pattern && !glob_matches(*options->pattern, record.key())) return;
     found.push_back(record.key());
   };
-  const uint64_t next = x.keyspace().scan(x.db(), *cursor, options->count, x.now_ms(), take,
-                                          long_cursors ? cursor_form_of_level_1 : cursor_form);
+  uint64_t next = x.keyspace().scan(x.db(), *cursor, options->count, x.now_ms(), take,
+                                    long_cursors ? cursor_form_of_level_1 : cursor_form);
+  if (end < slots && (next == 0 || decode_cursor(next, cursor_form).slot >= end))
+    next = encode_cursor({end, 0}, cursor_form);
   x.reply().array(2);
   x.reply().bulk(std::to_string(next));
   x.reply().array(found.size());

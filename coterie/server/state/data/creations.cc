@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::state {
 
 namespace {
@@ -41,7 +43,8 @@ void Creations::note(uint8_t db, const KeyPlace& place, Revision revision) {
   auto leaves = std::find_if(begin, end, [&](const Creation& one) { return one.hash == hash; });
   if (leaves == end && bucket->named == CreationBucket::named_max) {
     leaves = begin;
-    bucket->forgotten = begin->revision;
+    // The step of a transaction across groups can have an older revision than those before it.
+    bucket->forgotten = std::max(bucket->forgotten, begin->revision);
   }
   if (leaves != end) {
     std::move(leaves + 1, end, leaves);
@@ -74,13 +77,15 @@ void Creations::add_to(Digest& digest) const {
   for (const Revision swap : swaps_) digest.add(swap.value);
 }
 
+// The revisions may be in any order, because a step has that of its rehearsal.
 bool Creations::restore(const CreationBucket& bucket) {
   if (bucket.named == 0 || bucket.named > CreationBucket::named_max) return false;
-  Revision before = bucket.forgotten;
   for (unsigned i = 0; i < bucket.named; ++i) {
     const Creation& one = bucket.creations[i];
-    if (bucket_of(one.hash) != bucket.number || one.revision < before) return false;
-    before = one.revision;
+    if (bucket_of(one.hash) != bucket.number) return false;
+    if (COTERIE_MUTANT("shard-snapshot-wants-rising-revisions") && i > 0 &&
+        one.revision < bucket.creations[i - 1].revision)
+      return false;
   }
   return buckets_.insert(bucket).second;
 }

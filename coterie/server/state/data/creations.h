@@ -32,7 +32,7 @@ struct CreationBucket {
   uint32_t number = 0;
   uint32_t named = 0;
   Revision forgotten;                         // the newest creation that is not named any more
-  std::array<Creation, named_max> creations;  // the oldest first
+  std::array<Creation, named_max> creations;  // in the order in which they were noted
 };
 
 struct CreationTraits {

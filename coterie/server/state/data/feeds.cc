@@ -138,7 +138,10 @@ StreamId first_feed_position(const Stream& stream) {
 
 bool can_continue_from(const Stream& stream, StreamId id) {
   if (id == stream.last_id || COTERIE_MUTANT("feed-hides-overtaking")) return true;
-  return id == first_feed_position(stream) || stream.entries.find(id).has_value();
+  const StreamId first = first_feed_position(stream);
+  // The same place, as it was called before the first entry began a new epoch.
+  if (id.ms != 0 && id == stream.highest_deleted && id.sequence == first.sequence) return true;
+  return id == first || stream.entries.find(id).has_value();
 }
 
 std::string feed_position_text(StreamId id) {

@@ -7,6 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/keyspace_pages.h"
 #include "coterie/server/state/data/prefix_meter.h"
 
 namespace coterie::state {
@@ -21,31 +22,6 @@ bool replaces_deadline(const Record& old, int64_t deadline_ms) {
 }
 
 }  // namespace
-
-// The tables of 128 neighbouring slots; shared between copies.
-struct Keyspace::Page {
-  uint32_t references = 1;
-  bool digest_known = false;
-  uint64_t digest = 0;
-  uint64_t records = 0;
-  SlotTable tables[page_slots];
-  unsigned tables_freed = 0;
-
-  static bool free_next_table(void* garbage) {
-    auto* page = static_cast<Page*>(garbage);
-    SlotTable& table = page->tables[page->tables_freed++];
-    page->records -= table.size();
-    table.clear();
-    if (page->records > 0) return false;
-    delete page;
-    return true;
-  }
-};
-
-struct Keyspace::Directory {
-  uint32_t references = 1;
-  Page* entries[pages] = {};
-};
 
 uint64_t RecordTraits::digest(const SharedRecord& shared) {
   const Record& record = *shared;
@@ -193,12 +169,13 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, shared->get());
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
+  uint64_t bytes_before = 0;
   if (is_new) {
     ++page.records;
     ++databases_[db].records;
   } else {
     const Record& old = **shared;
-    remove_bytes(db, old, record_bytes(old));
+    bytes_before = record_bytes(old);
     if (replaces_deadline(old, deadline_ms)) forget_deadline(db, old);
     forget_fields(db, old);
     end_before = old.end_ms();
@@ -208,8 +185,10 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   Record& record = shared->assign(place.key, std::forward<Content>(content), deadline_ms);
   record.revision = revision;
   if (deadline_before != deadline_ms) note_deadline(db, record);
-  add_bytes(db, record, record_bytes(record));
+  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
   note_fields(db, record);
+  if (is_new && table.size() == crowded_keys) [[unlikely]]
+    set_deadlines_apart(db, place.slot);
   if (stored != nullptr) *stored = &record;
   return end_before;
 }
@@ -234,8 +213,9 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
 }
 
 void Keyspace::update_size(uint8_t db, const Record& record, uint64_t content_bytes_before) {
-  remove_bytes(db, record, content_bytes_before);
-  add_bytes(db, record, record.value.content_bytes());
+  const uint64_t content_bytes = record.value.content_bytes();
+  if (content_bytes != content_bytes_before)
+    resize(db, key_slot(record.key()), record.key(), content_bytes_before, content_bytes);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -245,10 +225,10 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
     watcher_->changing(place, record);
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
-  remove_bytes(db, *record, record_bytes(*record));
+  Page& page = page_for_write(db, place.slot);
+  resize(db, place.slot, record->key(), record_bytes(*record), 0);
   if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
   forget_fields(db, *record);
-  Page& page = page_for_write(db, place.slot);
   page.tables[place.slot % page_slots].take(probe_of(place));
   --page.records;
   --databases_[db].records;
@@ -259,14 +239,14 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
                             Revision revision, int64_t now_ms) {
   SharedRecord* shared = find_stored_for_write(db, place);
   if (shared == nullptr || (*shared)->expired(now_ms)) return false;
-  remove_bytes(db, **shared, record_bytes(**shared));
+  const uint64_t bytes_before = record_bytes(**shared);
   forget_deadline(db, **shared);
   forget_fields(db, **shared);
   Record& record = shared->set_deadline(deadline_ms);
   record.revision = revision;
   note_fields(db, record);
   note_deadline(db, record);
-  add_bytes(db, record, record_bytes(record));
+  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
   return true;
 }
 
@@ -295,6 +275,18 @@ void Keyspace::release_slot(uint8_t db, uint16_t slot) {
   table.clear();
 }
 
+auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes)
+    -> SlotTable {
+  Page& page = page_for_write(db, slot);
+  SlotTable& own = page.tables[slot % page_slots];
+  page.records += table.size() - own.size();
+  databases_[db].records += table.size() - own.size();
+  const uint64_t growth = bytes - std::exchange(page.bytes[slot % page_slots], bytes);
+  databases_[db].memory_bytes += growth;
+  memory_bytes_ += growth;
+  return std::exchange(own, std::move(table));
+}
+
 Keyspace Keyspace::records_of(uint8_t db) const {
   Keyspace copy;
   Database& own = copy.databases_[db];
@@ -305,28 +297,26 @@ Keyspace Keyspace::records_of(uint8_t db) const {
   return copy;
 }
 
-void Keyspace::add_bytes(uint8_t db, const Record& record, uint64_t bytes) {
-  databases_[db].memory_bytes += bytes;
-  memory_bytes_ += bytes;
+// REQUIRES: the slot's page was taken for writing
+void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
+                      uint64_t bytes) {
+  const uint64_t growth = bytes - bytes_before;  // modulo 2^64
+  if (growth == 0) return;
+  databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots] += growth;
+  databases_[db].memory_bytes += growth;
+  memory_bytes_ += growth;
   if (meter_ != nullptr) [[unlikely]]
-    meter_for_write().change(db, record.key(), static_cast<int64_t>(bytes));
-}
-
-void Keyspace::remove_bytes(uint8_t db, const Record& record, uint64_t bytes) {
-  databases_[db].memory_bytes -= bytes;
-  memory_bytes_ -= bytes;
-  if (meter_ != nullptr) [[unlikely]]
-    meter_for_write().change(db, record.key(), -static_cast<int64_t>(bytes));
+    meter_for_write().change(db, key, static_cast<int64_t>(growth));
 }
 
 void Keyspace::forget_deadline(uint8_t db, const Record& record) {
   if (record.deadline_ms() == no_deadline) return;
-  databases_[db].deadlines.erase(DeadlineTraits::Probe{record.deadline_ms(), record.key()});
+  databases_[db].deadlines.erase(record.deadline_ms(), record.key());
 }
 
 void Keyspace::note_deadline(uint8_t db, const Record& record) {
   if (record.deadline_ms() == no_deadline) return;
-  databases_[db].deadlines.insert({record.deadline_ms(), Bytes(record.key())});
+  databases_[db].deadlines.insert(record.deadline_ms(), record.key());
 }
 
 uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed) {
@@ -336,12 +326,12 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& 
     int64_t deadline_ms = now_ms;
     for (unsigned db = databases; db-- > 0;) {  // of equal deadlines the lowest database goes first
       const auto& deadlines = databases_[db].deadlines;
-      if (deadlines.empty() || deadlines.at(0)->deadline_ms > deadline_ms) continue;
-      deadline_ms = deadlines.at(0)->deadline_ms;
+      if (deadlines.empty() || deadlines.first().deadline_ms > deadline_ms) continue;
+      deadline_ms = deadlines.first().deadline_ms;
       earliest = db;
     }
     if (earliest == databases) return removed;
-    const Bytes key = databases_[earliest].deadlines.at(0)->key;
+    const Bytes key = databases_[earliest].deadlines.first().key;
     erase(static_cast<uint8_t>(earliest), KeyPlace(key.view()), now_ms);
     if (on_removed) on_removed(static_cast<uint8_t>(earliest), key.view());
   }
@@ -360,25 +350,35 @@ void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
 }
 
 void Keyspace::ExpiringHashes::insert(const Record& record) {
-  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert({ms, Bytes(record.key())}); });
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert(ms, record.key()); });
 }
 
 void Keyspace::ExpiringHashes::erase(const Record& record) {
-  each_entry(record, [&](auto& tree, int64_t ms) {
-    tree.erase(DeadlineTraits::Probe{ms, record.key()});
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.erase(ms, record.key()); });
+}
+
+void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
+  Database& own = databases_[db];
+  if (own.deadlines.is_apart(slot)) return;
+  for (DeadlineIndex* index : own.indexes()) index->set_apart(slot);
+  visit_slot(db, slot, 0, [&](const Record& record) {
+    const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record.key()); };
+    if (record.deadline_ms() != no_deadline) move(own.deadlines, record.deadline_ms());
+    if (record.has_field_deadlines()) own.hashes.each_entry(record, move);
+    return true;
   });
 }
 
 uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
-  return count_passed(by_last_field, now_ms) - count_passed(by_last_field_and_key, now_ms);
+  return by_last_field.passed(now_ms) - by_last_field_and_key.passed(now_ms);
 }
 
 void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
                                      const Lost& on_loss, const Removed& before_loss) {
   for (uint8_t db = 0; db < databases; ++db) {
     const auto& due = databases_[db].hashes.by_first_field;
-    while (most > 0 && !due.empty() && due.at(0)->deadline_ms <= now_ms) {
-      const Bytes key = due.at(0)->key;
+    while (most > 0 && !due.empty() && due.first().deadline_ms <= now_ms) {
+      const Bytes key = due.first().key;
       const KeyPlace place(key.view());
       if (before_loss) before_loss(db, key.view());
       Record* record = find_for_write(db, place, INT64_MIN);
@@ -404,9 +404,9 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
 int64_t Keyspace::next_deadline_ms() const {
   int64_t next = no_deadline;
   for (const Database& database : databases_) {
-    if (!database.deadlines.empty()) next = std::min(next, database.deadlines.at(0)->deadline_ms);
+    if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first().deadline_ms);
     const auto& hashes = database.hashes.by_first_field;
-    if (!hashes.empty()) next = std::min(next, hashes.at(0)->deadline_ms);
+    if (!hashes.empty()) next = std::min(next, hashes.first().deadline_ms);
   }
   return next;
 }
@@ -414,19 +414,23 @@ int64_t Keyspace::next_deadline_ms() const {
 uint64_t Keyspace::size(uint8_t db, int64_t now_ms) const {
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
-  return database.records - count_passed(database.deadlines, now_ms) -
-         database.hashes.emptied(now_ms);
+  return database.records - database.deadlines.passed(now_ms) - database.hashes.emptied(now_ms);
 }
 
 uint64_t Keyspace::expiring(uint8_t db, int64_t now_ms) const {
   const Database& database = databases_[db];
   if (now_ms == INT64_MAX) return 0;
-  return database.deadlines.size() - count_passed(database.deadlines, now_ms);
+  return database.deadlines.size() - database.deadlines.passed(now_ms);
 }
 
 uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {
   const SlotTable* table = slot_table(db, slot);
   return table == nullptr ? 0 : table->size();
+}
+
+uint64_t Keyspace::slot_bytes(uint8_t db, uint16_t slot) const {
+  if (page_empty(db, slot)) return 0;
+  return databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots];
 }
 
 uint16_t Keyspace::next_used_slot(uint8_t db, uint16_t slot) const {

@@ -25,6 +25,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/data/deadline_index.h"
 #include "coterie/server/state/data/scan_cursor.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/slot.h"
@@ -126,6 +127,12 @@ class Keyspace {
   void release_slot(uint8_t db, uint16_t slot);
   // A copy with the records of one database, and without the indexes of their deadlines.
   Keyspace records_of(uint8_t db) const;
+  // For slots that move between groups; neither tells the watcher. They exchange whole tables, and
+  // read no key of a slot that has ever had `crowded_keys`, unless prefixes are measured.
+  // REQUIRES: the slots that `arrived` has ever used are empty here
+  static constexpr uint64_t crowded_keys = 16'384;
+  void take_slots(const Keyspace& arrived);
+  void drop_slots(std::span<const uint16_t> dropped);  // their memory is freed later
   // The watcher belongs to this object: no copy or assignment passes it on. nullptr: none.
   void watch_by(KeyspaceWatcher* watcher) { watcher_ = watcher; }
 
@@ -157,12 +164,13 @@ class Keyspace {
   uint64_t memory_bytes() const { return memory_bytes_; }
   static uint64_t record_bytes(const Record& record);  // its share of that
   uint64_t memory_bytes(uint8_t db) const { return databases_[db].memory_bytes; }
+  uint64_t slot_bytes(uint8_t db, uint16_t slot) const;
   // The same for the keys with certain prefixes. nullptr: no prefix is measured.
   const PrefixMeter* meter() const { return meter_.get(); }
   void set_meter(std::shared_ptr<PrefixMeter> meter) { meter_ = std::move(meter); }
   // Counts some more of the keys that are older than their prefix. REQUIRES: meter()->counting()
   void count_for_meter();
-  const CowTree<DeadlineTraits>& deadlines(uint8_t db) const { return databases_[db].deadlines; }
+  const DeadlineIndex& deadlines(uint8_t db) const { return databases_[db].deadlines; }
   uint64_t slot_size(uint8_t db, uint16_t slot) const;  // with the expired not yet removed
   // The first slot behind this one that has a record; `slots`: none.
   uint16_t next_used_slot(uint8_t db, uint16_t slot) const;
@@ -181,6 +189,9 @@ class Keyspace {
     if (const SlotTable* table = slot_table(db, slot))
       table->visit(first, [&](const SharedRecord& record) { return visit(*record); });
   }
+  // The same records; a copy of the table is frozen. nullptr: there are none.
+  using SlotTable = CowTree<RecordTraits>;
+  const SlotTable* slot_table(uint8_t db, uint16_t slot) const;
   // The record of a rank in the order of keys, the expired not yet removed included. nullptr: rank
   // too high.
   const Record* at_rank(uint8_t db, uint64_t rank) const;
@@ -194,18 +205,16 @@ class Keyspace {
   uint64_t slot_digest(uint16_t slot) const;
 
  private:
-  friend class PartialDigest;  // freezes the tables of single slots
-  using SlotTable = CowTree<RecordTraits>;
   static constexpr unsigned page_slots = 128;
   static constexpr unsigned pages = slots / page_slots;
   struct Page;
   struct Directory;
   // The hashes whose fields have deadlines.
   struct ExpiringHashes {
-    CowTree<DeadlineTraits> by_first_field;
+    DeadlineIndex by_first_field;
     // For counting keys: those of which all fields expire; and those of them whose key expires too,
     // by the later of both times.
-    CowTree<DeadlineTraits> by_last_field, by_last_field_and_key;
+    DeadlineIndex by_last_field, by_last_field_and_key;
 
     void insert(const Record& record);
     void erase(const Record& record);
@@ -216,13 +225,20 @@ class Keyspace {
   };
   struct Database {
     Directory* directory = nullptr;  // counted
-    CowTree<DeadlineTraits> deadlines;
+    DeadlineIndex deadlines;
     ExpiringHashes hashes;
     uint64_t records = 0;
     uint64_t memory_bytes = 0;
+
+    std::array<DeadlineIndex*, 4> indexes() {
+      return {&deadlines, &hashes.by_first_field, &hashes.by_last_field,
+              &hashes.by_last_field_and_key};
+    }
   };
 
-  const SlotTable* slot_table(uint8_t db, uint16_t slot) const;  // nullptr: empty
+  // Keeps the counts of records and bytes right, but neither deadlines nor the meter. Returns the old table.
+  SlotTable exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes);
+  void set_deadlines_apart(uint8_t db, uint16_t slot);
   bool page_empty(uint8_t db, uint16_t slot) const;
   Page& page_for_write(uint8_t db, uint16_t slot);
   const Record* find_stored(uint8_t db, const KeyPlace& place) const;  // also an expired one
@@ -232,8 +248,8 @@ class Keyspace {
                       int64_t deadline_ms, const Record** stored);
   static void release(Directory* directory);
   PrefixMeter& meter_for_write();
-  void add_bytes(uint8_t db, const Record& record, uint64_t bytes);
-  void remove_bytes(uint8_t db, const Record& record, uint64_t bytes);
+  void resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
+              uint64_t bytes);
   void forget_deadline(uint8_t db, const Record& record);
   void note_deadline(uint8_t db, const Record& record);
   static uint64_t page_digest(const Page& page);

@@ -47,7 +47,11 @@ uint64_t evictable_keys(const StateData& state) {
   uint64_t count = 0;
   for (uint8_t db = 0; db < databases; ++db) count += evictable_in(state, db);
   if (state.feeds == nullptr || only_volatile(state.settings.policy())) return count;
-  return count - std::min<uint64_t>(count, state.feeds->all.size());
+  uint64_t streams = state.feeds->all.size();
+  for (const Feed& feed : state.feeds->all) {
+    if (state.shard != nullptr && stream_of(state, feed) == nullptr) --streams;  // it is elsewhere
+  }
+  return count - std::min(count, streams);
 }
 
 uint64_t counted_bytes(const StateData& state) {

@@ -9,6 +9,10 @@
 
 namespace coterie::state {
 
+bool ScriptCache::has_source(std::string_view source) const {
+  return find(script::Sha1(source).text()) != nullptr;
+}
+
 Result<const Script*> ScriptCache::add(std::string_view source, From from, const Rules& rules,
                                        uint64_t& steps_left) {
   const script::Sha1 sha1(source);

@@ -59,6 +59,7 @@ class ScriptCache {
   };
 
   const Script* find(std::string_view sha1) const { return scripts_.find(sha1); }
+  bool has_source(std::string_view source) const;
   // Compiles it unless it is there, for which `steps_left` is lowered. It counts as a use. The
   // pointer is valid until the next change.
   Result<const Script*> add(std::string_view source, From from, const Rules& rules,

@@ -24,6 +24,8 @@ class Activity;
 class EventualMarks;  // eventual_marks.h
 class Feeds;          // feeds.h
 class Observer;
+class Rehearsal;    // rehearsal.h
+struct ShardState;  // shard_state.h
 class Users;
 class Quotas;      // quotas.h
 class UserLimits;  // user_limits.h
@@ -58,6 +60,8 @@ struct StateData {
   std::shared_ptr<const Feeds> feeds;  // both from feature level 8 on; null: there are none
   std::shared_ptr<const ViewLeases> views;
   std::shared_ptr<ViewCopies> view_copies;  // the node's own; not replicated
+  std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
+  Rehearsal* rehearsal = nullptr;     // set only in the scratch state of a transaction
 };
 
 }  // namespace coterie::state

@@ -8,7 +8,8 @@
 
 namespace coterie::state {
 
-Undo::Undo(StateData& state, ApplyEffects& effects, Pushed& pushed, ChangeJournal& journal)
+Undo::Undo(StateData& state, ApplyEffects& effects, Pushed& pushed, ChangeJournal& journal,
+           size_t steps_count)
     : state_(state),
       effects_(effects),
       pushed_(pushed),
@@ -17,7 +18,8 @@ Undo::Undo(StateData& state, ApplyEffects& effects, Pushed& pushed, ChangeJourna
       revision_(state.revision),
       published_count_(effects.published.size()),
       pushed_count_(pushed.size()),
-      accesses_count_(state.activity == nullptr ? 0 : state.activity->accesses.size()) {}
+      accesses_count_(state.activity == nullptr ? 0 : state.activity->accesses.size()),
+      steps_count_(steps_count) {}
 
 Undo::Saved* Undo::find(uint8_t db, const KeyPlace& place) {
   for (Saved& saved : saved_) {

@@ -22,8 +22,9 @@ class Undo {
   static constexpr size_t records_max = 64;
   using Pushed = std::vector<std::pair<uint8_t, Bytes>>;
 
-  // All four outlive it.
-  Undo(StateData& state, ApplyEffects& effects, Pushed& pushed, ChangeJournal& journal);
+  // The first four outlive it. `steps_count` is kept for the caller.
+  Undo(StateData& state, ApplyEffects& effects, Pushed& pushed, ChangeJournal& journal,
+       size_t steps_count = 0);
   Undo(const Undo&) = delete;
   Undo& operator=(const Undo&) = delete;
   ~Undo() { note_creations(); }
@@ -38,6 +39,7 @@ class Undo {
   void note_creation(uint8_t db, const KeyPlace& place, Revision revision);
 
   void roll_back();  // no other call may follow
+  size_t steps_count() const { return steps_count_; }
 
  private:
   struct Saved {
@@ -73,6 +75,7 @@ class Undo {
   size_t published_count_;
   size_t pushed_count_;
   size_t accesses_count_;
+  size_t steps_count_;  // of a rehearsal
   // What they have of one key was taken in this order.
   std::vector<SavedBytes> saved_bytes_;
   std::vector<Saved> saved_;

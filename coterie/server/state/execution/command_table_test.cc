@@ -10,6 +10,7 @@
 
 #include "coterie/base/entry.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::state {
 namespace {
@@ -117,7 +118,11 @@ TEST(CommandTable, ClassesAgreeWithFlags) {
     const bool writes = (command->flags & flag_write) != 0;
     const bool reads = (command->flags & flag_readonly) != 0;
     EXPECT_FALSE(writes && reads) << command->name;
-    EXPECT_EQ(command->kind == CommandClass::blocking, (command->flags & flag_blocking) != 0);
+    // Requests to a group wait for locks.
+    const bool to_group =
+        command->number == number::routed || command->number == number::shard_operation;
+    EXPECT_EQ(command->kind == CommandClass::blocking || to_group, command->has(flag_blocking))
+        << command->name;
     if (command->kind == CommandClass::read) {
       EXPECT_TRUE(reads) << command->name;
     }

@@ -56,6 +56,10 @@ class Observer {
   // A command of this node that has waited is answered with an error.
   virtual void failed_late(const CommandDefinition& command) = 0;
 
+  // For one that is told of commands that another node has executed: it looks at the arguments only of
+  // those that have taken so long.
+  virtual Duration wants_words_from() const { return {}; }
+
   // What follows belongs to this request.
   void set_origin(const RequestOrigin& origin) {
     origin_ = origin;

@@ -1,4 +1,4 @@
-// Hash slots: the unit that copies, digests and, one day, shards are made of. The slot of a key is
+// Hash slots: the unit that copies, digests and shards are made of. The slot of a key is
 // Redis Cluster's: CRC16 (XMODEM) modulo 16384 of the key, or of what stands between the first {
 // and the next } when that is not empty.
 #pragma once

@@ -49,6 +49,8 @@ enum class FrameKind : uint8_t {
   eventual_marks = 60,  // how far the writes of EVENTUAL are applied, and those that failed
   feeds = 90,           // the rules of the change feeds
   views = 91,           // the leases of the open views
+  shard = 100,          // the group's slots, its locks, and the map of the control group
+  slot_import = 101,    // slots that are arriving from another group
   end = 255,            // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 

@@ -15,7 +15,9 @@
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
+#include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/users.h"
 
@@ -68,6 +70,8 @@ struct SnapshotLoader::Impl {
   Result<void> take_swaps(FrameReader& in);
   Result<void> take_users(FrameReader& in);
   Result<void> take_limits(FrameKind kind, FrameReader& in);
+  Result<void> take_code(FrameKind kind, FrameReader& in);
+  Result<void> take_slots(FrameKind kind, FrameReader& in);
   Result<void> take_record(FrameReader& in);
   Result<void> take_elements(FrameReader& in);
   Result<void> take_session(FrameReader& in);
@@ -191,11 +195,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::fence_family:
       return take_fence(kind, in);
     case FrameKind::script:
-      if (state.feature_level >= 4 && state.scripts.read(in)) return {};
-      return tl::unexpected(malformed("an impossible script"));
     case FrameKind::library:
-      if (state.feature_level >= 4 && state.libraries.read(in)) return {};
-      return tl::unexpected(malformed("an impossible library"));
+      return take_code(kind, in);
     case FrameKind::creations:
       return take_creations(in);
     case FrameKind::subscribers:
@@ -212,6 +213,9 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::views:
       if (read_views(state, in)) return {};
       return tl::unexpected(malformed("an impossible view"));
+    case FrameKind::shard:
+    case FrameKind::slot_import:
+      return take_slots(kind, in);
     case FrameKind::current_import:
       if (read_import(state, in)) return {};
       return tl::unexpected(malformed("an impossible import"));
@@ -286,6 +290,20 @@ Result<void> SnapshotLoader::Impl::take_limits(FrameKind kind, FrameReader& in) 
       (kind == FrameKind::quotas ? read_quotas(state, in) : read_user_limits(state, in)))
     return {};
   return tl::unexpected(malformed("malformed quotas or limits"));
+}
+
+Result<void> SnapshotLoader::Impl::take_code(FrameKind kind, FrameReader& in) {
+  const bool script = kind == FrameKind::script;
+  if (state.feature_level >= 4 && (script ? state.scripts.read(in) : state.libraries.read(in)))
+    return {};
+  return tl::unexpected(malformed(script ? "an impossible script" : "an impossible library"));
+}
+
+Result<void> SnapshotLoader::Impl::take_slots(FrameKind kind, FrameReader& in) {
+  const bool arriving = kind == FrameKind::slot_import;
+  if (arriving ? read_import_frame(state, in) : read_shard_state(state, in)) return {};
+  return tl::unexpected(
+      malformed(arriving ? "malformed slots that are arriving" : "malformed slots or locks"));
 }
 
 Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
@@ -391,8 +409,10 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
   const Session* of = state.sessions.find(waiter.session);
   const auto command = CommandView::check(waiter.command.view());
   const CommandDefinition* definition = command ? command_by_number(command->command()) : nullptr;
+  const bool waits_in_group =
+      definition != nullptr && definition->has(flag_blocking) && state.shard != nullptr;
   if (of == nullptr || waiter.number > of->last_applied || definition == nullptr ||
-      definition->kind != CommandClass::blocking ||
+      (definition->kind != CommandClass::blocking && !waits_in_group) ||
       command->size_bytes() != waiter.command.size() ||
       !arity_fits(*definition, size_t{command->argc()} + 1)) {
     return tl::unexpected(malformed("a malformed waiting request"));
@@ -401,7 +421,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
   const bool repeated =
       !std::is_sorted(waiter.keys.begin(), waiter.keys.end(),
                       [](const Bytes& a, const Bytes& b) { return a.view() <= b.view(); });
-  waiter.db = command->db();
+  waiter.db = GroupExecutor::database_of_waiter(*command);
   waiter.needs_streams = (definition->flags & flag_needs_streams) != 0;
   if (answered || repeated || !state.waiters.restore(std::move(waiter))) {
     return tl::unexpected(malformed("a waiting request out of order"));

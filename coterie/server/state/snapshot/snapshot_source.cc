@@ -13,6 +13,7 @@
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/users.h"
 
@@ -33,6 +34,7 @@ struct SnapshotSource::Impl {
     scripts,
     creations,
     subscribers,
+    imports,
     end,
     done
   };
@@ -71,6 +73,7 @@ struct SnapshotSource::Impl {
   }
 
   StateData state;
+  ImportFrames imports{state};
   Stage stage = Stage::header;
   uint8_t db = 0;
   uint16_t slot = 0;
@@ -167,6 +170,9 @@ void SnapshotSource::Impl::fill(PayloadBuilder& out, size_t size_bytes) {
         case Stage::subscribers:
           put_subscribers(frame);
           break;
+        case Stage::imports:
+          if (!imports.write_next(frame)) go_on(Stage::end);
+          break;
         case Stage::end:
         case Stage::done:
           return;
@@ -217,6 +223,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   write_import(state, frame);
   write_feeds(state, frame);
   write_views(state, frame);
+  write_shard_state(state, frame);
   if (state.users != nullptr && !COTERIE_MUTANT("acl-snapshot-without-users")) {
     frame.begin(FrameKind::users);
     const Payload users = Payload::copy_of(state.users->encode());
@@ -398,7 +405,7 @@ void SnapshotSource::Impl::put_creations(FrameWriter& frame) {
 
 void SnapshotSource::Impl::put_subscribers(FrameWriter& frame) {
   Bytes name;
-  if (!state.subscribers.write(part, rank, frame, name)) return go_on(Stage::end);
+  if (!state.subscribers.write(part, rank, frame, name)) return go_on(Stage::imports);
   keep_tail(name);
 }
 

@@ -155,4 +155,17 @@ bool StreamEntries::restore(StreamBlock block) {
   return true;
 }
 
+bool StreamEntries::put_block(StreamBlock block) {
+  if (!block.is_well_formed()) return false;
+  remove_block(block.base);
+  add_block(std::move(block));
+  return true;
+}
+
+bool StreamEntries::remove_block(StreamId base) {
+  if (blocks_.find(base) == nullptr) return false;
+  erase_block(blocks_.rank_of(base));
+  return true;
+}
+
 }  // namespace coterie::state

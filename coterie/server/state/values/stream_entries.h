@@ -60,6 +60,9 @@ class StreamEntries {
   const CowTree<BlockTraits>& blocks() const { return blocks_; }
   // Appends a block of a snapshot. False: it is malformed, or not behind all entries.
   bool restore(StreamBlock block);
+  // For making the blocks equal to those of another stream; in between they may overlap.
+  bool put_block(StreamBlock block);  // replaces the one with its base. False: it is malformed
+  bool remove_block(StreamId base);   // false: there is none
 
  private:
   // The rank of the only block that can hold the id; 0 if none can.

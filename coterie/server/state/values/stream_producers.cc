@@ -63,18 +63,50 @@ bool StreamProducers::restore(Message message) {
   return true;
 }
 
+bool StreamProducers::put(Message message) {
+  const Producer* of = producers_.find(message.producer.view());
+  if (message.arrival.ms < 0 || messages_.find(message.arrival) != nullptr ||
+      (of != nullptr && of->sent.find(message.name.view()) != nullptr))
+    return false;
+  insert(std::move(message));
+  return true;
+}
+
+bool StreamProducers::remove(Arrival arrival) {
+  const Message* message = messages_.find(arrival);
+  if (message == nullptr) return false;
+  const Bytes producer = message->producer;
+  forget(producer.view(), rank_in(*producers_.find(producer.view()), arrival));
+  return true;
+}
+
+// How many of the producer's messages have arrived earlier. Usually all have.
+uint64_t StreamProducers::rank_in(const Producer& producer, Arrival arrival) {
+  uint64_t low = 0, high = producer.arrivals.size();
+  if (high == 0 || *producer.arrivals.at(high - 1) < arrival) return high;
+  while (low < high) {
+    const uint64_t middle = (low + high) / 2;
+    if (*producer.arrivals.at(middle) < arrival) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
 void StreamProducers::insert(Message message) {
   const auto [producer, is_new] = producers_.insert({message.producer, {}, {}});
   producer->sent.insert({message.name, message.arrival});
-  producer->arrivals.push_back(message.arrival);
+  producer->arrivals.insert_at(rank_in(*producer, message.arrival), message.arrival);
   message.producer = producer->name;  // one copy for all of its messages
   names_bytes_ += message.name.size() + (is_new ? producer->name.size() : 0);
   messages_.insert(std::move(message));
 }
 
-void StreamProducers::forget_oldest_of(std::string_view producer) {
+void StreamProducers::forget(std::string_view producer, uint64_t rank) {
   Producer& of = *producers_.find_for_write(producer);
-  const Message gone = messages_.erase_at(messages_.rank_of(of.arrivals.erase_at(0)));
+  const Message gone = messages_.erase_at(messages_.rank_of(of.arrivals.erase_at(rank)));
   of.sent.erase(gone.name.view());
   names_bytes_ -= gone.name.size();
   if (!of.arrivals.empty()) return;

@@ -67,6 +67,9 @@ class StreamProducers {
   const CowTree<MessageTraits>& messages() const { return messages_; }
   // Of a snapshot. False: it is not the newest, is there already, or one too many.
   bool restore(Message message);
+  // For making the messages equal to those of another stream, in any order.
+  bool put(Message message);     // false: its arrival or its name is taken
+  bool remove(Arrival arrival);  // false: there is none
 
  private:
   template <class Named>
@@ -96,7 +99,9 @@ class StreamProducers {
   int64_t kept_from_ms(int64_t now_ms) const;
   bool has_room(std::string_view producer, std::string_view name) const;
   void insert(Message message);
-  void forget_oldest_of(std::string_view producer);
+  void forget_oldest_of(std::string_view producer) { forget(producer, 0); }
+  void forget(std::string_view producer, uint64_t rank);
+  static uint64_t rank_in(const Producer& producer, Arrival arrival);
 
   Retention retention_;
   CowTree<MessageTraits> messages_;

@@ -230,7 +230,26 @@ void draw_pipelines(Random random, Plan& plan) {
 
 }  // namespace
 
+PlanOptions sharded_plan_options(uint32_t shards) {
+  PlanOptions options;
+  options.shards = shards;
+  options.nodes = 5;
+  options.clients = 12;
+  options.duration = seconds(3);
+  return options;
+}
+
 Plan draw_plan(const PlanOptions& options) {
+  if (options.shards > 0) {
+    PlanOptions one_group = options;
+    one_group.shards = 0;
+    // A transaction takes several entries in several groups.
+    if (options.pause_mean.ns == 0)
+      one_group.pause_mean = milliseconds(Random(mix_seed(options.seed, 86)).between(10, 60));
+    Plan plan = draw_plan(one_group);
+    draw_shards(plan, options);
+    return plan;
+  }
   if (options.members) {
     PlanOptions with_spares = options;
     with_spares.members = false;

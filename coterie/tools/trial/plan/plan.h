@@ -18,6 +18,7 @@
 #include "coterie/base/random.h"
 #include "coterie/tools/trial/plan/planned_change.h"
 #include "coterie/tools/trial/plan/planned_fault.h"
+#include "coterie/tools/trial/plan/planned_shards.h"
 #include "coterie/tools/workload/script.h"
 
 namespace coterie::trial {
@@ -91,6 +92,7 @@ struct PlannedClient {
   // When there are some, just these are held, whatever the two above say. What is left out then
   // moves none of the others in time.
   std::map<uint64_t, PlannedConversation> held;
+  std::optional<ShardClientKind> across = {};  // in the place of `kind`; only in a sharded cluster
 
   bool operator==(const PlannedClient&) const = default;
 };
@@ -117,6 +119,9 @@ struct Plan {
   std::vector<PlannedFault> faults;  // in the order of their times
   uint32_t spares = 0;  // so many of the nodes, the last ones, are no members until they are added
   std::vector<PlannedChange> changes = {};  // of the members, in the order of their times
+  // Not 0: the operator shards the cluster into so many groups, and tools/trial/shards runs the plan.
+  uint32_t shards = 0;
+  std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -141,8 +146,12 @@ struct PlanOptions {
   uint32_t feeds = 0;  // the commands are then generated
   bool sites = false;
   bool members = false;  // `nodes` found the cluster, spares join it, and any may be removed
+  uint32_t shards = 0;
+  std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
 };
 
+// The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.
+PlanOptions sharded_plan_options(uint32_t shards);
 Plan draw_plan(const PlanOptions& options);
 // The kinds of faults in it: "crash lossy partition".
 std::string fault_kinds_of(const Plan& plan);

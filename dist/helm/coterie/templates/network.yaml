@@ -13,6 +13,9 @@ spec:
   selector: {{- include "coterie.nodeLabels" . | nindent 4 }}
   ports:
     - {name: redis, port: 7379, targetPort: redis}
+    {{- if .Values.clusterPort }}
+    - {name: cluster, port: 7429, targetPort: cluster}
+    {{- end }}
 ---
 # The names of the nodes. They must find each other before any of them is ready.
 apiVersion: v1
@@ -44,7 +47,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "coterie.nodeLabels" . | nindent 14 }}
-    - ports: [{port: 7379}, {port: 7479}]
+    - ports: [{port: 7379}, {port: 7479}{{ if .Values.clusterPort }}, {port: 7429}{{ end }}]
       {{- with .Values.networkPolicy.from }}
       from:
         - podSelector:

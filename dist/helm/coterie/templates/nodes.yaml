@@ -61,6 +61,9 @@ spec:
             - --listen={{ .Values.listenAddress }}:7379
             - --http={{ .Values.listenAddress }}:7479
             - --peer-listen={{ .Values.listenAddress }}:7579
+            {{- if .Values.clusterPort }}
+            - --cluster-port=7429
+            {{- end }}
             - --data=/var/lib/coterie/data
             - --requirepass-file=/etc/coterie/password/password
             - --http-auth=yes
@@ -81,6 +84,9 @@ spec:
             - {name: redis, containerPort: 7379}
             - {name: http, containerPort: 7479}
             - {name: peer, containerPort: 7579}
+            {{- if .Values.clusterPort }}
+            - {name: cluster, containerPort: 7429}
+            {{- end }}
           # A restart helps neither a node that reads its data nor one that waits for a majority: only readiness asks /readyz.
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
@@ -144,6 +150,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "coterie.labels" . | nindent 4 }}
 spec:
+  # Any two pods may hold copies of one group. A pod is ready only when all its replicas have caught up.
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "coterie.nodeLabels" . | nindent 6 }}

@@ -1,0 +1,283 @@
+// coterie shard: lists and changes the groups of a running cluster. The cluster does the work by itself, and
+// this command only watches, so it can be interrupted and run again.
+#include "coterie/server/connection/commands/shard.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <map>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "cli/exit_codes.h"
+#include "cli/operate/cluster_flags.h"
+#include "cli/operate/diagnosis.h"
+#include "cli/operate/progress.h"
+#include "cli/operate/shard_link.h"
+#include "cli/subcommands.h"
+#include "coterie/base/readable.h"
+#include "coterie/base/written_number.h"
+
+namespace coterie::cli {
+
+namespace {
+
+constexpr const char* shard_command = "coterie shard";
+constexpr auto shard_poll_interval = std::chrono::milliseconds(100);
+constexpr auto shard_silence_max = std::chrono::seconds(60);
+constexpr size_t shown_ranges_bytes_max = 40;
+
+constexpr const char* shard_actions = R"(Actions:
+  list                   the groups, with their slots, nodes and sizes, and the work that is left
+  add [COUNT]            add groups, and give them their share of the slots; the first add shards the cluster
+  remove GROUP           give its slots to the other groups, and drop it
+  rebalance              spread slots, replicas and leaders evenly, as after adding nodes
+  move FIRST-LAST GROUP  move these slots to that group
+  set [GROUP]            change the rules of a group; without one, only --rate and --replace-after
+  pin TAG GROUP          keep the keys with this hash tag in that group
+  unpin TAG              let them move again
+The work goes on if this command is interrupted. Run it again to go on watching.
+Exit code 1: the cluster has refused, and nothing was changed. 75: the work is not done yet.)";
+
+struct ShardOrder {
+  std::string action;
+  std::vector<std::string> operands{"", ""};
+  std::string copies, zones, rate, replace_after, timeout;
+  bool pinned_only = false, all_keys = false, total = false, dry_run = false, no_wait = false;
+  // What follows from those.
+  std::vector<std::string> options;
+  std::optional<Duration> patience;
+};
+
+Result<node::ShardChange> parsed_shard_words(const std::vector<std::string>& words) {
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  return server::parse_shard_change(views);
+}
+
+std::vector<std::string> shard_words(const ShardOrder& order, std::vector<std::string> operands) {
+  operands.insert(operands.begin(), order.action);
+  operands.insert(operands.end(), order.options.begin(), order.options.end());
+  return operands;
+}
+
+Result<void> take_shard_options(ShardOrder& order) {
+  const auto wrong = [](std::string why) { return fail(Fault::invalid, std::move(why)); };
+  const auto add = [&](std::string name, std::string value) {
+    if (!value.empty())
+      order.options.insert(order.options.end(), {std::move(name), std::move(value)});
+  };
+  const bool sets_group = order.action == "set" && !order.operands.empty();
+  add("COPIES", order.copies);
+  add("ZONES", order.zones);
+  add("PINNEDONLY", order.pinned_only ? "YES" : order.all_keys ? "NO" : "");
+  if (!order.options.empty() && order.action != "add" && !sets_group)
+    return wrong("--copies, --zones, --pinned-only and --all-keys are for add, and for set GROUP");
+  if (order.pinned_only && order.all_keys)
+    return wrong("give --pinned-only or --all-keys, not both");
+  if (order.total && order.action != "add") return wrong("--total is only for add");
+  add("RATE", order.rate);
+  if (!order.replace_after.empty()) {
+    if (order.action != "set" || sets_group)
+      return wrong(
+          "--replace-after holds for all groups: write coterie shard set --replace-after TIME");
+    const Result<Duration> time =
+        read_duration(order.replace_after == "0" ? "0s" : order.replace_after);
+    if (!time) return wrong("--replace-after: " + time.error().message);
+    add("REPLACEAFTER", std::to_string((time->ms() + 999) / 1'000));
+  }
+  if (order.dry_run) order.options.emplace_back("DRYRUN");
+  if (order.timeout.empty()) return {};
+  const Result<Duration> patience = read_duration(order.timeout);
+  if (!patience) return wrong("--timeout: " + patience.error().message);
+  order.patience = *patience;
+  return {};
+}
+
+// A shell variable that is not set must not drop a rule or a limit without a word.
+Result<void> check_no_rule_is_empty(const Flags& flags) {
+  for (const char* flag : {"--copies", "--zones", "--rate"}) {
+    if (flags.given(flag) && flags.value(flag).empty())
+      return fail(Fault::invalid, fmt::format("{} is empty: give a value, or leave it out", flag));
+  }
+  return {};
+}
+
+Result<void> check_shard_order(ShardOrder& order, const Flags& flags) {
+  static const std::map<std::string, std::vector<std::string_view>> forms{
+      {"list", {}},
+      {"add", {"[COUNT]"}},
+      {"remove", {"GROUP"}},
+      {"rebalance", {}},
+      {"move", {"FIRST-LAST", "GROUP"}},
+      {"set", {"[GROUP]"}},
+      {"pin", {"TAG", "GROUP"}},
+      {"unpin", {"TAG"}}};
+  const auto form = forms.find(order.action);
+  if (form == forms.end()) {
+    return fail(
+        Fault::invalid,
+        fmt::format("'{}' is not one of list, add, remove, rebalance, move, set, pin and unpin",
+                    readable(order.action)));
+  }
+  std::erase(order.operands, "");
+  const bool is_optional = !form->second.empty() && form->second[0].starts_with('[');
+  const bool fits = order.operands.empty()
+                        ? is_optional || form->second.empty()
+                        : order.operands.size() == form->second.size() &&
+                              (!is_optional || read_whole_number(order.operands[0]));
+  if (!fits) {
+    return fail(Fault::invalid, fmt::format("write: coterie shard {} {}", order.action,
+                                            fmt::join(form->second, " ")));
+  }
+  COTERIE_CHECK(check_no_rule_is_empty(flags));
+  COTERIE_CHECK(take_shard_options(order));
+  if (order.action == "list")
+    return order.options.empty() ? Result<void>() : fail(Fault::invalid, "list changes nothing");
+  if (order.action == "set" && order.operands.empty() && order.options.empty())
+    return fail(Fault::invalid,
+                "nothing to set: name a group and its rules, --rate or --replace-after");
+  COTERIE_CHECK(parsed_shard_words(shard_words(order, order.operands)));
+  return {};
+}
+
+std::string shard_table(const ShardList& list) {
+  if (!list.sharded) return "The cluster is not sharded: `coterie shard add` shards it.\n";
+  std::vector<std::vector<std::string>> rows{
+      {"group", "slots", "keys", "data", "leader", "nodes", "copies", "zones", "ranges"}};
+  for (const ListedGroup& group : list.groups) {
+    std::string ranges = group.slots;
+    if (ranges.size() > shown_ranges_bytes_max)
+      ranges = ranges.substr(0, ranges.rfind(',', shown_ranges_bytes_max)) + ",...";
+    rows.push_back({std::to_string(group.id), std::to_string(group.slot_count),
+                    std::to_string(group.keys), size_in_words(group.bytes),
+                    group.leader == 0 ? "" : std::to_string(group.leader),
+                    fmt::format("{}", fmt::join(group.members, ",")), std::to_string(group.copies),
+                    group.zones.empty() ? "any" : fmt::format("{}", fmt::join(group.zones, ",")),
+                    (ranges.empty() ? "-" : ranges) + (group.pinned_only ? " (pinned only)" : "")});
+  }
+  std::vector<size_t> widths(rows[0].size());
+  for (const auto& row : rows) {
+    for (size_t i = 0; i + 1 < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size() + 2);
+  }
+  std::string text;
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i)
+      text += fmt::format("{:<{}}", row[i].empty() ? "-" : row[i], widths[i]);
+    text += '\n';
+  }
+  for (const auto& [tag, group] : list.pins)
+    text += fmt::format("{{{}}} is pinned to group {}.\n", tag, group);
+  if (list.rate != 0)
+    text +=
+        fmt::format("Each group sends slots at {} a second at most.\n", size_in_words(list.rate));
+  for (const std::string& line : list.pending) text += fmt::format("Under way: {}.\n", line);
+  for (const std::string& line : list.problems) text += fmt::format("Problem: {}.\n", line);
+  return text;
+}
+
+// ADD is sent as a total, so that it adds nothing if it is repeated after a lost reply. The same total
+// tells that this is an earlier command, run again.
+Result<ShardPlan> ask_for_shard_plan(const ShardLink& link, const ShardOrder& order,
+                                     const ShardList& before, bool quiet) {
+  if (order.action != "add") return link.change(shard_words(order, order.operands));
+  COTERIE_TRY(wanted, parsed_shard_words(shard_words(order, order.operands)));
+  const auto with_total = [&](uint64_t total) {
+    return shard_words(order, {"total", std::to_string(total)});
+  };
+  if (order.total) return link.change(with_total(wanted.count));
+  const uint64_t present = before.count(order.pinned_only);
+  const Result<node::ShardChange> earlier = parsed_shard_words(with_total(present));
+  if (!earlier || earlier->words != before.cause)
+    return link.change(with_total(present + wanted.count));
+  if (!quiet) fmt::print("an earlier add is still under way, so no further group is added\n");
+  return link.change(with_total(present));
+}
+
+Result<ShardList> await_settled_shards(const ShardLink& link, const ShardOrder& order,
+                                       uint64_t version) {
+  using Clock = std::chrono::steady_clock;
+  const Clock::time_point began = Clock::now();
+  Progress progress{shard_command};
+  for (Clock::time_point answered = began;; std::this_thread::sleep_for(shard_poll_interval)) {
+    Result<ShardList> list = link.list();
+    if (list && list->settled && list->version >= version) return list;
+    if (list) answered = Clock::now();
+    const std::string where = list ? list->waits_for() : list.error().message;
+    if (Clock::now() - answered >= shard_silence_max ||
+        (order.patience && Clock::now() - began >= std::chrono::nanoseconds(order.patience->ns)))
+      return fail(Fault::timed_out, where + ". The work goes on: `coterie shard list` shows it");
+    progress.show(where);
+  }
+}
+
+Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& order,
+                                   const ShardList& before, bool json) {
+  COTERIE_TRY(plan, ask_for_shard_plan(link, order, before, json));
+  const bool waits = !order.dry_run && !order.no_wait;
+  if (!json) {
+    for (const std::string& step : plan.steps)
+      fmt::print("{}{}\n", order.dry_run ? "would " : "", step);
+    if (plan.steps.empty())
+      fmt::print("{}\n", plan.changed ? "nothing has to move" : "the cluster is already as asked");
+    std::fflush(stdout);
+  }
+  if (waits) {
+    COTERIE_CHECK(await_settled_shards(link, order, plan.version));
+    if (!json && !plan.steps.empty()) fmt::print("done\n");
+  }
+  if (json) fmt::print("{}\n", plan.json);
+  return {};
+}
+
+}  // namespace
+
+int manage_shards(Arguments arguments) {
+  ShardOrder order;
+  Flags flags(shard_command,
+              "Spreads the keys of a cluster over several groups of nodes, while it serves.");
+  flags.argument("ACTION", order.action, "list, add, remove, rebalance, move, set, pin or unpin",
+                 true);
+  flags.argument("FIRST", order.operands[0], "see the actions below", false);
+  flags.argument("SECOND", order.operands[1], "likewise", false);
+  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  flags.text("--copies", "N", order.copies,
+             "add, set: how many nodes hold the group [as for the other groups, or 3]");
+  flags.text("--zones", "A,B", order.zones,
+             "add, set: the zones that may hold the group; '*': any");
+  flags.on("--pinned-only", order.pinned_only,
+           "add, set: the group holds only the tags pinned to it");
+  flags.on("--all-keys", order.all_keys, "set: the group takes its share of all slots again");
+  flags.on("--total", order.total,
+           "add: only as many as are missing from COUNT; for deployment tools");
+  flags.text("--rate", "BYTES", order.rate,
+             "from now on each group sends data at this rate a second at most, such as 20mb; 0: "
+             "no limit");
+  flags.text("--replace-after", "TIME", order.replace_after,
+             "set: a node that is down for so long loses its replicas to others; 0: never [5m]");
+  flags.on("--dry-run", order.dry_run, "show the plan, and change nothing");
+  flags.on("--no-wait", order.no_wait, "return as soon as the work has begun");
+  flags.text("--timeout", "TIME", order.timeout,
+             "how long to wait for the work [until it is done]");
+  flags.epilogue(shard_actions);
+  if (const auto code = flags.parse(arguments)) return *code;
+  const bool json = cluster.json();
+  if (const Result<void> valid = check_shard_order(order, flags); !valid)
+    return report_failure(shard_command, valid.error(), json, exit_usage);
+  const Result<client::Client> client = cluster.client();
+  if (!client)
+    return report_failure(shard_command, client.error(), json, exit_code_for_login(client.error()));
+  const ShardLink link(*client);
+  const Result<ShardList> before = link.list();
+  if (!before) return report_failure(shard_command, before.error(), json, exit_unavailable);
+  if (order.action == "list") {
+    fmt::print("{}", json ? before->json + "\n" : shard_table(*before));
+    return exit_done;
+  }
+  const Result<void> done = carry_out_shard_order(link, order, *before, json);
+  if (done) return exit_done;
+  const bool refused = done.error().fault == Fault::invalid || done.error().fault == Fault::refused;
+  return report_failure(shard_command, done.error(), json, refused ? exit_no : exit_try_later);
+}
+
+}  // namespace coterie::cli

@@ -1,0 +1,148 @@
+// See shard_link.h.
+#include "cli/operate/shard_link.h"
+
+#include <algorithm>
+
+#include <boost/json.hpp>
+#include <fmt/format.h>
+
+#include "cli/login_flags.h"
+#include "cli/operate/diagnosis.h"
+#include "coterie/base/readable.h"
+
+namespace coterie::cli {
+
+namespace {
+
+constexpr Duration shard_retry_patience = seconds(3);  // an election is over by then
+
+// These four throw for a reply of another form.
+uint64_t shard_count(const boost::json::value& value) {
+  return value.is_null() ? 0 : value.to_number<uint64_t>();
+}
+
+std::string shard_text(const boost::json::value& value) { return std::string(value.as_string()); }
+
+template <class Read>
+auto shard_array(const boost::json::value& array, Read read) {
+  std::vector<decltype(read(array))> items;
+  items.reserve(array.as_array().size());
+  for (const boost::json::value& item : array.as_array()) items.push_back(read(item));
+  return items;
+}
+
+ListedGroup listed_group(const boost::json::value& json) {
+  return {shard_count(json.at("id")),
+          shard_count(json.at("leader")),
+          shard_count(json.at("copies")),
+          shard_count(json.at("slot_count")),
+          shard_count(json.at("keys")),
+          shard_count(json.at("bytes")),
+          shard_text(json.at("slots")),
+          shard_array(json.at("members"), shard_count),
+          shard_array(json.at("zones"), shard_text),
+          json.at("pinned_only").as_bool(),
+          json.at("leaving").as_bool()};
+}
+
+std::string planned_group_step(const boost::json::value& json) {
+  const uint64_t id = shard_count(json.at("id"));
+  const std::vector<uint64_t> nodes = shard_array(json.at("nodes"), shard_count);
+  const std::vector<uint64_t> before = shard_array(json.at("nodes_before"), shard_count);
+  if (json.at("added").as_bool())
+    return fmt::format("add group {} on the nodes {}", id, fmt::join(nodes, ", "));
+  if (nodes == before) return fmt::format("remove group {}", id);
+  if (std::ranges::is_permutation(nodes, before))
+    return fmt::format("let node {} lead group {}", nodes.front(), id);
+  return fmt::format("move group {} from the nodes {} to the nodes {}", id, fmt::join(before, ", "),
+                     fmt::join(nodes, ", "));
+}
+
+std::string planned_move_step(const boost::json::value& json) {
+  const uint64_t slots = shard_count(json.at("slot_count"));
+  return fmt::format("move {} slot{} (about {}) from group {} to group {}", slots,
+                     slots == 1 ? "" : "s", size_in_words(shard_count(json.at("bytes"))),
+                     shard_count(json.at("from")), shard_count(json.at("to")));
+}
+
+tl::unexpected<Error> malformed_shard_reply() {
+  return fail(Fault::corrupt, "the node's reply to COTERIE SHARD is malformed");
+}
+
+}  // namespace
+
+uint64_t ShardList::count(bool pinned_only) const {
+  return static_cast<uint64_t>(std::ranges::count_if(groups, [&](const ListedGroup& group) {
+    return !group.leaving && group.pinned_only == pinned_only;
+  }));
+}
+
+std::string ShardList::waits_for() const {
+  std::string line =
+      pending.empty() ? "the node that was asked has not caught up" : pending.front();
+  return problems.empty() ? line : line + "; " + problems.front();
+}
+
+Result<std::string> ShardLink::ask(const std::vector<std::string>& words,
+                                   Duration keep_trying) const {
+  client::Command command{"COTERIE", "SHARD"};
+  command.insert(command.end(), words.begin(), words.end());
+  const auto passes_on = [](const resp::Value& reply) {
+    return reply.is_error() && !reply.text.starts_with("ERR ") && !reply.text.starts_with("NO");
+  };
+  const auto with_advice = [](const Error& error) {
+    return fail(error.fault, error.message + login_advice(error));
+  };
+  const Result<client::NodeReply> reply =
+      client_.ask(command, {.keep_trying = keep_trying, .passes_on = passes_on});
+  if (!reply) return with_advice(reply.error());
+  if (!reply->value.is_error()) return reply->value.text;
+  const std::string text = readable(reply->value.text, 2'000);
+  if (text.starts_with("ERR unknown")) {
+    return fail(Fault::invalid, fmt::format("the server at {} has no COTERIE SHARD: it is not "
+                                            "Coterie, or an older version",
+                                            reply->node.address()));
+  }
+  if (text.starts_with("ERR ")) return fail(Fault::invalid, text.substr(4));
+  if (text.starts_with("NO")) return with_advice({Fault::refused, text});
+  return fail(text.starts_with("UNKNOWN") ? Fault::outcome_unknown : Fault::timed_out, text);
+}
+
+Result<ShardList> ShardLink::list() const {
+  COTERIE_TRY(text, ask({"LIST"}, {}));
+  try {
+    const boost::json::value json = boost::json::parse(text);
+    const auto pin = [](const boost::json::value& one) {
+      return std::pair(shard_text(one.at("tag")), shard_count(one.at("group")));
+    };
+    return ShardList{text,
+                     json.at("sharded").as_bool(),
+                     json.at("settled").as_bool(),
+                     shard_count(json.at("version")),
+                     shard_count(json.at("rate")),
+                     shard_count(json.at("control").at("slot_count")),
+                     shard_array(json.at("groups"), listed_group),
+                     shard_array(json.at("pins"), pin),
+                     shard_text(json.at("cause")),
+                     shard_array(json.at("pending"), shard_text),
+                     shard_array(json.at("problems"), shard_text)};
+  } catch (const std::exception&) {
+    return malformed_shard_reply();
+  }
+}
+
+Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const {
+  COTERIE_TRY(text, ask(words, shard_retry_patience));
+  try {
+    const boost::json::value json = boost::json::parse(text);
+    ShardPlan plan{text, json.at("changed").as_bool(), shard_count(json.at("version")),
+                   shard_array(json.at("groups"), planned_group_step)};
+    const std::vector<std::string> moves = shard_array(json.at("moves"), planned_move_step);
+    plan.steps.insert(plan.steps.end(), moves.begin(), moves.end());
+    return plan;
+  } catch (const std::exception&) {
+    return malformed_shard_reply();
+  }
+}
+
+}  // namespace coterie::cli

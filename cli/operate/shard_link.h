@@ -1,0 +1,61 @@
+// COTERIE SHARD as a client sends it, for `coterie shard` and for `coterie up --shards`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/result.h"
+#include "coterie/client/client.h"
+
+namespace coterie::cli {
+
+// The fields of COTERIE SHARD LIST: see docs/sharding.md.
+struct ListedGroup {
+  uint64_t id = 0, leader = 0, copies = 0, slot_count = 0, keys = 0, bytes = 0;
+  std::string slots;
+  std::vector<uint64_t> members;
+  std::vector<std::string> zones;
+  bool pinned_only = false, leaving = false;
+};
+
+struct ShardList {
+  std::string json;  // the whole reply
+  bool sharded = false, settled = false;
+  uint64_t version = 0, rate = 0, control_slots = 0;
+  std::vector<ListedGroup> groups;
+  std::vector<std::pair<std::string, uint64_t>> pins;  // tag and group
+  std::string cause;
+  std::vector<std::string> pending, problems;
+
+  // Of the groups that stay, those that hold only pinned tags, or the others.
+  uint64_t count(bool pinned_only) const;
+  std::string waits_for() const;  // in one line
+};
+
+// The reply to a change.
+struct ShardPlan {
+  std::string json;
+  bool changed = false;
+  uint64_t version = 0;
+  std::vector<std::string> steps;  // each in a few words, beginning with a verb
+};
+
+class ShardLink {
+ public:
+  explicit ShardLink(client::Client client) : client_(std::move(client)) {}
+
+  // Errors of both: Fault::invalid, the cluster has said no; Fault::refused, it does not accept the
+  // login; others may pass.
+  Result<ShardList> list() const;
+  // The words behind COTERIE SHARD. They must be safe to repeat, which ADD is only with TOTAL.
+  Result<ShardPlan> change(const std::vector<std::string>& words) const;
+
+ private:
+  Result<std::string> ask(const std::vector<std::string>& words, Duration keep_trying) const;
+
+  client::Client client_;
+};
+
+}  // namespace coterie::cli

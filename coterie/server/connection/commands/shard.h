@@ -1,0 +1,20 @@
+// COTERIE SHARD: lists the groups of the cluster, and asks the node to change them
+// (server/shard/placement). See docs/sharding.md.
+#pragma once
+
+#include <string>
+
+#include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/node/messages/shards.h"
+
+namespace coterie::server {
+
+Outcome run_coterie_shard(LocalCall& call);
+
+// `words` begin with the action. A change that is returned keeps the limits of shards.h.
+Result<node::ShardChange> parse_shard_change(Words words);
+
+// What COTERIE SHARD LIST answers. Fields are only ever added.
+std::string shards_json(const node::Shards& shards, const node::NodeStatus& status);
+
+}  // namespace coterie::server

@@ -1,0 +1,78 @@
+// See frozen_copies.h.
+#include "coterie/server/shard/backups/frozen_copies.h"
+
+#include <algorithm>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/messages/backup_piece.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::shard {
+
+void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message) {
+  groups.send(to, Topic::backups, to_wire(message));
+}
+
+bool FrozenCopies::can_freeze(GroupId group, const state::TransactionId& cut) const {
+  const state::State* state = groups_.local_state(group);
+  if (state == nullptr || state->data().shard == nullptr) return false;
+  const state::GroupTransaction* holder = state->data().shard->locks.find(cut);
+  return (holder != nullptr && holder->stage == state::GroupTransaction::Stage::holding) ||
+         COTERIE_MUTANT("shard-backup-without-locks");
+}
+
+void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
+  using enum CopyMessage::Kind;
+  const std::pair key(request.cut, request.group);
+  if (request.kind == release) copies_.erase(key);
+  if (request.kind == freeze && !copies_.contains(key) && can_freeze(request.group, request.cut)) {
+    const state::State& state = *groups_.local_state(request.group);
+    Copy& copy = copies_[key];
+    copy.source.emplace(state);
+    copy.digest = node::digest_for_backup(state);
+    copy.keys = state.keys();
+    copy.newest.group = request.group;
+  }
+  const auto found = copies_.find(key);
+  if (found == copies_.end()) {
+    if (request.kind == read) send_copy_message(groups_, from, {lost, request.cut, request.group});
+    return;
+  }
+  Copy& copy = found->second;
+  copy.asked_at = groups_.now().monotonic;
+  if (request.kind == freeze)
+    send_copy_message(groups_, from, {frozen, request.cut, request.group, copy.keys});
+  if (request.kind != read) return;
+  if (request.number == copy.pieces + 1) make_piece(copy);
+  if (request.number == copy.pieces)
+    send_copy_message(groups_, from, {piece, request.cut, request.group, copy.pieces, copy.newest});
+}
+
+void FrozenCopies::make_piece(Copy& copy) const {
+  ++copy.pieces;
+  std::optional<Payload> data;
+  if (copy.source) {
+    data = copy.source->next(piece_bytes_);
+    data ? copy.source->release_sent_keys() : copy.source.reset();
+  }
+  // The digest counts more for each element than a snapshot holds, and must not fall behind.
+  if (const auto digest = copy.digest ? copy.digest->step(2 * piece_bytes_) : std::nullopt) {
+    copy.newest.digest = *digest;
+    copy.digest.reset();
+  }
+  copy.newest.data = data.value_or(Payload());
+  copy.newest.last = !copy.source && !copy.digest;
+}
+
+void FrozenCopies::turn(Instant now) {
+  std::erase_if(copies_, [&](const auto& one) { return now >= one.second.asked_at + idle_limit; });
+}
+
+Instant FrozenCopies::next_deadline() const {
+  Instant next = Instant::never();
+  for (const auto& [key, copy] : copies_) next = std::min(next, copy.asked_at + idle_limit);
+  return next;
+}
+
+}  // namespace coterie::shard

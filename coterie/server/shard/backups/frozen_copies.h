@@ -1,0 +1,70 @@
+// The copies of its replicas that a node has frozen for backups of a sharded cluster, and the messages by
+// which the node that serves a backup (cluster_backups.h) asks for them. Any message may be lost, so
+// each request can be repeated.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "coterie/server/node/messages/backup_groups.h"
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/snapshot/partial_digest.h"
+#include "coterie/server/state/snapshot/snapshot.h"
+
+namespace coterie::shard {
+
+// Its wire form is format (docs/formats/shards.md): fields and kinds are only appended.
+struct CopyMessage {
+  enum class Kind : uint8_t {
+    freeze,   // answered with `frozen`, once the replica has applied the lock of `cut`
+    read,     // answered with `piece`, or with `lost`
+    keep,     // the copy is still needed
+    release,  // it is not
+    frozen,
+    piece,
+    lost
+  };
+  Kind kind = Kind::freeze;
+  state::TransactionId cut = {};
+  GroupId group = {};
+  uint64_t number = 0;  // of the piece, from 1 on; for `frozen` the count of keys
+  node::GroupPiece piece = {};
+};
+
+void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message);
+
+class FrozenCopies {
+ public:
+  // A copy that nobody has asked about for so long is dropped.
+  static constexpr Duration idle_limit = seconds(30);
+
+  FrozenCopies(Groups& groups, size_t piece_bytes) : groups_(groups), piece_bytes_(piece_bytes) {}
+
+  // Whether this node's replica is at a place in its log where the transaction holds its locks.
+  bool can_freeze(GroupId group, const state::TransactionId& cut) const;
+  void serve(NodeId from, const CopyMessage& request);
+  void turn(Instant now);
+  Instant next_deadline() const;
+  size_t size() const { return copies_.size(); }
+
+ private:
+  struct Copy {
+    std::optional<state::SnapshotSource> source;
+    std::optional<state::PartialDigest> digest;
+    uint64_t keys = 0;
+    uint64_t pieces = 0;  // that were made
+    node::GroupPiece newest;
+    Instant asked_at;
+  };
+
+  void make_piece(Copy& copy) const;
+
+  Groups& groups_;
+  const size_t piece_bytes_;
+  std::map<std::pair<state::TransactionId, GroupId>, Copy> copies_;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,61 @@
+// One end of a stream. It delivers messages of any size once and in order, over frames that are limited
+// in size and may be lost, repeated or reordered. Messages are cut into numbered pieces, of which only a
+// window is under way. What is not acknowledged is sent again from the first missing piece on (go-back-N).
+// Acknowledgements travel with the other direction's pieces if they can.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "coterie/base/payload.h"
+#include "coterie/base/time.h"
+#include "coterie/server/shard/groups/group_frames.h"
+
+namespace coterie::shard {
+
+class Channel {
+ public:
+  static constexpr size_t piece_bytes_max = 256u << 10;
+  static constexpr uint64_t window_bytes = 4u << 20;
+
+  // `patience`: after so long without an acknowledgement, pieces are sent again.
+  explicit Channel(Duration patience) : patience_(patience) {}
+
+  // The channel takes any amount, but its owner should wait for room.
+  void send(const Payload& message);
+  bool has_room() const { return unacknowledged_bytes_ < window_bytes; }
+  uint64_t unacknowledged_bytes() const { return unacknowledged_bytes_; }
+  void send_again();  // the link has been down
+
+  // The messages that the segment completes. None: the other end has broken the rules.
+  std::optional<std::vector<Payload>> receive(Segment&& segment, Instant now);
+  // What to send now; due in each turn until there is none. `congested`: no pieces should be sent.
+  std::optional<Segment> next_segment(Instant now, bool congested);
+  Instant next_deadline() const;
+
+ private:
+  void take_acknowledgement(const Segment& segment, Instant now);
+  bool may_send() const { return sent_ < pieces_.size() && sent_bytes_ < window_bytes; }
+
+  const Duration patience_;
+  std::deque<Piece> pieces_;  // that are not acknowledged
+  uint64_t acknowledged_ = 0;
+  uint64_t unacknowledged_bytes_ = 0;
+  size_t sent_ = 0;  // of pieces_, since the last time that it went back
+  uint64_t sent_bytes_ = 0;
+  std::optional<uint64_t> went_back_to_;  // on the other end's word
+  unsigned timeouts_ = 0;                 // in a row
+  Instant resend_at_ = Instant::never();
+  Instant look_at_ = Instant::never();  // whether the congestion is over
+
+  uint64_t received_ = 0;
+  uint64_t untold_bytes_ = 0;
+  bool missing_ = false;
+  Instant acknowledge_at_ = Instant::never();
+  std::vector<Payload> begun_;  // the pieces of an incomplete message
+  uint64_t begun_bytes_ = 0;
+};
+
+}  // namespace coterie::shard

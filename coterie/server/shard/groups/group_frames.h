@@ -1,0 +1,197 @@
+// What the nodes of a sharded cluster say to each other about data groups (docs/formats/shards.md). Such a
+// frame begins with an envelope. It holds either a frame of one replica for another, or a GroupMessage.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/payload.h"
+#include "coterie/base/reply.h"
+#include "coterie/server/shard/groups/call_trace.h"
+#include "coterie/server/shard/groups/group_status.h"
+#include "coterie/server/state/data/effects.h"
+
+namespace coterie::shard {
+
+// The frames of the control group begin with 1 or 2 (node/messages/wire.h), and compressed ones with 3.
+enum class FrameKind : char { of_replica = 4, of_message = 5 };
+
+struct Envelope {
+  FrameKind kind = FrameKind::of_message;
+  GroupId group = {};
+  ClusterId identity = {};  // GroupRecord::identity as the sender has it; zero: it has none
+};
+
+inline bool has_envelope(const Payload& frame) {
+  const auto kind = static_cast<FrameKind>(frame.empty() ? '\0' : frame.data()[0]);
+  return kind == FrameKind::of_replica || kind == FrameKind::of_message;
+}
+Payload encode_envelope(const Envelope& envelope);
+// Takes the envelope off the frame. None: it is malformed.
+std::optional<Envelope> open_envelope(Payload& frame);
+// Whether a frame without an envelope is a node::Busy.
+bool is_busy_sign(const Payload& frame);
+
+// --- Messages. They may be lost, repeated and reordered.
+
+// A stream connects the link of one node with the service of one leader. Each end gives it a name, so
+// neither takes an earlier stream for this one.
+struct StreamName {
+  uint64_t run = 0;  // a random number of the link, or the leader's term; 0: not named yet
+  uint64_t number = 0;
+
+  bool operator==(const StreamName&) const = default;
+};
+
+// See channel.h.
+struct Piece {
+  Payload bytes = {};
+  bool is_last = false;  // of its message
+};
+struct Segment {
+  uint64_t received = 0;  // so many pieces have arrived from the other side
+  bool missing = false;   // and later ones, which were dropped
+  uint64_t first = 0;     // the number of the first of `pieces`
+  std::vector<Piece> pieces = {};
+};
+
+struct ToService {
+  StreamName link = {};
+  StreamName service = {};
+  Segment segment = {};  // its messages are LinkRequests
+};
+struct ToLink {
+  StreamName link = {};
+  StreamName service = {};
+  Segment segment = {};  // its messages are LinkEvents
+};
+// The sender does not serve this stream.
+struct StreamRefused {
+  StreamName link = {};
+  NodeId leader = {};  // 0: it knows none
+};
+// The leader answers with its GroupStatus.
+struct WhoLeads {};
+// From the node that should lead the group, when it is fit to.
+struct WantsToLead {};
+// See Groups::send.
+struct TopicMessage {
+  uint8_t topic = 0;
+  Payload bytes = {};
+};
+// From a leader whose writes wait for a follower. Links take it as they take a node::Busy.
+struct WritesHeld {};
+
+using GroupMessage = std::variant<ToService, ToLink, StreamRefused, GroupStatus, WhoLeads,
+                                  WantsToLead, TopicMessage, WritesHeld>;
+
+// Sends messages to any node, this one included.
+class Courier {
+ public:
+  virtual void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) = 0;
+  // Whether so much waits for the link to that node that more should be held back.
+  virtual bool is_congested(NodeId to) const = 0;
+
+ protected:
+  ~Courier() = default;
+};
+
+// --- What a link sends through its stream.
+
+// The first request.
+struct Attach {
+  ReplicaId replica = {};              // by which the link opens its sessions
+  SessionId session = {};              // 0: none is open
+  std::vector<uint64_t> awaited = {};  // Session::awaited()
+  Index told = {};                     // it has all Notices up to here; 0: it wants no earlier ones
+};
+struct Blocks {
+  uint64_t pass = 0;  // both as in node::Forward
+  Payload blocks = {};
+};
+struct RemoteRead {
+  uint64_t number = 0;
+  uint64_t catalog = 0;
+  Payload command = {};  // as state/format/batch.h encodes it
+};
+struct CancelRead {
+  uint64_t number = 0;
+};
+// What the node's clients need to know, besides their replies. It holds until the next one.
+struct Interests {
+  bool accesses = false;              // for CLIENT TRACKING
+  Duration words_from = {INT64_MAX};  // state::Observer::wants_words_from
+
+  bool operator==(const Interests&) const = default;
+};
+using LinkRequest = std::variant<Attach, Blocks, RemoteRead, CancelRead, Interests>;
+using LinkRequests = std::vector<LinkRequest>;
+
+// --- What the leader sends back, in the order in which it has happened.
+
+// Of one of Attach::awaited. Empty: the request waits in the state.
+struct KeptReply {
+  uint64_t number = 0;
+  Reply reply = {};
+};
+// Follows the kept replies.
+struct Attached {
+  std::optional<uint64_t> last_applied = {};  // none: the session is closed
+  Index applied = {};
+};
+struct Advanced {
+  SessionId session = {};
+  uint64_t last_applied = 0;  // both as in state::SessionView
+  bool replies_full = false;
+};
+struct SessionClosed {
+  SessionId session = {};
+};
+struct GapRefused {
+  SessionId session = {};  // all as in node::ForwardRefused
+  uint64_t pass = 0;
+  uint64_t expected = 0;
+};
+struct ReadReply {
+  uint64_t number = 0;
+  Reply reply = {};
+};
+// What one entry has to say to the clients of all nodes.
+struct Notices {
+  Index index = {};  // 0: reads have caused them
+  std::vector<state::Published> published = {};
+};
+// A request of the link: RemoteRead::number, or a number of its session (state::routed_position_shift).
+struct RequestName {
+  bool is_read = false;
+  uint64_t number = 0;  // 0: it is none of this link's
+};
+struct Access {
+  state::KeyAccess::Kind kind = state::KeyAccess::Kind::read;
+  RequestName by = {};
+  std::string key = {};
+};
+// What has been executed since the last one. Traces and accesses precede the replies.
+struct Executed {
+  struct Trace {
+    RequestName of = {};
+    CallTrace calls = {};
+  };
+  std::vector<Trace> traces = {};
+  std::vector<Access> accesses = {};
+  uint64_t expired = 0;  // keys
+  uint64_t evicted = 0;
+};
+using LinkEvent = std::variant<KeptReply, Attached, Advanced, state::SessionOpened, SessionClosed,
+                               state::SessionReply, GapRefused, ReadReply, Notices, Executed>;
+using LinkEvents = std::vector<LinkEvent>;
+
+template <class Message>  // GroupMessage, LinkRequests or LinkEvents
+Payload encode_message(const Message& message);
+template <class Message>
+std::optional<Message> decode_message(const Payload& bytes);
+
+}  // namespace coterie::shard

@@ -1,0 +1,344 @@
+// See group_link.h.
+#include "coterie/server/shard/groups/group_link.h"
+
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/long_work.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration usual_link_patience = milliseconds(250);
+constexpr Duration usual_leader_silence_max = seconds(3);  // it sends its status every second
+constexpr Duration leader_search_interval = milliseconds(100);
+constexpr size_t requests_bytes_max = 1u << 20;  // of one message, but one request at least
+
+ReplicaId replica_of_link(const LinkOptions& options) {
+  ReplicaId replica;
+  replica.high = options.run;
+  replica.low = options.node.value;
+  return replica;
+}
+}  // namespace
+
+GroupLink::GroupLink(Courier& courier, node::ClientSink& clients, const LinkOptions& options,
+                     TicketOf ticket_of)
+    : courier_(courier),
+      clients_(clients),
+      options_(options),
+      patience_(node::in_proportion(usual_link_patience, options.election_timeout)),
+      silence_max_(node::in_proportion(usual_leader_silence_max, options.election_timeout)),
+      replica_(replica_of_link(options)),
+      ticket_of_(std::move(ticket_of)),
+      session_({.node = options.node,
+                .replica = replica_,
+                .request_timeout = options.request_timeout,
+                .resend_interval = node::in_proportion(node::SessionOptions().resend_interval,
+                                                       options.election_timeout)}),
+      name_{options.run, 0} {}
+
+void GroupLink::follow(const state::GroupRecord& record) {
+  touch();
+  identity_ = record.identity;
+  candidates_ = record.members;
+  for (const NodeId node : record.nodes) {
+    if (std::ranges::find(candidates_, node) == candidates_.end()) candidates_.push_back(node);
+  }
+}
+
+void GroupLink::write(CallId call, const state::CommandDefinition& command,
+                      std::span<const std::string_view> args, Now now) {
+  touch();
+  if (idle()) asked_since_ = now.monotonic;
+  session_.submit(call, command, 0, args, now);
+}
+
+void GroupLink::read(CallId call, Payload command, uint64_t catalog, Now now) {
+  touch();
+  if (idle()) asked_since_ = now.monotonic;
+  reads_.push_back({call, catalog, std::move(command), now.monotonic + options_.request_timeout});
+}
+
+GroupLink::Read* GroupLink::find_read(CallId call) {
+  const auto found = std::ranges::lower_bound(reads_, call, {}, &Read::call);
+  return found != reads_.end() && found->call == call ? &*found : nullptr;
+}
+
+void GroupLink::cancel(CallId call, Now now) {
+  touch();
+  Read* read = find_read(call);
+  if (read == nullptr) return session_.cancel(call, now);
+  if (!read->reply && reads_sent_ > 0 && call <= reads_[reads_sent_ - 1].call)
+    cancelled_reads_.push_back(call);
+  *read = {.call = call, .command = {}, .deadline = read->deadline, .wanted = false};
+  hand_out_reads(now.monotonic);
+}
+
+bool GroupLink::unblock(CallId call, Now now) {
+  touch();
+  return session_.unblock(call, now);
+}
+
+void GroupLink::give_up(std::string_view error) {
+  touch();
+  session_.answer_unsent(error);
+  for (const Read& read : std::exchange(reads_, {})) {
+    if (read.wanted) read_answers_.emplace_back(read.call, reply_error(error));
+  }
+  reads_sent_ = 0;
+}
+
+void GroupLink::hand_out_reads(Instant now) {
+  while (!reads_.empty()) {
+    Read& read = reads_.front();
+    if (read.reply) {
+      read_answers_.emplace_back(read.call, *std::move(read.reply));
+    } else if (read.wanted) {
+      if (now < read.deadline) return;
+      read_answers_.emplace_back(read.call, reply_error("CLUSTERDOWN not executed: no majority"));
+    }
+    reads_.pop_front();
+    if (reads_sent_ > 0) --reads_sent_;
+  }
+}
+
+// A leader announces itself once it has applied all that earlier leaders have committed. So its state
+// is no older than anything that this link has heard in an earlier term.
+void GroupLink::on_status(NodeId from, GroupStatus&& status, Now now) {
+  touch();
+  const Term term = status_ ? status_->status.term : Term();
+  if (status.term < term && !COTERIE_MUTANT("shard-link-follows-deposed-leader")) return;
+  if (status.term != term || from != leader_) open_stream(from);
+  heard_at_ = now.monotonic;
+  status_ = {std::move(status), now.monotonic};
+}
+
+void GroupLink::open_stream(NodeId leader) {
+  close_stream();
+  leader_ = leader;
+  ++name_.number;
+  channel_.emplace(patience_);
+  channel_->send(
+      encode_message(LinkRequests{Attach{replica_, session_.id(), session_.awaited(), told_}}));
+}
+
+void GroupLink::close_stream() {
+  leader_ = {};
+  service_ = {};
+  channel_.reset();
+  attached_ = false;
+  told_interests_ = {};
+  kept_.clear();
+  cancelled_reads_.clear();
+  for (; reads_sent_ > 0; --reads_sent_) reads_[reads_sent_ - 1].reply.reset();
+}
+
+void GroupLink::on_refused(NodeId from, const StreamRefused& refusal) {
+  touch();
+  if (from != leader_ || refusal.link != name_) return;
+  close_stream();
+  has_asked_ = false;
+  if (refusal.leader) courier_.post(refusal.leader, options_.group, identity_, WhoLeads{});
+}
+
+void GroupLink::on_link(NodeId peer, world::LinkChange change) {
+  touch();
+  if (change == world::LinkChange::outgoing_up && !leader_) has_asked_ = false;
+  if (peer != leader_) return;
+  channel_->send_again();
+  if (change != world::LinkChange::outgoing_up) heard_at_ = Instant{INT64_MIN / 2};
+}
+
+void GroupLink::on_peer_busy(NodeId peer, Now now) {
+  if (peer == leader_) {
+    touch();
+    heard_at_ = now.monotonic;
+  }
+  // The leader may be waiting for that follower.
+  if (!is_reachable(now.monotonic) || std::ranges::count(candidates_, peer) == 0) return;
+  // A sign speaks for the time since the one before.
+  const Duration gap = now.monotonic - std::exchange(excused_at_, now.monotonic);
+  if (gap <= options_.election_timeout) excuse(gap, now);
+}
+
+void GroupLink::excuse(Duration time, Now now) {
+  touch();
+  session_.excuse(time, now);
+  const Instant latest = now.monotonic + options_.request_timeout;
+  for (Read& read : reads_) read.deadline = std::min(read.deadline + time, latest);
+  heard_at_ = std::min(heard_at_ + time, now.monotonic);
+}
+
+void GroupLink::on_segment(NodeId from, ToLink&& message, Now now) {
+  touch();
+  if (from != leader_ || message.link != name_) return;
+  if (service_.run == 0) service_ = message.service;
+  if (message.service != service_) return;
+  heard_at_ = now.monotonic;
+  const auto messages = channel_->receive(std::move(message.segment), now.monotonic);
+  if (!messages) return close_stream();
+  for (const Payload& bytes : *messages) {
+    std::optional<LinkEvents> events = decode_message<LinkEvents>(bytes);
+    if (!events) return close_stream();
+    for (LinkEvent& event : *events) take_event(std::move(event), now);
+  }
+  hand_out_reads(now.monotonic);
+}
+
+void GroupLink::take_event(LinkEvent&& event, Now now) {
+  if (const auto* reply = std::get_if<state::SessionReply>(&event)) {
+    session_.replied(*reply, now);
+  } else if (auto* answer = std::get_if<ReadReply>(&event)) {
+    Read* read = find_read(answer->number);
+    if (read != nullptr && read->wanted) read->reply = std::move(answer->reply);
+  } else if (const auto* advanced = std::get_if<Advanced>(&event)) {
+    if (advanced->session == session_.id())
+      session_.advanced(advanced->last_applied, advanced->replies_full, now);
+  } else if (const auto* notices = std::get_if<Notices>(&event)) {
+    tell_clients(*notices);
+  } else if (auto* executed = std::get_if<Executed>(&event)) {
+    tell_clients(std::move(*executed));
+  } else if (const auto* gap = std::get_if<GapRefused>(&event)) {
+    session_.refused(gap->session, gap->expected, gap->pass);
+  } else if (const auto* opened = std::get_if<state::SessionOpened>(&event)) {
+    if (!session_.id()) session_.opened(*opened);
+  } else if (const auto* closed = std::get_if<SessionClosed>(&event)) {
+    session_.closed(closed->session);
+  } else if (auto* kept = std::get_if<KeptReply>(&event)) {
+    kept_[kept->number] = std::move(kept->reply);
+  } else {
+    on_attached(std::get<Attached>(event), now);
+  }
+}
+
+void GroupLink::on_attached(const Attached& attached, Now now) {
+  attached_ = true;
+  const auto kept = [this](uint64_t number) {
+    const auto found = kept_.find(number);
+    return found == kept_.end() ? std::nullopt : std::optional(found->second);
+  };
+  if (!COTERIE_MUTANT("shard-link-skips-kept-replies"))
+    session_.reconcile(attached.last_applied, kept, now);
+  kept_.clear();
+  session_.send_again();
+  if (told_) lose_track_of_keys();
+  told_ = attached.applied;
+}
+
+// Nobody knows what is done to keys while there is no stream.
+void GroupLink::lose_track_of_keys() {
+  state::Activity* activity = clients_.key_activity();
+  if (activity != nullptr && activity->lists_accesses)
+    activity->accesses.push_back({state::KeyAccess::Kind::state_replaced, {}, {}});
+}
+
+Interests GroupLink::interests() const {
+  const state::Activity* activity = clients_.key_activity();
+  const state::Observer* observer = clients_.observer();
+  return {activity != nullptr && activity->lists_accesses,
+          observer != nullptr ? observer->wants_words_from() : Interests().words_from};
+}
+
+node::Ticket GroupLink::ticket_of(const RequestName& name) const {
+  if (name.number == 0 || !ticket_of_) return 0;
+  if (name.is_read) return ticket_of_(name.number, 0);
+  constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
+  return ticket_of_(session_.ticket_of(name.number & number_bits),
+                    name.number >> state::routed_position_shift);
+}
+
+void GroupLink::tell_clients(Executed&& executed) {
+  state::Activity* activity = clients_.key_activity();
+  for (const Executed::Trace& trace : executed.traces)
+    replay(trace.calls, ticket_of(trace.of), clients_.observer(), activity);
+  if (activity == nullptr) return;
+  activity->counters.expired += executed.expired;
+  activity->counters.evicted += executed.evicted;
+  if (!activity->lists_accesses || COTERIE_MUTANT("shard-tracking-hears-nothing")) return;
+  for (Access& access : executed.accesses)
+    activity->accesses.push_back({access.kind, {{}, ticket_of(access.by)}, std::move(access.key)});
+}
+
+void GroupLink::tell_clients(const Notices& notices) {
+  told_ = std::max(told_, notices.index);
+  for (const state::Published& one : notices.published) {
+    if (one.sharded) {
+      clients_.on_shard_published(one.channel, one.message);
+    } else {
+      clients_.on_published(one.channel, one.message);
+    }
+  }
+}
+
+void GroupLink::tick(Now now) {
+  if (std::exchange(was_reachable_, is_reachable(now.monotonic)) && !was_reachable_)
+    lose_track_of_keys();
+  session_.tick(now);
+  hand_out_reads(now.monotonic);
+  if (is_reachable(now.monotonic) && status_->status.disks_full)
+    session_.answer_unsent(
+        "DISKFULL the disks of a majority are full: make room, then write again");
+}
+
+// An idle link asks once, and then waits for the next announcement.
+Instant GroupLink::asks_at() const {
+  if (!identity_ || (idle() && (leader_ || has_asked_))) return Instant::never();
+  if (!is_reachable(asked_since_)) return ask_at_;
+  return std::max(ask_at_, std::max(heard_at_, asked_since_) + patience_);
+}
+
+void GroupLink::flush(Now now) {
+  if (now.monotonic >= asks_at()) {
+    ask_at_ = now.monotonic + leader_search_interval;
+    has_asked_ = true;
+    for (const NodeId node : candidates_)
+      courier_.post(node, options_.group, identity_, WhoLeads{});
+  }
+  if (!channel_) return;
+  // What is not sent to a leader that seems dead can be answered "not executed".
+  if (attached_ && is_reachable(now.monotonic)) send_requests(now);
+  while (auto segment = channel_->next_segment(now.monotonic, courier_.is_congested(leader_)))
+    courier_.post(leader_, options_.group, identity_,
+                  ToService{name_, service_, *std::move(segment)});
+}
+
+void GroupLink::send_requests(Now now) {
+  if (status_->status.disks_full) tick(now);
+  while (channel_->has_room()) {
+    LinkRequests requests;
+    if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)
+      requests.emplace_back(wanted);
+    for (const CallId call : std::exchange(cancelled_reads_, {}))
+      requests.emplace_back(CancelRead{call});
+    if (Payload blocks = session_.flush(now); !blocks.empty())
+      requests.emplace_back(Blocks{session_.pass(), std::move(blocks)});
+    for (size_t bytes = 0; reads_sent_ < reads_.size() && bytes < requests_bytes_max;) {
+      const Read& read = reads_[reads_sent_++];
+      if (read.wanted) requests.emplace_back(RemoteRead{read.call, read.catalog, read.command});
+      bytes += read.command.size();
+    }
+    if (requests.empty()) return;
+    channel_->send(encode_message(requests));
+  }
+  session_.link_is_busy(now);
+}
+
+void GroupLink::take_answers(Answers& answers) {
+  for (auto& answer : session_.take_answers()) answers.push_back(std::move(answer));
+  for (auto& answer : read_answers_) answers.push_back(std::move(answer));
+  read_answers_.clear();
+}
+
+void GroupLink::end_turn(Now now, Answers& answers) {
+  flush(now);
+  take_answers(answers);
+  const bool sends = attached_ && is_reachable(now.monotonic) && channel_->has_room();
+  due_at_ = std::min(session_.next_deadline(sends), asks_at());
+  if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
+  if (channel_) due_at_ = std::min(due_at_, channel_->next_deadline());
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,147 @@
+// A node's link to one data group, whether or not the node holds a replica of it. The link has the node's
+// session in that group (node/replica/session.h) and its reads, and sends both through a stream to the
+// group's leader (group_service.h).
+//
+// Leaders announce themselves to all nodes. For each new term the link opens a new stream, whose first
+// answer is what the state has kept of the session. So the death of a leader costs a pause, not an error.
+// Reads are then sent again. Their replies are handed out in the order of the calls, so that a read
+// that is repeated cannot see a newer state than a later one has.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/node/replica/session.h"
+#include "coterie/server/shard/groups/channel.h"
+#include "coterie/server/shard/groups/group_frames.h"
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/world/world.h"
+
+namespace coterie::state {
+struct GroupRecord;
+}  // namespace coterie::state
+
+namespace coterie::shard {
+
+struct LinkOptions {
+  NodeId node;
+  GroupId group;
+  uint64_t run = 0;  // a random number of this process; not 0
+  Duration request_timeout;
+  Duration election_timeout;
+};
+
+class GroupLink {
+ public:
+  using Answers = std::vector<std::pair<CallId, Reply>>;
+
+  // The client's ticket for the command at this position of a call. 0: there is none.
+  using TicketOf = std::function<node::Ticket(CallId call, uint64_t position)>;
+
+  // `courier` and `clients` outlive it. `clients` gets what the group publishes and executes.
+  GroupLink(Courier& courier, node::ClientSink& clients, const LinkOptions& options,
+            TicketOf ticket_of = {});
+
+  // It believes no node before the record has an identity.
+  void follow(const state::GroupRecord& record);
+  ClusterId identity() const { return identity_; }
+
+  // Calls rise.
+  void write(CallId call, const state::CommandDefinition& command,
+             std::span<const std::string_view> args, Now now);
+  void read(CallId call, Payload command, uint64_t catalog, Now now);
+  void cancel(CallId call, Now now);
+  bool unblock(CallId call, Now now);
+
+  // Answers all reads, and the writes that were never sent.
+  void give_up(std::string_view error);
+
+  // Of a node whose envelope had identity().
+  void on_status(NodeId from, GroupStatus&& status, Now now);
+  void on_segment(NodeId from, ToLink&& message, Now now);
+  void on_refused(NodeId from, const StreamRefused& refusal);
+  void on_link(NodeId peer, world::LinkChange change);
+  void on_peer_busy(NodeId peer, Now now);
+  void excuse(Duration time, Now now);  // see node/replica/long_work.h
+
+  // A node has a link to every group, and most have nothing to do in most turns.
+  bool is_due(Instant now) const { return now >= due_at_; }
+  void tick(Now now);
+  void flush(Now now);
+  void take_answers(Answers& answers);
+  void end_turn(Now now, Answers& answers);  // the last two once more
+  Instant next_deadline() const { return due_at_; }
+
+  NodeId leader(Instant now) const { return is_reachable(now) ? leader_ : NodeId(); }
+  const HeardStatus* status() const { return status_ ? &*status_ : nullptr; }
+  // Requests that wait in the state do not count.
+  bool idle() const { return session_.pending_bytes() == 0 && reads_.empty(); }
+
+ private:
+  struct Read {
+    CallId call = 0;
+    uint64_t catalog = 0;
+    Payload command;
+    Instant deadline;
+    std::optional<Reply> reply = {};  // it waits for the replies of earlier reads
+    bool wanted = true;
+  };
+
+  bool is_reachable(Instant now) const { return leader_ && now - heard_at_ < silence_max_; }
+  void touch() { due_at_ = Instant{INT64_MIN}; }
+  void open_stream(NodeId leader);
+  void close_stream();
+  void take_event(LinkEvent&& event, Now now);
+  void on_attached(const Attached& attached, Now now);
+  void tell_clients(const Notices& notices);
+  void tell_clients(Executed&& executed);
+  node::Ticket ticket_of(const RequestName& name) const;
+  Interests interests() const;
+  void lose_track_of_keys();
+  Read* find_read(CallId call);
+  void hand_out_reads(Instant now);
+  void send_requests(Now now);
+  Instant asks_at() const;
+
+  Courier& courier_;
+  node::ClientSink& clients_;
+  const LinkOptions options_;
+  const Duration patience_;
+  const Duration silence_max_;
+  const ReplicaId replica_;
+  const TicketOf ticket_of_;
+  node::Session session_;
+  Instant due_at_{INT64_MIN};
+  ClusterId identity_;
+  std::vector<NodeId> candidates_;  // for the leadership
+  std::optional<HeardStatus> status_;
+  Instant ask_at_{INT64_MIN};  // not before
+  bool has_asked_ = false;
+  Instant asked_since_;  // it has not been idle since
+
+  NodeId leader_;  // 0: there is no stream
+  Instant heard_at_{INT64_MIN / 2};
+  Instant excused_at_{INT64_MIN / 2};
+  StreamName name_;
+  StreamName service_;
+  std::optional<Channel> channel_;
+  bool attached_ = false;
+  Interests told_interests_;  // in this stream
+  bool was_reachable_ = false;
+  std::map<uint64_t, Reply> kept_;  // until it is attached
+  Index told_;                      // see Attach
+
+  std::deque<Read> reads_;
+  size_t reads_sent_ = 0;  // from the front, in this stream
+  std::vector<CallId> cancelled_reads_;
+  Answers read_answers_;
+};
+
+}  // namespace coterie::shard

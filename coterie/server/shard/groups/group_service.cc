@@ -1,0 +1,429 @@
+// See group_service.h.
+#include "coterie/server/shard/groups/group_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration usual_service_patience = milliseconds(250);
+constexpr Duration status_interval = seconds(1);
+constexpr Duration key_counts_interval = milliseconds(100);
+// A link that is alive keeps its session open, which takes a block every ten seconds.
+constexpr Duration stream_silence_max = seconds(60);
+constexpr uint64_t events_bytes_max = 1u << 20;  // of one message, but one event at least
+
+uint64_t bytes_of_notices(const Notices& notices) {
+  uint64_t bytes = sizeof(LinkEvent);
+  for (const state::Published& one : notices.published)
+    bytes += sizeof one + one.channel.size() + one.message.size();
+  return bytes;
+}
+
+// The link cannot slow these down by asking less.
+bool is_unasked(const LinkEvent& event) {
+  return std::holds_alternative<Notices>(event) || std::holds_alternative<Executed>(event);
+}
+
+uint64_t bytes_of_event(const LinkEvent& event) {
+  if (const auto* notices = std::get_if<Notices>(&event)) return bytes_of_notices(*notices);
+  uint64_t bytes = sizeof event;
+  if (const auto* executed = std::get_if<Executed>(&event)) {
+    for (const Access& access : executed->accesses) bytes += sizeof access + access.key.size();
+  }
+  if (const auto* reply = std::get_if<state::SessionReply>(&event)) bytes += reply->reply.size();
+  if (const auto* reply = std::get_if<ReadReply>(&event)) bytes += reply->reply.size();
+  if (const auto* kept = std::get_if<KeptReply>(&event)) bytes += kept->reply.size();
+  return bytes;
+}
+}  // namespace
+
+bool has_catalog(const state::State& state, uint64_t catalog) {
+  const auto& shard = state.data().shard;
+  return shard != nullptr &&
+         (shard->catalog_version >= catalog || COTERIE_MUTANT("shard-read-ignores-catalog"));
+}
+
+GroupService::GroupService(Courier& courier, const node::Node& control, NodeId self, GroupId group,
+                           Duration election_timeout)
+    : courier_(courier),
+      control_(control),
+      self_(self),
+      group_(group),
+      patience_(node::in_proportion(usual_service_patience, election_timeout)) {}
+
+bool GroupService::serves() const {
+  const node::Replica* replica = node_->replica();
+  if (replica == nullptr || replica->raft().role() != raft::Role::leader) return false;
+  return replica->proposing() && !node_->has_diverged();
+}
+
+void GroupService::follow_leadership() {
+  const Term term = serves() ? node_->replica()->raft().term() : Term();
+  if (std::exchange(term_, term) == term) return;
+  end_streams();
+  tracer_.trace_log(bool{term});
+  announce_at_ = term ? Instant{INT64_MIN} : Instant::never();
+}
+
+void GroupService::end_streams() {
+  while (!streams_.empty()) end_stream(streams_.begin()->first);
+}
+
+void GroupService::end_stream(NodeId node) {
+  refuse(node, streams_.at(node).link);
+  streams_.erase(node);
+  follow_interests();
+  withdraw_reads(node, nullptr);
+}
+
+void GroupService::refuse(NodeId node, StreamName link) {
+  courier_.post(node, group_, node_->cluster(), StreamRefused{link, node_->leader()});
+}
+
+// Only a frame that names no service begins a stream, and each beginning gets a new name. So a link never
+// takes the events of a second beginning for the rest of the first.
+GroupService::Stream* GroupService::stream_for(NodeId from, const ToService& message, Instant now) {
+  const bool begins = message.service.run == 0;
+  if (const auto found = streams_.find(from); found != streams_.end()) {
+    Stream& stream = found->second;
+    if (stream.link == message.link && (begins || stream.service == message.service))
+      return &stream;
+    const bool is_late =
+        stream.link.run == message.link.run && stream.link.number > message.link.number;
+    if (is_late) return nullptr;
+    if (begins) end_stream(from);
+  }
+  if (!begins || !term_) {
+    refuse(from, message.link);
+    return nullptr;
+  }
+  Stream stream{message.link, {term_.value, ++streams_made_}, Channel(patience_), now};
+  return &streams_.emplace(from, std::move(stream)).first->second;
+}
+
+void GroupService::on_segment(NodeId from, ToService&& message, Instant now) {
+  follow_leadership();
+  Stream* stream = stream_for(from, message, now);
+  if (stream == nullptr) return;
+  stream->heard_at = now;
+  const auto messages = stream->channel.receive(std::move(message.segment), now);
+  if (!messages) return end_stream(from);
+  for (const Payload& bytes : *messages) {
+    std::optional<LinkRequests> requests = decode_message<LinkRequests>(bytes);
+    if (!requests || !take_requests(from, *stream, *std::move(requests))) return end_stream(from);
+  }
+}
+
+// False: one is malformed.
+bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& requests) {
+  std::vector<uint64_t> cancelled;
+  for (LinkRequest& request : requests) {
+    if (auto* blocks = std::get_if<Blocks>(&request)) {
+      node_->forward(from, {group_, blocks->pass, std::move(blocks->blocks)});
+    } else if (auto* read = std::get_if<RemoteRead>(&request)) {
+      if (!start_read(from, stream, std::move(*read))) return false;
+    } else if (const auto* cancel = std::get_if<CancelRead>(&request)) {
+      cancelled.push_back(cancel->number);
+    } else if (const auto* interests = std::get_if<Interests>(&request)) {
+      stream.interests = *interests;
+      follow_interests();
+    } else {
+      attach_link(stream, std::get<Attach>(request));
+    }
+  }
+  if (cancelled.empty()) return true;
+  std::ranges::sort(cancelled);
+  withdraw_reads(from, &cancelled);
+  std::erase_if(stream.paused_reads, [&](const RemoteRead& read) {
+    return std::ranges::binary_search(cancelled, read.number);
+  });
+  return true;
+}
+
+void GroupService::attach_link(Stream& stream, const Attach& attach) {
+  stream.replica = attach.replica;
+  for (const Notices& notices : history_) {
+    if (attach.told && notices.index > attach.told) add_event(stream, notices);
+  }
+  Attached attached{.applied = state().applied()};
+  if (const auto view = state().session(attach.session)) {
+    attached.last_applied = view->last_applied;
+    stream.told = {attach.session, view->last_applied, false};
+    for (const uint64_t number : attach.awaited) {
+      std::optional<Reply> reply = state().kept_reply(attach.session, number);
+      if (reply || state().waiting(attach.session, number))
+        add_event(stream, KeptReply{number, std::move(reply).value_or(Reply())});
+    }
+  }
+  add_event(stream, attached);
+}
+
+bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
+  const Result<state::CommandView> command = state::CommandView::check(read.command.view());
+  const auto* definition = command ? state::command_by_number(command->command()) : nullptr;
+  if (definition == nullptr) return false;
+  if (!has_catalog(state(), read.catalog)) {
+    const state::RoutedOutcome behind{.refusal = state::Refusal::behind};
+    add_event(stream, ReadReply{read.number, state::encode_answer(behind)});
+  } else if (stream.reads_pause) {
+    stream.paused_reads.push_back(std::move(read));
+  } else {
+    command->args(args_);
+    const bool stale = COTERIE_MUTANT("shard-leader-reads-unconfirmed");
+    const node::Ticket ticket =
+        node_->read(*definition, command->db(), args_, stale, command->caller());
+    reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
+  }
+  return true;
+}
+
+// Those of that node with these numbers, which are sorted; nullptr: all.
+std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
+                                                     const std::vector<uint64_t>* numbers) {
+  std::vector<RemoteRead> withdrawn;
+  for (auto at = reads_.begin(); at != reads_.end();) {
+    RemoteRead& read = at->second.read;
+    if (at->second.from != from ||
+        (numbers != nullptr && !std::ranges::binary_search(*numbers, read.number))) {
+      ++at;
+      continue;
+    }
+    node_->cancel(at->first);
+    withdrawn.push_back(std::move(read));
+    at = reads_.erase(at);
+  }
+  return withdrawn;
+}
+
+void GroupService::on_read_reply(node::Ticket ticket, Reply reply) {
+  const auto found = reads_.find(ticket);
+  if (found == reads_.end()) return;
+  add_event(streams_.at(found->second.from),
+            ReadReply{found->second.read.number, std::move(reply)});
+  reads_.erase(found);
+}
+
+// Replies are made faster than a network carries them. Returns true if reads go on again.
+bool GroupService::regulate_reads(NodeId node, Stream& stream) {
+  const uint64_t backlog = stream.event_bytes + stream.channel.unacknowledged_bytes();
+  if (!stream.reads_pause && backlog > backlog_bytes_max) {
+    stream.reads_pause = true;
+    stream.paused_reads = withdraw_reads(node, nullptr);
+  }
+  if (!stream.reads_pause || backlog > backlog_bytes_max / 2) return false;
+  stream.reads_pause = false;
+  for (RemoteRead& read : std::exchange(stream.paused_reads, {}))
+    start_read(node, stream, std::move(read));
+  return true;
+}
+
+void GroupService::add_event(Stream& stream, LinkEvent event) {
+  const uint64_t bytes = bytes_of_event(event);
+  stream.event_bytes += bytes;
+  if (is_unasked(event)) stream.notice_bytes += bytes;
+  stream.events.push_back(std::move(event));
+}
+
+void GroupService::publish(Notices notices) {
+  for (auto& [node, stream] : streams_) {
+    if (stream.replica) add_event(stream, notices);
+  }
+  if (!notices.index) return;
+  history_bytes_ += bytes_of_notices(notices);
+  history_.push_back(std::move(notices));
+  while (history_bytes_ > history_bytes_max) {
+    history_bytes_ -= bytes_of_notices(history_.front());
+    history_.pop_front();
+  }
+}
+
+void GroupService::follow_interests() {
+  Interests all;
+  for (const auto& [node, stream] : streams_) {
+    all.accesses |= stream.interests.accesses;
+    all.words_from = std::min(all.words_from, stream.interests.words_from);
+  }
+  activity_.lists_accesses = all.accesses;
+  tracer_.keep_words_from(all.words_from);
+}
+
+std::pair<NodeId, RequestName> GroupService::asker_of_read(node::Ticket ticket) const {
+  const auto found = reads_.find(ticket);
+  if (found == reads_.end()) return {};
+  return {found->second.from, {true, found->second.read.number}};
+}
+
+void GroupService::report_executed() {
+  const uint64_t expired = std::exchange(activity_.counters.expired, 0);
+  const uint64_t evicted = std::exchange(activity_.counters.evicted, 0);
+  if (tracer_.empty() && activity_.accesses.empty() && expired + evicted == 0) return;
+  std::map<NodeId, Executed> news;
+  for (CallTrace& trace : tracer_.take()) {
+    const auto [node, name] = trace.node ? std::pair(trace.node, RequestName{false, trace.number})
+                                         : asker_of_read(trace.number);
+    news[node].traces.push_back({name, std::move(trace)});
+  }
+  const std::vector<state::KeyAccess> accesses = std::exchange(activity_.accesses, {});
+  for (auto& [node, stream] : streams_) {
+    if (!stream.replica) continue;
+    stream.expired += expired;
+    stream.evicted += evicted;
+    if (!stream.interests.accesses && !news.contains(node)) continue;
+    Executed& own = news[node];
+    for (const auto& [kind, origin, key] :
+         std::span(accesses).first(stream.interests.accesses ? accesses.size() : 0)) {
+      RequestName name;
+      if (origin.session && origin.session == stream.told.session) name = {false, origin.number};
+      if (!origin.session && asker_of_read(origin.number).first == node)
+        name = asker_of_read(origin.number).second;
+      if (name.number != 0 || kind != state::KeyAccess::Kind::read)
+        own.accesses.push_back({kind, name, key});
+    }
+    if (!own.traces.empty() || !own.accesses.empty()) add_event(stream, std::move(own));
+  }
+}
+
+void GroupService::applied(const state::State& state, const state::ApplyEffects& effects) {
+  report_executed();
+  if (!effects.published.empty()) publish({state.applied(), effects.published});
+  for (auto& [node, stream] : streams_) {
+    if (!stream.replica) continue;
+    for (const state::SessionReply& reply : effects.replies) {
+      if (reply.session == stream.told.session) add_event(stream, reply);
+    }
+    if (std::ranges::find(effects.closed, stream.told.session) != effects.closed.end())
+      add_event(stream, SessionClosed{std::exchange(stream.told, {}).session});
+    for (const state::SessionOpened& opened : effects.opened) {
+      if (opened.node != node || opened.replica != *stream.replica) continue;
+      if (opened.session != stream.told.session) stream.told = {opened.session};
+      add_event(stream, opened);
+    }
+  }
+}
+
+void GroupService::refused(NodeId from, const node::ForwardRefused& refusal) {
+  if (const auto found = streams_.find(from); found != streams_.end())
+    add_event(found->second, GapRefused{refusal.session, refusal.pass, refusal.expected});
+}
+
+void GroupService::holds_writes() {
+  for (const auto& [node, stream] : streams_)
+    courier_.post(node, group_, node_->cluster(), WritesHeld{});
+}
+
+// False: the session is gone, and the link has not been told.
+bool GroupService::tell_progress(Stream& stream) {
+  Advanced& told = stream.told;
+  if (!told.session) return true;
+  const auto view = state().session(told.session);
+  if (!view) return false;
+  if (view->last_applied == told.last_applied && view->replies_full == told.replies_full)
+    return true;
+  told = {told.session, view->last_applied, view->replies_full};
+  add_event(stream, told);
+  return true;
+}
+
+// Under eviction nearly every entry removes keys, and a frame for each would go to all nodes.
+void GroupService::tell_counts(Stream& stream, Instant now) {
+  if (stream.expired + stream.evicted == 0) return;
+  if (stream.events.empty() && now < stream.tell_counts_at) return;
+  stream.tell_counts_at = now + key_counts_interval;
+  add_event(stream, Executed{.expired = std::exchange(stream.expired, 0),
+                             .evicted = std::exchange(stream.evicted, 0)});
+}
+
+// Events are encoded only when there is room, so that those that wait share their bytes with the state.
+void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
+  while (!stream.events.empty() && stream.channel.has_room()) {
+    LinkEvents events;
+    for (uint64_t taken = 0; !stream.events.empty() && taken < events_bytes_max;) {
+      LinkEvent& event = stream.events.front();
+      const uint64_t bytes = bytes_of_event(event);
+      taken += bytes;
+      stream.event_bytes -= bytes;
+      if (is_unasked(event)) stream.notice_bytes -= bytes;
+      events.push_back(std::move(event));
+      stream.events.pop_front();
+    }
+    stream.channel.send(encode_message(events));
+  }
+  while (auto segment = stream.channel.next_segment(now, courier_.is_congested(node)))
+    courier_.post(node, group_, node_->cluster(),
+                  ToLink{stream.link, stream.service, *std::move(segment)});
+}
+
+bool GroupService::flush(Instant now) {
+  follow_leadership();
+  if (!term_) return false;
+  bool more = false;
+  for (auto at = streams_.begin(); at != streams_.end();) {
+    auto& [node, stream] = *at++;
+    const bool keeps_up = stream.notice_bytes <= backlog_bytes_max;
+    if (!keeps_up || now - stream.heard_at > stream_silence_max || !tell_progress(stream)) {
+      end_stream(node);
+      continue;
+    }
+    tell_counts(stream, now);
+    send_events(node, stream, now);
+    more |= regulate_reads(node, stream);
+  }
+  const bool disks_full = node_->replica()->majority_is_full();
+  if (std::exchange(told_disks_full_, disks_full) == disks_full && now < announce_at_) return more;
+  announce_at_ = now + status_interval;
+  const GroupStatus current = status();
+  courier_.post(self_, group_, node_->cluster(), current);
+  for (const NodeId peer : control_.peers()) courier_.post(peer, group_, node_->cluster(), current);
+  return more;
+}
+
+void GroupService::announce_to(NodeId node) {
+  if (serves()) courier_.post(node, group_, node_->cluster(), status());
+}
+
+void GroupService::on_link(NodeId peer, world::LinkChange change) {
+  if (change != world::LinkChange::outgoing_up) return;
+  if (const auto found = streams_.find(peer); found != streams_.end())
+    found->second.channel.send_again();
+  announce_to(peer);
+}
+
+GroupStatus GroupService::status() const {
+  const raft::Raft& raft = node_->replica()->raft();
+  GroupStatus status{.leader = self_,
+                     .term = raft.term(),
+                     .applied = state().applied(),
+                     .keys = state().keys(),
+                     .bytes = state().memory_bytes(),
+                     .disks_full = node_->replica()->majority_is_full()};
+  status.databases.reserve(state::databases);
+  for (uint8_t db = 0; db < state::databases; ++db)
+    status.databases.push_back({state().keys_in(db), state().expiring_in(db)});
+  add_condition(status, state(), node_->now().wall);
+  status.large_slots = large_slots_of(state());
+  for (const raft::Member& member : raft.membership().members) {
+    (member.voter ? status.voters : status.learners).push_back(member.node);
+    const auto progress = raft.progress().find(member.node);
+    if (progress != raft.progress().end() && !progress->second.recently_active)
+      status.unreachable.push_back(member.node);
+  }
+  return status;
+}
+
+Instant GroupService::next_deadline() const {
+  Instant next = announce_at_;
+  for (const auto& [node, stream] : streams_) {
+    next = std::min(next, stream.channel.next_deadline());
+    if (stream.expired + stream.evicted > 0) next = std::min(next, stream.tell_counts_at);
+  }
+  return next;
+}
+
+}  // namespace coterie::shard

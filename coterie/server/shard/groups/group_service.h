@@ -1,0 +1,114 @@
+// The service of a data group answers the links of all nodes (group_link.h), while its replica leads. It
+// gives their blocks and reads to the replica, and tells each link, in order, what applying the log has
+// brought about for its session. It keeps nothing that must survive: a new leader begins with the state.
+//
+// What the group publishes goes to all links. Every replica keeps the latest of it, so that a change of
+// leader loses and repeats none.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "coterie/server/node/node.h"
+#include "coterie/server/shard/groups/channel.h"
+#include "coterie/server/shard/groups/group_frames.h"
+
+namespace coterie::shard {
+
+// Whether a replica with this state may answer a read that names this version of the catalog.
+bool has_catalog(const state::State& state, uint64_t catalog);
+
+class GroupService final : public node::RemoteSessions {
+ public:
+  // A link's reads pause while so much waits for it. It loses its stream when as much of Notices does.
+  static constexpr uint64_t backlog_bytes_max = 32u << 20;
+  static constexpr uint64_t history_bytes_max = 2u << 20;
+
+  // `control` knows the nodes of the cluster. It and `courier` outlive the service.
+  GroupService(Courier& courier, const node::Node& control, NodeId self, GroupId group,
+               Duration election_timeout);
+  void attach(node::Node& node) { node_ = &node; }  // before all that follows
+
+  void on_segment(NodeId from, ToService&& message, Instant now);
+  void announce_to(NodeId node);
+  void on_link(NodeId peer, world::LinkChange change);
+  void on_read_reply(node::Ticket ticket, Reply reply);
+  void publish(Notices notices);
+  // Where the replica notes what it executes, and what passes that on to the links.
+  state::Activity& activity() { return activity_; }
+  state::Observer& observer() { return tracer_; }
+  void report_executed();
+  // After each turn of the node. Returns true if it has given the node more to do.
+  bool flush(Instant now);
+  void end_streams();
+  Instant next_deadline() const;
+  bool serves() const;
+
+  void applied(const state::State& state, const state::ApplyEffects& effects) override;
+  void refused(NodeId from, const node::ForwardRefused& refusal) override;
+  void holds_writes() override;
+
+ private:
+  struct Stream {
+    StreamName link;
+    StreamName service;
+    Channel channel;
+    Instant heard_at;
+    std::optional<ReplicaId> replica = {};  // none: it is not attached yet
+    Advanced told = {};                     // also names the session
+    std::deque<LinkEvent> events = {};      // that are not in the channel yet
+    uint64_t event_bytes = 0;
+    uint64_t notice_bytes = 0;  // of those
+    uint64_t expired = 0;       // keys, of which it has not been told yet
+    uint64_t evicted = 0;
+    Instant tell_counts_at = {INT64_MIN};
+    Interests interests = {};
+    bool reads_pause = false;
+    std::vector<RemoteRead> paused_reads = {};
+  };
+  struct ReadUnderWay {
+    NodeId from;
+    RemoteRead read;
+  };
+
+  const state::State& state() const { return node_->replica()->state(); }
+  void follow_leadership();
+  void follow_interests();
+  std::pair<NodeId, RequestName> asker_of_read(node::Ticket ticket) const;
+  Stream* stream_for(NodeId from, const ToService& message, Instant now);
+  void end_stream(NodeId node);
+  void refuse(NodeId node, StreamName link);
+  bool take_requests(NodeId from, Stream& stream, LinkRequests&& requests);
+  void attach_link(Stream& stream, const Attach& attach);
+  bool start_read(NodeId from, Stream& stream, RemoteRead&& read);
+  std::vector<RemoteRead> withdraw_reads(NodeId from, const std::vector<uint64_t>* numbers);
+  bool regulate_reads(NodeId node, Stream& stream);
+  static void add_event(Stream& stream, LinkEvent event);
+  bool tell_progress(Stream& stream);
+  static void tell_counts(Stream& stream, Instant now);
+  void send_events(NodeId node, Stream& stream, Instant now);
+  GroupStatus status() const;
+
+  Courier& courier_;
+  const node::Node& control_;
+  const NodeId self_;
+  const GroupId group_;
+  const Duration patience_;
+  node::Node* node_ = nullptr;
+  state::Activity activity_;
+  CallTracer tracer_{[this] { return control_.now().monotonic; }, activity_};
+  Term term_;  // in which it serves; 0: it does not
+  uint64_t streams_made_ = 0;
+  std::map<NodeId, Stream> streams_;
+  std::map<node::Ticket, ReadUnderWay> reads_;
+  std::vector<std::string_view> args_;
+  std::deque<Notices> history_;
+  uint64_t history_bytes_ = 0;
+  Instant announce_at_ = Instant::never();
+  bool told_disks_full_ = false;
+};
+
+}  // namespace coterie::shard

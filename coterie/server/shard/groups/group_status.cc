@@ -1,0 +1,46 @@
+// See group_status.h.
+#include "coterie/server/shard/groups/group_status.h"
+
+#include <algorithm>
+
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
+  constexpr uint64_t negligible_bytes = 64u << 10;
+  const state::Keyspace& keyspace = state.data().keyspace;
+  if (keyspace.memory_bytes() <= negligible_bytes) return {};
+  std::vector<uint64_t> bytes(state::slots);
+  for (uint8_t db = 0; db < state::databases; ++db) {
+    if (keyspace.records(db) == 0) continue;
+    for (uint16_t slot = 0; slot < state::slots; slot = keyspace.next_used_slot(db, slot))
+      bytes[slot] += keyspace.slot_bytes(db, slot);
+  }
+  const uint64_t small_bytes = std::max(negligible_bytes, keyspace.memory_bytes() / 256);
+  std::vector<GroupStatus::LargeSlot> large;
+  for (uint16_t slot = 0; slot < state::slots; ++slot) {
+    if (bytes[slot] > small_bytes) large.push_back({slot, bytes[slot]});
+  }
+  return large;
+}
+
+void add_condition(GroupStatus& status, const state::State& state, WallTime now) {
+  const state::StateData& data = state.data();
+  status.limit_bytes = state::data_limit_bytes(data);
+  status.out_of_memory = state::is_out_of_memory(data);
+  status.memory_level = static_cast<uint8_t>(state::memory_level(data));
+  if (data.shard == nullptr) return;
+  status.mismatches = data.shard->mismatches;
+  status.locks = data.shard->locks.all().size();
+  const int64_t now_ms = std::max(now.ms, data.now_ms);
+  for (const auto& [id, transaction] : data.shard->locks.all()) {
+    if (transaction.stage != state::GroupTransaction::Stage::holding) continue;
+    const int64_t age_ms = std::max<int64_t>(now_ms - transaction.since_ms, 0);
+    status.oldest_lock_ms = std::max(status.oldest_lock_ms, static_cast<uint64_t>(age_ms));
+  }
+}
+
+}  // namespace coterie::shard

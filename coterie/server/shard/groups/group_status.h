@@ -1,0 +1,52 @@
+// What a node knows about the condition of the data groups. The leader of each group tells all nodes
+// about once a second, so these figures may be that old.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/time.h"
+#include "coterie/server/node/messages/shards.h"
+
+namespace coterie::shard {
+
+using node::GroupStatus;
+
+// The slots with more than a 256th of the data, so there are fewer than 256.
+std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state);
+// Fills in what the state says about its memory and its transactions.
+void add_condition(GroupStatus& status, const state::State& state, WallTime now);
+
+struct HeardStatus {
+  GroupStatus status;
+  Instant heard_at;  // by this node's monotonic clock
+};
+
+class GroupStatuses {
+ public:
+  // Of a data group. nullptr: no leader of it has been heard yet. Valid within the turn.
+  virtual const HeardStatus* status_of(GroupId group) const = 0;
+  // The data groups of which this node has a replica, in ascending order.
+  virtual std::vector<GroupId> held_here() const = 0;
+  // Of this node's replica, also of the control group. None: it has no such replica.
+  virtual std::optional<node::NodeStatus> replica_status(GroupId group) const = 0;
+  // What all replicas of this node together may hold (node::MemoryPlan). 0: there is no limit.
+  virtual uint64_t memory_ceiling() const = 0;
+
+ protected:
+  ~GroupStatuses() = default;
+};
+
+// How a node divides its memory ceiling. The control group keeps all of it while it owns slots.
+inline constexpr uint64_t control_group_divisor = 8;
+constexpr uint64_t ceiling_of_control_group(uint64_t ceiling) {
+  return ceiling / control_group_divisor;
+}
+// REQUIRES: replicas > 0, which counts those of data groups
+constexpr uint64_t ceiling_of_data_group(uint64_t ceiling, uint64_t replicas) {
+  return (ceiling - ceiling_of_control_group(ceiling)) / replicas;
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,78 @@
+// How the parts of a node reach the groups of a sharded cluster, whether or not this node holds a replica
+// of them. The router, the resolver, the mover and the controller know only this interface.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/reply.h"
+#include "coterie/base/time.h"
+#include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/batch.h"
+
+namespace coterie::state {
+class State;
+struct ShardMap;
+}  // namespace coterie::state
+
+namespace coterie::shard {
+
+// Names a request for cancel() and unblock(). Never 0.
+using CallId = uint64_t;
+// Called once, in a later turn or later in this one, never from within a call of Groups. It may make
+// further calls.
+using Done = std::function<void(Reply)>;
+
+struct GroupRead {
+  const state::CommandDefinition* command = nullptr;
+  uint8_t db = 0;
+  std::span<const std::string_view> args = {};
+  state::Caller caller = {};
+  bool stale = false;    // any replica may answer from the state that it has
+  uint64_t catalog = 0;  // a group with an older one refuses it as Refusal::behind
+  uint64_t ticket = 0;   // of the client's request, for tracking and statistics; 0: there is none
+};
+
+// Messages between the routers and resolvers of two nodes. They may be lost.
+enum class Topic : uint8_t { transactions, placement, moves, clients, backups };
+
+class Groups {
+ public:
+  virtual ~Groups() = default;
+
+  // Through the group's log, exactly once. The writes of this node to one group are applied in the order
+  // of the calls. After the request timeout the reply is an error that names the group: CLUSTERDOWN if it
+  // was not executed, and UNKNOWN if it may be. A request that waits in the state has no timeout.
+  // `tickets`: as in GroupRead, one for each command of a routed request.
+  virtual CallId write(GroupId group, const state::CommandDefinition& command,
+                       std::span<const std::string_view> args, Done done,
+                       std::span<const uint64_t> tickets = {}) = 0;
+  // Linearizable unless it is stale. Of two reads of one group, the later call never sees an older state.
+  // It is repeated at other replicas until the request timeout, and then fails with CLUSTERDOWN.
+  virtual CallId read(GroupId group, const GroupRead& read, Done done) = 0;
+  // As in node::Gateway. After cancel(), `done` is not called.
+  virtual void cancel(CallId call) = 0;
+  virtual bool unblock(CallId call) = 0;
+
+  // The newest map that this node knows. nullptr: the cluster is not sharded. Valid within the turn.
+  virtual const state::ShardMap* map() const = 0;
+  // This node's replica, as far as it has been applied. nullptr: it has none. Valid within the turn.
+  virtual const state::State* local_state(GroupId group) const = 0;
+  // The groups that this node leads, with the control group.
+  virtual std::vector<GroupId> led_here() const = 0;
+  virtual NodeId leader(GroupId group) const = 0;  // 0: none is known
+
+  // To this node too. The receiver's listener gets it in a later call.
+  virtual void send(NodeId to, Topic topic, Payload message) = 0;
+  using Listener = std::function<void(NodeId from, const Payload& message)>;
+  virtual void listen(Topic topic, Listener listener) = 0;
+
+  virtual NodeId self() const = 0;
+  virtual Now now() const = 0;
+};
+
+}  // namespace coterie::shard

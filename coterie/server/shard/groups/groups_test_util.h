@@ -1,0 +1,196 @@
+// A simulated cluster for tests of NodeGroups. Its nodes have no router and no controller: the test writes
+// the shard map, and sends plain commands to the groups.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/tools/sim/simulation.h"
+
+namespace coterie::shard::testing {
+
+class GroupsNode final : public world::Process, public node::ClientSink {
+ public:
+  GroupsNode(world::World& world, const node::NodeOptions& options)
+      : control(*node::Node::start(world, options, *this)),
+        groups(world, *control, options, *this),
+        world_(world) {
+    if (const Result<void> opened = groups.open(); !opened) world.stop(opened.error().message);
+  }
+
+  void on_reply(node::Ticket ticket, Reply reply) override {
+    groups.take_control_reply(ticket, reply);
+  }
+  void on_published(const Payload&, const Payload& message) override {
+    published.push_back(message.text());
+  }
+  void on_frame(NodeId from, Payload frame) override {
+    if (has_envelope(frame)) return groups.on_frame(from, std::move(frame));
+    control->on_frame(from, std::move(frame));
+  }
+  void on_link(NodeId peer, world::LinkChange change) override {
+    control->on_link(peer, change);
+    groups.on_link(peer, change);
+  }
+  void on_wake() override {}
+  void end_turn() override {
+    groups.follow_map();
+    groups.begin_turn();
+    groups.run_replicas();
+    const Instant next = groups.finish_turn();
+    if (next <= world_.now().monotonic) return world_.want_turn();
+    world_.wake_at(std::min(next, control->wakes_at()));
+  }
+
+  std::unique_ptr<node::Node> control;
+  NodeGroups groups;
+  std::vector<std::string> published;
+
+ private:
+  world::World& world_;
+};
+
+inline std::vector<NodeId> node_ids(const std::vector<uint64_t>& numbers) {
+  std::vector<NodeId> ids;
+  ids.reserve(numbers.size());
+  for (const uint64_t number : numbers) ids.emplace_back(number);
+  return ids;
+}
+
+class GroupsCluster {
+ public:
+  static constexpr GroupId group{2};  // the first that is added
+  using Answer = std::shared_ptr<std::optional<std::string>>;
+
+  explicit GroupsCluster(uint64_t nodes, uint64_t seed = 1) : simulation(seeded(seed)) {
+    state::reclaim_all();
+    options.log.segment_bytes = 64u << 10;
+    options.replica.snapshot_log_bytes = 16u << 10;
+    options.replica.keep_log_bytes = 2u << 10;
+    options.replica.catch_up_log_bytes = 8u << 10;
+    options.replica.memory_ceiling = 8ull << 30;
+    for (uint64_t id = 1; id <= nodes; ++id)
+      options.named[NodeId(id)] = address_in_group(NodeId(id));
+    for (const auto& [id, address] : options.named) {
+      simulation.add_node(id, [this, id = id](world::World& world) {
+        node::NodeOptions own = options;
+        own.node = id;
+        return std::make_unique<GroupsNode>(world, own);
+      });
+    }
+    EXPECT_TRUE(run_until([&] { return at(1)->control->not_ready_reason().empty(); }));
+  }
+
+  GroupsNode* at(uint64_t id) { return static_cast<GroupsNode*>(simulation.process(NodeId(id))); }
+  bool run_until(const std::function<bool()>& condition, Duration at_most = seconds(60)) {
+    return simulation.run_until(condition, at_most);
+  }
+
+  Answer send(uint64_t through, GroupId to, const state::CommandDefinition& command,
+              const std::vector<std::string>& words, CallId* call = nullptr) {
+    auto answer = std::make_shared<std::optional<std::string>>();
+    simulation.poke(NodeId(through), [=, this, &command] {
+      const std::vector<std::string_view> args(words.begin(), words.end());
+      const CallId id = at(through)->groups.write(
+          to, command, args, [answer](const Reply& reply) { *answer = reply.text(); });
+      if (call != nullptr) *call = id;
+    });
+    return answer;
+  }
+  Answer send(uint64_t through, const std::string& command, const std::vector<std::string>& words,
+              CallId* call = nullptr) {
+    return send(through, group, *state::find_command(command), words, call);
+  }
+  std::string await(const Answer& answer) {
+    run_until([&] { return answer->has_value(); });
+    return answer->value_or("no answer");
+  }
+  std::string ask(uint64_t through, const std::string& command,
+                  const std::vector<std::string>& words) {
+    return await(send(through, command, words));
+  }
+
+  void change_map(uint64_t through, const std::function<void(state::ShardMap&)>& change) {
+    for (int attempt = 0; attempt < 50; ++attempt) {
+      const state::ShardMap* current = at(through)->groups.map();
+      state::ShardMap next = current == nullptr ? state::unsharded_map() : *current;
+      ++next.version;
+      change(next);
+      const std::string operation = state::encode(state::Operation{state::SetMap{next}}).text();
+      if (await(send(through, state::control_group,
+                     *state::command_by_number(state::number::shard_operation), {operation})) ==
+          ":1\r\n")
+        return;
+    }
+    ADD_FAILURE() << "the map cannot be changed";
+  }
+  void add_group(const std::vector<uint64_t>& nodes, uint64_t through = 1) {
+    change_map(through, [&](state::ShardMap& map) {
+      map.last_group = map.last_group.next();
+      state::GroupRecord record{
+          .id = map.last_group, .founders = node_ids(nodes), .nodes = node_ids(nodes)};
+      std::ranges::sort(record.founders);
+      map.groups.push_back(record);
+    });
+  }
+  void move_group(const std::vector<uint64_t>& nodes, uint64_t through) {
+    change_map(through, [&](state::ShardMap& map) { map.find(group)->nodes = node_ids(nodes); });
+  }
+
+  // Of the running nodes just these hold a replica, all maps say so, and the first leads.
+  bool is_on(const std::vector<uint64_t>& nodes, GroupId which = group) {
+    const std::vector<NodeId> wanted = node_ids(nodes);
+    for (const auto& [id, address] : options.named) {
+      if (!simulation.running(id)) continue;
+      const NodeGroups& groups = at(id.value)->groups;
+      const state::GroupRecord* record = groups.map() ? groups.map()->find(which) : nullptr;
+      if (record == nullptr || !std::ranges::is_permutation(record->members, wanted) ||
+          groups.leader(which) != wanted.front() ||
+          groups.replicas().all().contains(which) != (std::ranges::count(wanted, id) > 0))
+        return false;
+    }
+    return true;
+  }
+  bool settles_on(const std::vector<uint64_t>& nodes, GroupId which = group) {
+    return run_until([&] { return is_on(nodes, which); }, seconds(120));
+  }
+  uint64_t leader() {
+    for (const auto& [id, address] : options.named) {
+      if (simulation.running(id) && std::ranges::count(at(id.value)->groups.led_here(), group) > 0)
+        return id.value;
+    }
+    return 0;
+  }
+  size_t files_of_groups(uint64_t id) {
+    return static_cast<size_t>(std::ranges::count_if(
+        simulation.disk(NodeId(id)).names(),
+        [](const std::string& name) { return parse_file_of_group(name).has_value(); }));
+  }
+  size_t lines_with(std::string_view text) const {
+    return static_cast<size_t>(std::ranges::count_if(simulation.log_lines(), [&](const auto& line) {
+      return line.text.find(text) != std::string::npos;
+    }));
+  }
+
+  static sim::SimOptions seeded(uint64_t seed) {
+    sim::SimOptions seeded_options;
+    seeded_options.seed = seed;
+    return seeded_options;
+  }
+
+  node::NodeOptions options;
+  sim::Simulation simulation;
+};
+
+}  // namespace coterie::shard::testing

@@ -1,0 +1,474 @@
+// See node_groups.h.
+#include "coterie/server/shard/groups/node_groups.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/force_new_cluster.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration tend_interval = milliseconds(100);
+constexpr Duration usual_fresh_within = seconds(1);  // an idle node asks the leader every 300 ms
+constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link for the groups' logs
+
+constexpr std::string_view group_was_removed = "CLUSTERDOWN not executed: the group was removed";
+
+// A group leaves the map only without slots, so the router may look for the keys elsewhere.
+Reply answer_of_removed_group(uint16_t command) {
+  if (command == state::number::shard_operation || command == state::number::rehearse)
+    return reply_error("UNBLOCKED not executed: the group was removed");
+  return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
+}
+
+// Only the errors of sessions and reads: a script may fail with any other text.
+Reply name_group(GroupId group, Reply reply) {
+  if (!is_error(reply)) return reply;
+  const std::string_view error = reply.view().substr(1, reply.size() - 3);
+  for (const std::string_view known :
+       {"CLUSTERDOWN not executed: ", "UNKNOWN the outcome of this command is not known",
+        "DISKFULL the disks of a majority"}) {
+    if (error.starts_with(known)) return reply_error(fmt::format("{} (group {})", error, group));
+  }
+  return reply;
+}
+}  // namespace
+
+NodeGroups::NodeGroups(world::World& world, node::Node& control, node::NodeOptions options,
+                       node::ClientSink& clients)
+    : world_(world),
+      control_(control),
+      clients_(clients),
+      replicas_({world, *this, control, std::move(options)}) {}
+
+Result<void> NodeGroups::open() {
+  COTERIE_TRY(files, world_.disk().list());
+  if (std::ranges::count(files, node::shard_map_file, &world::FileInfo::name) > 0) {
+    if (std::optional<StoredMap> stored = file_.load()) {
+      cluster_of_file_ = stored->cluster;
+      adopt_map(std::make_shared<const state::ShardMap>(std::move(stored->map)));
+      map_is_copy_ = true;
+    }
+  }
+  follow_map();
+  return replicas_.open(files, map());
+}
+
+void NodeGroups::follow_map() {
+  const state::State* state = control_.local_state();
+  if (state == nullptr || state->data().shard == nullptr) return;
+  const std::shared_ptr<const state::ShardMap>& newest = state->data().shard->map;
+  if (!newest || (map_ && newest->version + (map_is_copy_ ? 1 : 0) <= map_->version)) return;
+  map_is_copy_ = false;
+  adopt_map(newest);
+}
+
+void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
+  replaced_maps_.push_back(std::exchange(map_, std::move(map)));
+  for (const state::GroupRecord& record : map_->groups) {
+    if (record.id != state::control_group) link_to(record.id).follow(record);
+  }
+  for (const auto& [group, link] : links_) {
+    if (has_left(group)) link->give_up(group_was_removed);
+  }
+  replicas_.follow(*map_);
+  tend_at_ = Instant{INT64_MIN};
+  world_.want_turn();
+}
+
+bool NodeGroups::has_left(GroupId group) const {
+  return map_ && group <= map_->last_group && map_->find(group) == nullptr;
+}
+
+GroupLink* NodeGroups::find_link(GroupId group) const {
+  const auto found = links_.find(group);
+  return found == links_.end() ? nullptr : found->second.get();
+}
+
+// Another node may have named a group that this node's map does not have yet.
+GroupLink& NodeGroups::link_to(GroupId group) {
+  std::unique_ptr<GroupLink>& link = links_[group];
+  if (link) return *link;
+  if (run_ == 0) run_ = world_.entropy() | 1;
+  const node::ReplicaOptions& options = replicas_.options().replica;
+  link = std::make_unique<GroupLink>(
+      static_cast<Courier&>(*this), clients_,
+      LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min},
+      [this](CallId call, uint64_t position) { return ticket_of(call, position); });
+  return *link;
+}
+
+// Calls ---------------------------------------------------------------------------------------------
+
+Now NodeGroups::time_of_calls() {
+  if (!calls_at_) calls_at_ = world_.now();
+  return *calls_at_;
+}
+
+CallId NodeGroups::expect(CallId id, Call call) {
+  control_was_called_ = control_was_called_ || call.group == state::control_group;
+  calls_.emplace(id, std::move(call));
+  return id;
+}
+
+CallId NodeGroups::refuse(Call call, std::string_view error) {
+  answers_.emplace_back(control_.take_ticket(), reply_error(error));
+  return expect(answers_.back().first, std::move(call));
+}
+
+CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
+                         std::span<const std::string_view> args, Done done,
+                         std::span<const uint64_t> tickets) {
+  Call call{group, command.number, std::move(done)};
+  if (!tickets.empty()) {
+    call.ticket = tickets[0];
+    call.further_tickets.assign(tickets.begin() + 1, tickets.end());
+  }
+  uint64_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size() + sizeof(uint32_t);
+  if (bytes > write_bytes_max) {
+    return refuse(
+        std::move(call),
+        fmt::format("ERR not executed: the request for group {} has {} bytes, and at most "
+                    "{} fit into its log: write less at a time",
+                    group, bytes, write_bytes_max));
+  }
+  if (group == state::control_group)
+    return expect(control_.write(command, 0, args), std::move(call));
+  if (has_left(group)) return refuse(std::move(call), group_was_removed);
+  const CallId id = control_.take_ticket();
+  link_to(group).write(id, command, args, time_of_calls());
+  return expect(id, std::move(call));
+}
+
+CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
+  Call call{group, read.command->number, std::move(done), read.ticket};
+  if (group == state::control_group) {
+    return expect(control_.read(*read.command, read.db, read.args, read.stale, read.caller),
+                  std::move(call));
+  }
+  if (has_left(group)) return refuse(std::move(call), group_was_removed);
+  const CallId id = control_.take_ticket();
+  // Only the leader's stream has reads and later changes in their order, as tracking needs them.
+  const state::Activity* activity = clients_.key_activity();
+  const bool may_be_local = read.stale && (activity == nullptr || !activity->lists_accesses);
+  // A replica that is still catching up serves only if there is no leader.
+  const node::Node* local = may_be_local ? node_of(group) : nullptr;
+  const bool is_local = local != nullptr && (local->freshness().complete_at || !leader(group)) &&
+                        replicas_.find(group)->read_locally(id, read);
+  if (!is_local) {
+    PayloadBuilder command;
+    state::encode_command(command, read.command->number, read.db, read.args, read.caller);
+    link_to(group).read(id, command.take(), read.catalog, time_of_calls());
+  }
+  return expect(id, std::move(call));
+}
+
+bool NodeGroups::save(Done done) {
+  const std::optional<node::Ticket> ticket = control_.save();
+  if (!ticket) return false;
+  struct Saving {
+    Done done;
+    Reply outcome = reply_ok();
+    size_t left = 1;
+  };
+  const auto saving = std::make_shared<Saving>(Saving{std::move(done)});
+  const Done count = [saving](Reply reply) {
+    if (is_error(reply)) saving->outcome = std::move(reply);
+    if (--saving->left == 0) saving->done(saving->outcome);
+  };
+  expect(*ticket, {state::control_group, 0, count});
+  for (const auto& [group, replica] : replicas_.all()) {
+    const CallId id = control_.take_ticket();
+    if (!replica->save(id)) continue;
+    ++saving->left;
+    expect(id, {group, 0, count});
+  }
+  return true;
+}
+
+node::Ticket NodeGroups::ticket_of(CallId call, uint64_t position) const {
+  const auto found = calls_.find(call);
+  if (found == calls_.end() || position > found->second.further_tickets.size()) return 0;
+  return position == 0 ? found->second.ticket : found->second.further_tickets[position - 1];
+}
+
+void NodeGroups::cancel(CallId call) {
+  const auto found = calls_.find(call);
+  if (found == calls_.end()) return;
+  const Call cancelled =
+      std::move(found->second);  // its callback may own things that cancel others
+  calls_.erase(found);
+  world_.want_turn();
+  if (cancelled.group == state::control_group) return control_.cancel(call);
+  if (GroupReplica* replica = replicas_.find(cancelled.group)) replica->cancel_read(call);
+  if (GroupLink* link = find_link(cancelled.group)) link->cancel(call, time_of_calls());
+}
+
+bool NodeGroups::unblock(CallId call) {
+  const auto found = calls_.find(call);
+  if (found == calls_.end()) return false;
+  if (found->second.group == state::control_group) return control_.unblock(call);
+  world_.want_turn();
+  GroupLink* link = find_link(found->second.group);
+  return link != nullptr && link->unblock(call, time_of_calls());
+}
+
+bool NodeGroups::take_control_reply(node::Ticket ticket, Reply& reply) {
+  if (!calls_.contains(ticket)) return false;
+  answers_.emplace_back(ticket, std::move(reply));
+  return true;
+}
+
+void NodeGroups::call_back() {
+  for (const auto& [group, link] : links_) link->take_answers(answers_);
+  for (const auto& [group, replica] : replicas_.all()) replica->take_answers(answers_);
+  for (auto& [id, reply] : std::exchange(answers_, {})) {
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) continue;
+    const Call call = std::move(found->second);
+    calls_.erase(found);
+    if (is_error(reply) && reply.view().substr(1).starts_with(group_was_removed))
+      reply = answer_of_removed_group(call.command);
+    if (call.done) call.done(map_ ? name_group(call.group, std::move(reply)) : std::move(reply));
+  }
+}
+
+// What is known of the groups -----------------------------------------------------------------------
+
+const node::Node* NodeGroups::node_of(GroupId group) const {
+  if (group == state::control_group) return &control_;
+  const GroupReplica* replica = replicas_.find(group);
+  const GroupLink* link = find_link(group);
+  if (replica == nullptr || link == nullptr || !link->identity()) return nullptr;
+  return replica->node()->cluster() == link->identity() ? replica->node() : nullptr;
+}
+
+const state::State* NodeGroups::local_state(GroupId group) const {
+  const node::Node* node = node_of(group);
+  return node == nullptr ? nullptr : node->local_state();
+}
+
+std::vector<GroupId> NodeGroups::led_here() const {
+  std::vector<GroupId> groups;
+  if (control_.replica() != nullptr && control_.replica()->proposing())
+    groups.push_back(state::control_group);
+  for (const auto& [group, replica] : replicas_.all()) {
+    if (replica->serves() && node_of(group) != nullptr && !has_left(group)) groups.push_back(group);
+  }
+  return groups;
+}
+
+NodeId NodeGroups::leader(GroupId group) const {
+  if (group == state::control_group) return control_.leader();
+  const GroupLink* link = find_link(group);
+  return link == nullptr ? NodeId() : link->leader(world_.now().monotonic);
+}
+
+const HeardStatus* NodeGroups::status_of(GroupId group) const {
+  const GroupLink* link = find_link(group);
+  return link == nullptr ? nullptr : link->status();
+}
+
+std::vector<GroupId> NodeGroups::held_here() const {
+  std::vector<GroupId> groups;
+  for (const auto& [group, replica] : replicas_.all()) {
+    if (replica->node() != nullptr) groups.push_back(group);
+  }
+  return groups;
+}
+
+std::optional<node::NodeStatus> NodeGroups::replica_status(GroupId group) const {
+  if (group == state::control_group) return control_.status();
+  const GroupReplica* replica = replicas_.find(group);
+  return replica == nullptr ? std::nullopt : std::optional(replica->node()->status());
+}
+
+// Messages ------------------------------------------------------------------------------------------
+
+void NodeGroups::send(NodeId to, Topic topic, Payload message) {
+  post(to, state::control_group, {}, TopicMessage{static_cast<uint8_t>(topic), std::move(message)});
+}
+
+void NodeGroups::listen(Topic topic, Listener listener) { listeners_[topic] = std::move(listener); }
+
+void NodeGroups::post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) {
+  if (to == self()) {
+    letters_.push_back({to, group, identity, std::move(message)});
+  } else if (world_.network().connected(to)) {
+    world_.network().send(
+        to, {encode_envelope({FrameKind::of_message, group, identity}), encode_message(message)});
+  }
+}
+
+bool NodeGroups::is_congested(NodeId to) const {
+  return to != self() && world_.network().queued_bytes(to) >= congested_bytes;
+}
+
+void NodeGroups::on_frame(NodeId from, Payload frame) {
+  if (!in_use() || !control_.is_peer(from)) return;
+  const std::optional<Envelope> envelope = open_envelope(frame);
+  if (envelope && envelope->kind == FrameKind::of_replica)
+    return replicas_.on_frame(from, *envelope, std::move(frame), map());
+  std::optional<GroupMessage> message = decode_message<GroupMessage>(frame);
+  if (!envelope || !message)
+    return world_.log(world::LogLevel::warning, fmt::format("malformed frame from node {}", from));
+  letters_.push_back({from, envelope->group, envelope->identity, *std::move(message)});
+}
+
+void NodeGroups::deliver_letters() {
+  if (letters_.empty()) return;
+  const Now now = world_.now();
+  for (Letter& letter : std::exchange(letters_, {})) deliver(std::move(letter), now);
+}
+
+void NodeGroups::deliver(Letter&& letter, Now now) {
+  if (const auto* message = std::get_if<TopicMessage>(&letter.message)) {
+    const auto listener = listeners_.find(static_cast<Topic>(message->topic));
+    if (listener != listeners_.end() && listener->second)
+      listener->second(letter.from, message->bytes);
+    return;
+  }
+  GroupReplica* replica = replicas_.find(letter.group);
+  if (replica != nullptr && replica->node()->cluster() != letter.identity) replica = nullptr;
+  if (auto* segment = std::get_if<ToService>(&letter.message)) {
+    if (replica == nullptr)
+      return post(letter.from, letter.group, letter.identity, StreamRefused{segment->link});
+    replica->touch();
+    replica->service().on_segment(letter.from, std::move(*segment), now.monotonic);
+  } else if (std::holds_alternative<WhoLeads>(letter.message)) {
+    if (replica != nullptr) replica->service().announce_to(letter.from);
+  } else if (std::holds_alternative<WantsToLead>(letter.message)) {
+    if (replica != nullptr && map_) reconciler_.on_wants_to_lead(letter.from, letter.group, *map_);
+  } else {
+    deliver_to_link(std::move(letter), now);
+  }
+}
+
+void NodeGroups::deliver_to_link(Letter&& letter, Now now) {
+  GroupLink* link = find_link(letter.group);
+  if (link == nullptr || !link->identity() ||
+      (link->identity() != letter.identity && !COTERIE_MUTANT("shard-ghost-group")))
+    return;
+  if (auto* segment = std::get_if<ToLink>(&letter.message)) {
+    link->on_segment(letter.from, std::move(*segment), now);
+  } else if (auto* status = std::get_if<GroupStatus>(&letter.message)) {
+    link->on_status(letter.from, std::move(*status), now);
+  } else if (const auto* refusal = std::get_if<StreamRefused>(&letter.message)) {
+    link->on_refused(letter.from, *refusal);
+  } else if (std::holds_alternative<WritesHeld>(letter.message)) {
+    link->on_peer_busy(letter.from, now);
+  }
+}
+
+void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
+  replicas_.on_link(peer, change);
+  for (const auto& [group, link] : links_) link->on_link(peer, change);
+}
+
+void NodeGroups::on_peer_busy(NodeId peer) {
+  if (!control_.is_peer(peer)) return;
+  replicas_.on_peer_busy(peer);
+  const Now now = world_.now();
+  for (const auto& [group, link] : links_) link->on_peer_busy(peer, now);
+}
+
+// Turns ---------------------------------------------------------------------------------------------
+
+void NodeGroups::excuse_own_work(Now now) {
+  const Duration total = world_.long_work();
+  const Duration time = total - std::exchange(own_work_, total);
+  if (time.ns == 0) return;
+  for (const auto& [group, link] : links_) link->excuse(time, now);
+  for (const auto& [group, replica] : replicas_.all()) replica->touch();
+}
+
+void NodeGroups::begin_turn() {
+  const Now now = world_.now();
+  replaced_maps_.clear();
+  excuse_own_work(now);
+  deliver_letters();
+  for (const auto& [group, link] : links_) {
+    if (link->is_due(now.monotonic)) link->tick(now);
+  }
+  call_back();
+  if (map_ && now.monotonic >= tend_at_) tend(now.monotonic);
+}
+
+void NodeGroups::tend(Instant now) {
+  tend_at_ = now + tend_interval;
+  if (!control_.cluster()) return;
+  if (cluster_of_file_ && cluster_of_file_ != control_.cluster()) {
+    return world_.stop(
+        "the files `shards` and g*-* in the data directory belong to another cluster than the "
+        "others: use an empty --data");
+  }
+  const std::optional<Now> complete_at = control_.freshness().complete_at;
+  const Duration election_timeout = replicas_.options().replica.raft.election_timeout_min;
+  const bool fresh =
+      complete_at && !control_.removed() && !control_.has_diverged() &&
+      now - complete_at->monotonic <= node::in_proportion(usual_fresh_within, election_timeout);
+  if (!stopping_) replicas_.tend(*map_, fresh, file_.last_group(), now);
+  reconciler_.look(*map_, fresh, stopping_, now);
+  // Nothing waits for long in a group that owns no slots, so what is left will never be answered.
+  std::erase_if(links_, [&](const auto& one) {
+    if (!has_left(one.first) || !one.second->idle() || one.second->leader(now)) return false;
+    for (const auto& [id, call] : calls_) {
+      if (call.group == one.first)
+        answers_.emplace_back(id, reply_error("UNKNOWN the outcome of this command is not known"));
+    }
+    return true;
+  });
+  std::ranges::sort(answers_, {}, &GroupLink::Answers::value_type::first);
+}
+
+void NodeGroups::run_replicas() {
+  const Now now = world_.now();
+  for (const auto& [group, link] : links_) {
+    if (link->is_due(now.monotonic)) link->flush(now);
+  }
+  deliver_letters();
+  for (const auto& [group, replica] : replicas_.all()) replica->end_turn(now.monotonic);
+  if (map_)
+    control_.divide_memory_ceilings(map_->groups[0].slots.empty() ? control_group_divisor : 1);
+  control_was_called_ = false;
+  control_.end_turn();
+  follow_map();
+  deliver_letters();
+  call_back();
+}
+
+Instant NodeGroups::finish_turn() {
+  const Now now = world_.now();
+  excuse_own_work(now);
+  calls_at_.reset();
+  Instant next = map_ ? tend_at_ : Instant::never();
+  if (map_ && control_.cluster() && !stopping_) {
+    file_.save(control_.cluster(), *map_, now.monotonic);
+    next = std::min(next, file_.next_deadline());
+  }
+  for (const auto& [group, link] : links_) {
+    if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
+    next = std::min(next, link->next_deadline());
+  }
+  for (const auto& [group, replica] : replicas_.all())
+    next = std::min(next, replica->next_deadline());
+  const bool has_work = control_was_called_ || !letters_.empty() || !answers_.empty();
+  return has_work ? now.monotonic : next;
+}
+
+void NodeGroups::begin_to_stop() {
+  stopping_ = true;
+  tend_at_ = Instant{INT64_MIN};
+}
+
+bool NodeGroups::idle() const {
+  return std::ranges::all_of(links_, [](const auto& one) { return one.second->idle(); });
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,143 @@
+// The Groups of a real node: the node::Node of the control group, this node's replicas of data groups,
+// and its links to all data groups. Until it knows a map it only passes calls on to the control group.
+//
+// A turn ends in three steps, with the users of Groups in between (sharded_node.cc). Messages to this node
+// itself are delivered between the steps, so a local leader costs no further turn.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "coterie/server/shard/groups/group_link.h"
+#include "coterie/server/shard/groups/group_status.h"
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/map_file.h"
+#include "coterie/server/shard/groups/reconciler.h"
+#include "coterie/server/shard/groups/replicas.h"
+
+namespace coterie::shard {
+
+class NodeGroups final : public Groups, public GroupStatuses, private Courier {
+ public:
+  // The arguments of one write. A block, and the entry that holds it, must fit into a frame.
+  static constexpr size_t write_bytes_max = world::frame_bytes_max - (2u << 20);
+
+  // `options`: those of `control`. `clients` gets what data groups publish. The three outlive it.
+  NodeGroups(world::World& world, node::Node& control, node::NodeOptions options,
+             node::ClientSink& clients);
+  // Reads the directory; before the first turn.
+  Result<void> open();
+
+  // Groups
+  CallId write(GroupId group, const state::CommandDefinition& command,
+               std::span<const std::string_view> args, Done done,
+               std::span<const uint64_t> tickets = {}) override;
+  CallId read(GroupId group, const GroupRead& read, Done done) override;
+  void cancel(CallId call) override;
+  bool unblock(CallId call) override;
+  const state::ShardMap* map() const override { return map_.get(); }
+  const state::State* local_state(GroupId group) const override;
+  std::vector<GroupId> led_here() const override;
+  NodeId leader(GroupId group) const override;
+  void send(NodeId to, Topic topic, Payload message) override;
+  void listen(Topic topic, Listener listener) override;
+  NodeId self() const override { return replicas_.options().node; }
+  Now now() const override { return world_.now(); }
+
+  // GroupStatuses
+  const HeardStatus* status_of(GroupId group) const override;
+  std::vector<GroupId> held_here() const override;
+  std::optional<node::NodeStatus> replica_status(GroupId group) const override;
+  uint64_t memory_ceiling() const override { return replicas_.options().replica.memory_ceiling; }
+
+  // Of a data group or the control group. nullptr: this node has no replica of it.
+  const node::Node* node_of(GroupId group) const;
+  Replicas& replicas() { return replicas_; }
+  const Replicas& replicas() const { return replicas_; }
+
+  // Saves all replicas of this node, as node::Gateway::save does one. `done` gets OK, or the error of
+  // one that has failed. False: the node is in no cluster yet.
+  bool save(Done done);
+
+  // Takes over the control group's map if that is newer. Cheap.
+  void follow_map();
+  // False: none of the following has anything to do. Cheap.
+  bool in_use() const { return map_ || !calls_.empty() || !replicas_.all().empty(); }
+  void on_frame(NodeId from, Payload frame);  // REQUIRES: has_envelope(frame)
+  void on_link(NodeId peer, world::LinkChange change);
+  void on_peer_busy(NodeId peer);
+  // False: the ticket is no call.
+  bool take_control_reply(node::Ticket ticket, Reply& reply);
+
+  // Takes in what has arrived, runs the timers, and calls those who wait.
+  void begin_turn();
+  // Sends the calls so far, ends the turns of all replicas, and calls those who wait.
+  void run_replicas();
+  // Sends the calls that were made since. Returns when the next turn is due.
+  Instant finish_turn();
+
+  // From now on it gives up its leaderships, and makes no replica.
+  void begin_to_stop();
+  bool idle() const;  // no call to a data group is under way, except those that wait in its state
+
+ private:
+  struct Call {
+    GroupId group;
+    uint16_t command = 0;
+    Done done;
+    node::Ticket ticket = 0;  // of its first command
+    std::vector<node::Ticket> further_tickets = {};
+  };
+  struct Letter {
+    NodeId from;
+    GroupId group;
+    ClusterId identity;
+    GroupMessage message;
+  };
+
+  void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) override;
+  bool is_congested(NodeId to) const override;
+
+  void adopt_map(std::shared_ptr<const state::ShardMap> map);
+  bool has_left(GroupId group) const;
+  node::Ticket ticket_of(CallId call, uint64_t position) const;
+  GroupLink& link_to(GroupId group);
+  GroupLink* find_link(GroupId group) const;
+  CallId expect(CallId id, Call call);
+  CallId refuse(Call call, std::string_view error);
+  Now time_of_calls();
+  void deliver_letters();
+  void deliver(Letter&& letter, Now now);
+  void deliver_to_link(Letter&& letter, Now now);
+  void call_back();
+  void tend(Instant now);
+  void excuse_own_work(Now now);
+
+  world::World& world_;
+  node::Node& control_;
+  node::ClientSink& clients_;
+  MapFile file_{world_};
+  ClusterId cluster_of_file_;
+  std::shared_ptr<const state::ShardMap> map_;
+  bool map_is_copy_ = false;
+  std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
+  Replicas replicas_;
+  Reconciler reconciler_{*this, *this, control_, replicas_};
+  std::map<GroupId, std::unique_ptr<GroupLink>> links_;
+  uint64_t run_ = 0;  // drawn when the first link is made
+  boost::unordered_flat_map<CallId, Call> calls_;
+  GroupLink::Answers answers_;
+  std::vector<Letter> letters_;
+  std::map<Topic, Listener> listeners_;
+  std::optional<Now> calls_at_;  // of this turn
+  Duration own_work_ = world_.long_work();
+  Instant tend_at_{INT64_MIN};
+  bool control_was_called_ = false;  // since its last turn
+  bool stopping_ = false;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,193 @@
+// See reconciler.h.
+#include "coterie/server/shard/groups/reconciler.h"
+
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration usual_change_pause = milliseconds(200);
+constexpr Duration usual_hand_over_pause = milliseconds(500);
+constexpr Duration usual_fit_time = milliseconds(500);  // before a node asks to lead
+constexpr Duration usual_fit_within = seconds(1);       // a fit replica was up to date so lately
+constexpr Duration usual_calm_time = seconds(30);  // without asking: the pauses are short again
+constexpr unsigned ask_doublings_max = 5;
+constexpr Duration record_retry_interval = seconds(1);  // after an error
+
+bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+bool is_settled(const raft::Raft& raft) { return raft.membership_index() <= raft.commit(); }
+
+std::vector<NodeId> voters_of(const raft::Raft& raft) {
+  std::vector<NodeId> voters;
+  for (const raft::Member& member : raft.membership_at(raft.commit()).members) {
+    if (member.voter) voters.push_back(member.node);
+  }
+  return voters;
+}
+
+// The operator's rate is for planned moves. A group that has lost a copy gets it back at full speed.
+uint64_t copy_rate_of(const state::ShardMap& map, const raft::Raft& raft) {
+  const bool lacks_a_voter = std::ranges::any_of(raft.progress(), [](const auto& follower) {
+    return follower.second.member.voter && !follower.second.recently_active;
+  });
+  return map.cause.empty() || lacks_a_voter ? 0 : map.move_bytes_per_second;
+}
+
+bool could_lead(const raft::Progress& follower) {
+  return follower.member.voter && follower.recently_active && !follower.damaged &&
+         !follower.snapshotting;
+}
+}  // namespace
+
+Reconciler::Reconciler(Groups& groups, Courier& courier, const node::Node& control,
+                       const Replicas& replicas)
+    : groups_(groups), courier_(courier), control_(control), replicas_(replicas) {}
+
+Duration Reconciler::scaled(Duration usual) const {
+  return node::in_proportion(usual, replicas_.options().replica.raft.election_timeout_min);
+}
+
+void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Instant now) {
+  std::erase_if(duties_, [&](const auto& one) { return replicas_.find(one.first) == nullptr; });
+  const bool should_follow = stopping || control_.drain_grace().has_value();
+  for (const state::GroupRecord& record : map.groups) {
+    GroupReplica* replica = replicas_.find(record.id);
+    if (replica == nullptr || !record.identity || replica->node()->cluster() != record.identity)
+      continue;
+    Duty& duty = duties_[record.id];
+    replica->node()->set_reluctant(should_follow);
+    if (replica->serves()) {
+      duty.fit_since.reset();
+      replica->node()->set_copy_rate(copy_rate_of(map, replica->node()->replica()->raft()));
+      const bool leaves = fresh && !stopping && change_members(record, *replica, duty, now);
+      if (leaves || should_follow) hand_over(record, *replica, duty, now);
+    } else if (fresh && !should_follow && control_.drain_reason().empty()) {
+      ask_to_lead(record, *replica->node(), duty, now);
+    }
+  }
+  if (fresh && !stopping) record_members(now);
+}
+
+bool Reconciler::change_members(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
+                                Instant now) {
+  using enum node::MemberChange::Kind;
+  const raft::Raft& raft = replica.node()->replica()->raft();
+  if (record.nodes.empty() || !is_settled(raft) || now < duty.change_at ||
+      replica.node()->changes_members())
+    return false;
+  const auto ask = [&](node::MemberChange::Kind kind, NodeId node) {
+    duty.change_at = now + scaled(usual_change_pause);
+    replica.node()->change_members({kind, node, kind == add ? address_in_group(node) : ""});
+    return false;
+  };
+  const raft::Membership& membership = raft.membership();
+  std::vector<NodeId> surplus;  // voters; those that do not answer come first
+  for (const raft::Member& member : membership.members) {
+    if (is_among(record.nodes, member.node) || member.node == raft.node()) continue;
+    if (!member.voter) return ask(remove, member.node);
+    const bool answers = raft.progress().at(member.node).recently_active;
+    surplus.insert(answers ? surplus.end() : surplus.begin(), member.node);
+  }
+  bool all_vote = true;
+  for (const NodeId node : record.nodes) {
+    const raft::Member* member = membership.find(node);
+    if (member == nullptr) return ask(add, node);
+    all_vote = all_vote && member->voter;
+  }
+  if (!all_vote && !COTERIE_MUTANT("shard-replica-removed-before-successor-votes")) return false;
+  if (!surplus.empty()) return ask(remove, surplus.front());
+  return !is_among(record.nodes, raft.node());
+}
+
+// The followers take turns, because the first may be stopping as well.
+void Reconciler::hand_over(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
+                           Instant now) {
+  const raft::Raft& raft = replica.node()->replica()->raft();
+  if (now < duty.hand_over_at || raft.hands_over()) return;
+  std::vector<NodeId> heirs;
+  for (const auto* nodes : {&record.nodes, &record.members}) {
+    for (const NodeId node : *nodes) {
+      const auto follower = raft.progress().find(node);
+      if (follower != raft.progress().end() && could_lead(follower->second) &&
+          !control_.is_drained(node) && !is_among(heirs, node))
+        heirs.push_back(node);
+    }
+  }
+  if (heirs.empty()) return;
+  if (duty.hand_overs > 0 && now - duty.hand_over_at > scaled(usual_calm_time)) duty.hand_overs = 0;
+  duty.hand_over_at = now + scaled(usual_hand_over_pause);
+  replica.touch();
+  replica.node()->transfer_leadership(heirs[duty.hand_overs++ % heirs.size()]);
+}
+
+// Each request doubles the pause before the next, so a node that cannot keep the leadership does not
+// disturb the group again and again.
+void Reconciler::ask_to_lead(const state::GroupRecord& record, const node::Node& node, Duty& duty,
+                             Instant now) {
+  const std::optional<Now> complete_at = node.freshness().complete_at;
+  const bool is_fit = !record.nodes.empty() && record.nodes.front() == groups_.self() &&
+                      complete_at && now - complete_at->monotonic <= scaled(usual_fit_within) &&
+                      node.replica()->raft().may_vote() && !node.disk_is_full() &&
+                      !node.has_diverged();
+  if (!is_fit) return duty.fit_since.reset();
+  if (!duty.fit_since) duty.fit_since = now;
+  const NodeId leader = node.leader();
+  if (now - *duty.fit_since < scaled(usual_fit_time) || now < duty.ask_at || !leader) return;
+  if (now - duty.ask_at > scaled(usual_calm_time)) duty.asked = 0;
+  duty.ask_at = now + scaled(usual_hand_over_pause) *
+                          (int64_t{1} << std::min(duty.asked++, ask_doublings_max));
+  courier_.post(leader, record.id, record.identity, WantsToLead{});
+}
+
+void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::ShardMap& map) {
+  const state::GroupRecord* record = map.find(group);
+  GroupReplica* replica = replicas_.find(group);
+  if (record == nullptr || record->nodes.empty() || record->nodes.front() != from ||
+      replica == nullptr || !replica->serves() || control_.is_drained(from))
+    return;
+  const raft::Raft& raft = replica->node()->replica()->raft();
+  const auto follower = raft.progress().find(from);
+  if (raft.hands_over() || follower == raft.progress().end() || !could_lead(follower->second))
+    return;
+  replica->touch();
+  replica->node()->transfer_leadership(from);
+}
+
+// It changes the control group's own map, because the node's copy lacks the pins. If another node was
+// quicker, the next look finds the newer map.
+void Reconciler::record_members(Instant now) {
+  const state::ShardMap* map = state::shard_map(control_.local_state()->data());
+  if (recording_ || now < record_at_ || map == nullptr) return;
+  std::optional<state::ShardMap> next;
+  for (const auto& [group, replica] : replicas_.all()) {
+    const state::GroupRecord* record = map->find(group);
+    if (record == nullptr || !replica->serves()) continue;
+    const node::Node& node = *replica->node();
+    if (record->identity && record->identity != node.cluster()) continue;
+    std::vector<NodeId> voters = voters_of(node.replica()->raft());
+    if (record->identity && record->members == voters) continue;
+    if (!next) next = *map;
+    next->find(group)->identity = node.cluster();
+    next->find(group)->members = std::move(voters);
+  }
+  if (!next) return;
+  ++next->version;
+  recording_ = true;
+  const Payload operation = state::encode(state::Operation{state::SetMap{*std::move(next)}});
+  const std::string_view args[] = {operation.view()};
+  groups_.write(state::control_group, *state::command_by_number(state::number::shard_operation),
+                args, [this](const Reply& reply) {
+                  recording_ = false;
+                  if (is_error(reply)) record_at_ = groups_.now().monotonic + record_retry_interval;
+                });
+}
+
+}  // namespace coterie::shard

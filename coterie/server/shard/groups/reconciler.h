@@ -1,0 +1,56 @@
+// Makes the data groups what the map asks for, and the map say what they are. The leader of a group
+//
+//   - records the group's identity and its voters in the map;
+//   - adds the nodes that are missing, and removes the others only when all that it should have vote;
+//   - hands over when its node is drained, stopping, or about to be removed.
+//
+// The node that should lead asks for that itself, because only it knows whether it is fit to. Each step
+// follows from the map and the group's members alone, so any leader can take the next one.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/replicas.h"
+
+namespace coterie::shard {
+
+class Reconciler {
+ public:
+  // All four outlive it.
+  Reconciler(Groups& groups, Courier& courier, const node::Node& control, const Replicas& replicas);
+
+  // A few times a second. `fresh`: as for Replicas::tend. `stopping`: this node is shutting down.
+  void look(const state::ShardMap& map, bool fresh, bool stopping, Instant now);
+  void on_wants_to_lead(NodeId from, GroupId group, const state::ShardMap& map);
+
+ private:
+  struct Duty {
+    Instant change_at{INT64_MIN};  // of the members
+    Instant hand_over_at{INT64_MIN};
+    unsigned hand_overs = 0;
+    std::optional<Instant> fit_since = {};
+    Instant ask_at{INT64_MIN / 2};  // to lead
+    unsigned asked = 0;
+  };
+
+  // Returns true if this node is the next to be removed.
+  bool change_members(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
+                      Instant now);
+  void hand_over(const state::GroupRecord& record, GroupReplica& replica, Duty& duty, Instant now);
+  void ask_to_lead(const state::GroupRecord& record, const node::Node& node, Duty& duty,
+                   Instant now);
+  void record_members(Instant now);
+  Duration scaled(Duration usual) const;
+
+  Groups& groups_;
+  Courier& courier_;
+  const node::Node& control_;
+  const Replicas& replicas_;
+  std::map<GroupId, Duty> duties_;
+  bool recording_ = false;
+  Instant record_at_{INT64_MIN};
+};
+
+}  // namespace coterie::shard

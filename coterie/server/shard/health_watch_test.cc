@@ -1,0 +1,80 @@
+// What operators and their tools are told about a sharded cluster.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/sharded_node_test_util.h"
+
+namespace coterie::shard::testing {
+namespace {
+
+TEST(ShardHealth, ARestartedNodeIsReadyWhenItsReplicasHaveCaughtUp) {
+  ShardedProcesses cluster(5, 1);
+  cluster.change({.count = 1});
+  ASSERT_TRUE(cluster.settles());
+  ASSERT_THAT(cluster.health()->groups[1].record.members,
+              ::testing::UnorderedElementsAre(NodeId(1), NodeId(2), NodeId(3)));
+  cluster.simulation.crash(NodeId(2));
+  cluster.simulation.run_for(seconds(3));
+  EXPECT_EQ(cluster.health()->groups[1].copies_up(), 2u);
+  EXPECT_EQ(cluster.health()->groups[0].copies_up(), 4u);
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.run_for(seconds(6));
+  EXPECT_FALSE(cluster.health()->groups[1].status.leader);
+  EXPECT_EQ(cluster.at(1).node->not_ready_reason(), "") << "it goes on serving other groups";
+
+  cluster.simulation.crash(NodeId(1));
+  cluster.simulation.start(NodeId(1));
+  cluster.simulation.run_for(seconds(6));
+  EXPECT_EQ(cluster.at(1).node->not_ready_reason(), "its replica of group 2 is catching up");
+  EXPECT_FALSE(cluster.at(1).node->status().ready);
+  cluster.simulation.start(NodeId(2));
+  cluster.simulation.start(NodeId(3));
+  ASSERT_TRUE(cluster.until([&] { return cluster.at(1).node->not_ready_reason().empty(); }));
+
+  cluster.simulation.run_for(seconds(2));
+  cluster.simulation.wipe(NodeId(3));
+  cluster.simulation.start(NodeId(3));
+  ASSERT_TRUE(cluster.until([&] { return cluster.at(3).node->not_ready_reason().empty(); }));
+  const state::State* copied = cluster.at(3).node->groups().local_state(GroupId(2));
+  ASSERT_NE(copied, nullptr);
+  EXPECT_EQ(copied->keys(), 1u);
+}
+
+TEST(ShardHealth, AMoveToAGroupWithoutALeaderStalls) {
+  ShardedProcesses cluster(3, 2);
+  cluster.change({.count = 3, .copies = 1});
+  ASSERT_TRUE(cluster.settles());
+  cluster.simulation.run_for(seconds(2));
+  cluster.change({.kind = node::ShardChange::Kind::move, .group = GroupId(4), .slots = {0, 99}});
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.run_for(seconds(40));
+  const auto health = cluster.health();
+  ASSERT_EQ(health->moves.size(), 1u);
+  EXPECT_EQ(health->moves[0].slots, 100u);
+  EXPECT_GE(health->moves[0].stalled, seconds(30));
+  EXPECT_THAT(node::shard_health_info(*health), ::testing::HasSubstr("group4:leader=0,here=0,"));
+  cluster.simulation.start(NodeId(3));
+  EXPECT_TRUE(cluster.settles());
+}
+
+TEST(ShardHealth, ALockAgesWhileItsHomeIsDown) {
+  ShardedProcesses cluster(3, 3);
+  cluster.change({.count = 3, .copies = 1});
+  ASSERT_TRUE(cluster.settles());
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.poke(NodeId(1), [&] {
+    const state::Lock lock{.id = {NodeId(3), 1, 1}, .home = GroupId(4), .all = true};
+    send_operation(cluster.at(1).node->groups(), GroupId(3), lock, {});
+  });
+  cluster.simulation.run_for(seconds(20));
+  EXPECT_NEAR(static_cast<double>(cluster.health()->groups[2].status.oldest_lock_ms), 19'500,
+              1'000);
+  cluster.simulation.start(NodeId(3));
+  cluster.simulation.run_for(seconds(10));
+  EXPECT_EQ(cluster.health()->groups[2].status.oldest_lock_ms, 0u);
+}
+
+}  // namespace
+}  // namespace coterie::shard::testing

@@ -1,0 +1,217 @@
+// See mover.h.
+#include "coterie/server/shard/moves/mover.h"
+
+#include <algorithm>
+#include <bit>
+
+#include <fmt/format.h>
+
+#include "coterie/base/codec.h"
+#include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+namespace {
+
+constexpr Duration mover_look_interval = milliseconds(50);
+constexpr Duration move_report_interval = seconds(1);
+constexpr Duration move_report_lifetime = seconds(600);
+constexpr Duration import_sweep_interval = seconds(5);
+constexpr Duration import_abandoned_after = seconds(30);
+
+state::SlotSet slots_to_move(const state::ShardMap& map, GroupId from, GroupId to) {
+  state::SlotSet slots;
+  for (const state::SlotMove& move : map.moves) {
+    if (move.from == from && move.to == to) slots |= state::slot_set_of(move.slots);
+  }
+  return slots;
+}
+
+bool has_move(const state::ShardMap& map, GroupId from, GroupId to) {
+  return std::ranges::any_of(
+      map.moves, [&](const state::SlotMove& move) { return move.from == from && move.to == to; });
+}
+
+// A group that is still being founded, or is still getting its copies, would hold the keys less safely.
+bool is_ready_for_slots(const state::ShardMap& map, GroupId id) {
+  const state::GroupRecord* group = map.find(id);
+  return group != nullptr && group->identity && !group->members.empty();
+}
+
+}  // namespace
+
+Mover::Mover(Groups& groups, Coordinator& coordinator, Options options)
+    : groups_(groups), coordinator_(coordinator), options_(std::move(options)) {
+  groups_.listen(Topic::moves, [this](NodeId, const Payload& message) { hear(message); });
+}
+
+Mover::~Mover() = default;
+
+void Mover::turn() {
+  const state::ShardMap* map = groups_.map();
+  if (map == nullptr) return;
+  if (now() >= sweep_at_) {
+    sweep_at_ = now() + import_sweep_interval;
+    cancel_abandoned_imports();
+    std::erase_if(heard_, [&](const auto& entry) {
+      return now() - entry.second.heard_at >= move_report_lifetime;
+    });
+  }
+  if (map->moves.empty() && senders_.empty()) return;
+  std::vector<GroupId> sources = groups_.led_here();
+  std::erase_if(sources, [&](GroupId group) {
+    return stopping_ ||
+           std::ranges::find(map->moves, group, &state::SlotMove::from) == map->moves.end();
+  });
+  for (const GroupId group : sources) senders_[group];
+  for (auto at = senders_.begin(); at != senders_.end();) {
+    const bool leads = std::ranges::find(sources, at->first) != sources.end();
+    drive(at->first, at->second, leads);
+    at = leads || at->second.batch != nullptr ? std::next(at) : senders_.erase(at);
+  }
+}
+
+Instant Mover::next_deadline() const {
+  if (groups_.map() == nullptr) return Instant::never();
+  Instant next = sweep_at_;
+  for (const auto& [group, sender] : senders_) {
+    next = std::min({next, sender.report_at,
+                     sender.batch != nullptr ? sender.batch->next_deadline() : sender.look_at});
+  }
+  return next;
+}
+
+void Mover::drive(GroupId from, Sender& sender, bool leads) {
+  const state::ShardMap& map = *groups_.map();
+  const bool map_changed = std::exchange(sender.map_version, map.version) != map.version;
+  sender.source.pace.set_rate(map.move_bytes_per_second);
+  if (sender.batch != nullptr) {
+    const BatchPlan& plan = sender.batch->plan();
+    if (!leads || (map_changed && (map.find(plan.to) == nullptr ||
+                                   (plan.slots & ~slots_to_move(map, from, plan.to)).any())))
+      sender.batch->give_up();
+    sender.batch->turn();
+    if (sender.batch->ended()) end_batch(sender);
+  }
+  if (sender.batch == nullptr && leads && (map_changed || now() >= sender.look_at)) {
+    std::erase_if(sender.targets,
+                  [&](const auto& target) { return !has_move(map, from, target.first); });
+    begin_batch(from, sender);
+  }
+  if (now() < sender.report_at) return;
+  sender.report_at = now() + move_report_interval;
+  for (const auto& [to, target] : sender.targets) {
+    node::MoveReport report = target.report;
+    if (sender.batch != nullptr && sender.batch->plan().to == to)
+      report.sent_bytes += sender.batch->sent_bytes();
+    publish(report);
+  }
+}
+
+void Mover::begin_batch(GroupId from, Sender& sender) {
+  const state::ShardMap& map = *groups_.map();
+  const state::State* replica = groups_.local_state(from);
+  const BytePace& pace = sender.source.pace;
+  sender.look_at = pace.free_at() > now() ? pace.free_at() : now() + mover_look_interval;
+  if (pace.free_at() > now() || replica == nullptr || replica->data().shard == nullptr) return;
+  std::vector<GroupId> targets;
+  for (const state::SlotMove& move : map.moves) {
+    if (move.from == from && is_ready_for_slots(map, move.to)) targets.push_back(move.to);
+  }
+  std::ranges::sort(targets, {},
+                    [&](GroupId to) { return std::pair(to <= sender.last_target, to); });
+  for (const GroupId to : targets) {
+    Target& target = sender.targets[to];
+    target.report.from = from;
+    target.report.to = to;
+    if (target.retry_at > now()) continue;
+    // This node's map can be older than its replica of the source.
+    const state::SlotSet slots = slots_to_move(map, from, to) & replica->data().shard->owned;
+    if (slots.none()) continue;
+    // The longer a batch takes, the more old versions of its keys it keeps alive.
+    BatchLimits limits = options_.limits;
+    if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
+    sender.last_target = to;
+    sender.batch = std::make_unique<SlotBatch>(
+        groups_, coordinator_, sender.source,
+        plan_batch(from, to, slots, replica->data().keyspace, limits), limits,
+        options_.patience * (1 << std::min(target.failures, 3u)));
+    return;
+  }
+}
+
+void Mover::end_batch(Sender& sender) {
+  const std::unique_ptr<SlotBatch> batch = std::move(sender.batch);
+  const BatchPlan& plan = batch->plan();
+  Target& target = sender.targets[plan.to];
+  node::MoveReport& report = target.report;
+  const auto pause_us = static_cast<uint64_t>(batch->longest_pause().ns / 1'000);
+  report.sent_bytes += batch->sent_bytes();
+  report.longest_pause_us = std::max(report.longest_pause_us, pause_us);
+  const state::SlotRanges ranges = state::ranges_of(plan.slots);
+  const std::string what =
+      fmt::format("{} slots ({} to {}) from group {} to group {}", plan.slots.count(),
+                  ranges.front().first, ranges.back().last, plan.from.value, plan.to.value);
+  if (batch->moved()) {
+    report.slots += plan.slots.count();
+    report.keys += batch->keys();
+    report.error.clear();
+    target.failures = 0;
+    options_.log(false, fmt::format("moved {}: {} keys, {} bytes in {} rounds, paused for {}.{} ms",
+                                    what, batch->keys(), batch->sent_bytes(), batch->rounds(),
+                                    pause_us / 1'000, pause_us % 1'000 / 100));
+  } else {
+    target.retry_at = now() + mover_look_interval * (1 << std::min(target.failures, 7u));
+    if (!batch->error().empty()) {
+      if (std::has_single_bit(++target.failures))
+        options_.log(true, fmt::format("cannot move {} yet: {}", what, batch->error()));
+      report.error = batch->error();
+    }
+  }
+  sender.look_at = now();
+  publish(report);
+}
+
+void Mover::publish(const node::MoveReport& report) {
+  const Payload message = to_wire(report);
+  for (const NodeId node : options_.nodes()) groups_.send(node, Topic::moves, message);
+}
+
+void Mover::hear(const Payload& message) {
+  if (Result<node::MoveReport> report = from_wire<node::MoveReport>(message))
+    heard_[{report->from, report->to}] = {*report, now()};
+}
+
+std::vector<node::MoveReport> Mover::reports() const {
+  std::vector<node::MoveReport> all;
+  all.reserve(heard_.size());
+  for (const auto& [groups, heard] : heard_) {
+    all.push_back(heard.report);
+    if (groups_.map() == nullptr || !has_move(*groups_.map(), groups.first, groups.second))
+      all.back().error.clear();
+  }
+  return all;
+}
+
+// The sender of such an import has died, and its successor has nothing to send here. A wrong suspicion
+// costs a batch.
+void Mover::cancel_abandoned_imports() {
+  const std::map<uint64_t, WatchedImport> before = std::exchange(imports_, {});
+  for (const GroupId group : groups_.led_here()) {
+    const state::State* replica = groups_.local_state(group);
+    const state::ShardState* shard = replica == nullptr ? nullptr : replica->data().shard.get();
+    if (shard == nullptr || shard->imports == nullptr) continue;
+    for (const auto& [from, source] : shard->imports->sources) {
+      if (source.current == nullptr) continue;
+      const auto seen = before.find(source.import);
+      const bool still = seen != before.end() && seen->second.sequence == source.current->sequence;
+      const Instant since = still ? seen->second.since : now();
+      imports_[source.import] = {source.current->sequence, since};
+      if (now() - since >= import_abandoned_after)
+        send_operation(groups_, group, state::CancelImport{source.import}, [](const Reply&) {});
+    }
+  }
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,121 @@
+// A SlotBatch moves some slots from a group that this node leads to another one.
+//
+// It sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
+// become small, a transaction locks the slots, the last round is sent, and the slots change their owner.
+// The control group is the home of that transaction, because it is the one group that is never dropped.
+//
+// Clients of the slots wait from the lock to the end. If the last round turns out to be large after all,
+// as it does after FLUSHALL, the lock is released and the rounds go on. What counts as small doubles
+// whenever the rounds do not shrink, so the batch ends under any load.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "coterie/base/byte_pace.h"
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/state/edits/slot_sender.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::shard {
+
+struct BatchLimits {
+  // A batch has no more, unless it is one slot.
+  uint64_t keys = 16'384;
+  uint64_t bytes = 16 << 20;
+  // Of one entry in the target's log, and of one turn. A round that takes no more is small.
+  size_t piece_work = 256 << 10;
+};
+
+struct BatchPlan {
+  GroupId from;
+  GroupId to;
+  state::SlotSet slots = {};
+  uint64_t bytes = 0;  // that their keys take
+};
+// The first of `slots` that keep the limits together.
+BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
+                     const state::Keyspace& keyspace, const BatchLimits& limits);
+
+class SlotBatch {
+ public:
+  // What the batches of one source share. It outlives them.
+  struct Source {
+    BytePace pace;  // keeps ShardMap::move_bytes_per_second
+    uint64_t last_import = 0;
+  };
+  // `patience`: for how long it keeps or awaits the locks while nothing happens.
+  SlotBatch(Groups& groups, Coordinator& coordinator, Source& source, const BatchPlan& plan,
+            const BatchLimits& limits, Duration patience);
+  ~SlotBatch();
+  SlotBatch(const SlotBatch&) = delete;
+  SlotBatch& operator=(const SlotBatch&) = delete;
+
+  void turn();  // a bounded amount of work
+  Instant next_deadline() const;
+  // Ends it without an error, unless it is being committed.
+  void give_up();
+
+  const BatchPlan& plan() const { return plan_; }
+  bool ended() const { return stage_ == Stage::ended; }
+  bool moved() const { return moved_; }
+  const std::string& error() const { return error_; }
+  uint64_t keys() const { return sender_.keys(); }
+  uint64_t sent_bytes() const { return sent_bytes_; }
+  unsigned rounds() const { return rounds_; }
+  Duration longest_pause() const { return longest_pause_; }
+
+ private:
+  enum class Stage : uint8_t { beginning, sending, locking, catching_up, committing, ended };
+
+  void ask_target(const state::Operation& operation, void (SlotBatch::*answered)(const Reply&));
+  void begin_import();
+  void on_begun(const Reply& reply);
+  void begin_round();
+  bool may_send() const;
+  Instant send_at() const;
+  void send_piece();
+  void on_piece_taken(const Reply& reply);
+  void end_round();
+  void lock();
+  Instant lock_deadline() const;
+  void on_locked(const Attempt::LockResult& result);
+  bool replica_has_lock() const;
+  void commit();
+  void unlock();
+  void end(std::string error);
+  Instant now() const { return groups_.now().monotonic; }
+
+  Groups& groups_;
+  Coordinator& coordinator_;
+  Source& source_;
+  const BatchPlan plan_;
+  const size_t piece_work_;
+  Duration patience_;
+  Instant begun_at_;
+  Stage stage_ = Stage::beginning;
+  uint64_t import_ = 0;
+  std::map<uint64_t, CallId> calls_;  // to the target
+  uint64_t last_call_ = 0;
+
+  state::SlotSender sender_;
+  uint64_t sequence_ = 0;
+  uint64_t target_digest_;
+  unsigned rounds_ = 0;
+  uint64_t small_work_;
+  uint64_t previous_work_ = 0;
+  bool paced_ = true;
+  Instant progress_at_;
+
+  std::optional<Attempt> attempt_;
+  std::optional<Instant> paused_since_;
+  Duration longest_pause_;
+  uint64_t sent_bytes_ = 0;
+  bool moved_ = false;
+  std::string error_;
+};
+
+}  // namespace coterie::shard

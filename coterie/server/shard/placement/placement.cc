@@ -1,0 +1,249 @@
+// See placement.h.
+#include "coterie/server/shard/placement/placement.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/readable.h"
+#include "coterie/server/node/node.h"
+#include "coterie/server/shard/placement/planner.h"
+#include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/state/data/cluster_settings.h"
+
+namespace coterie::shard {
+
+namespace {
+
+constexpr Duration leader_silent_after = seconds(3);
+// A node that has just started has heard all peers and all groups by then.
+constexpr Duration facts_patience = seconds(2);
+constexpr Duration facts_interval = milliseconds(50);
+
+std::string groups_text(const std::vector<GroupId>& groups) {
+  return fmt::format("group{} {}", groups.size() == 1 ? "" : "s", fmt::join(groups, ", "));
+}
+
+Reply plan_reply(const state::ShardMap& map, const state::ShardMap& next, const ClusterFacts& facts,
+                 const node::ShardChange& change) {
+  if (change.kind == node::ShardChange::Kind::vacate && change.dry_run) return reply_integer(1);
+  if (change.kind == node::ShardChange::Kind::vacate) {
+    return reply_error(fmt::format(
+        "TRYAGAIN node {} still holds replicas of {}, which are being moved to other nodes",
+        change.node, groups_text(groups_on(map, change.node))));
+  }
+  ReplyBuilder reply;
+  reply.bulk(plan_json(map, next, facts, change.dry_run));
+  return reply.take();
+}
+
+// As far as the nodes have reported. 0: there is none.
+NodeId node_with_backlog(const node::NodeStatus& status) {
+  if (status.eventual.commands > 0) return status.node;
+  for (const node::MemberStatus& member : status.members) {
+    if (member.node != status.node && member.eventual_commands > 0) return member.node;
+  }
+  return {};
+}
+}  // namespace
+
+Placement::Placement(world::World& world, node::Node& control, Groups& groups,
+                     const GroupStatuses& statuses, const Options& options)
+    : world_(world),
+      control_(control),
+      groups_(groups),
+      statuses_(statuses),
+      options_(options),
+      controller_(groups,
+                  {[this] { return facts(); },
+                   [this](std::string_view line) { world_.log(world::LogLevel::info, line); },
+                   options.election_timeout}) {}
+
+Placement::~Placement() {
+  for (const auto& [ticket, request] : requests_) {
+    if (request.call != 0) groups_.cancel(request.call);
+  }
+}
+
+node::GroupStatus Placement::group_status(GroupId group) const {
+  node::GroupStatus status;
+  if (const state::State* own = control_.local_state();
+      own != nullptr && group == state::control_group) {
+    status = {.leader = control_.leader(),
+              .term = own->applied_term(),
+              .applied = own->applied(),
+              .keys = own->keys(),
+              .bytes = own->memory_bytes()};
+    for (uint8_t db = 0; db < state::databases; ++db)
+      status.databases.push_back({own->keys_in(db), own->expiring_in(db)});
+  } else if (const HeardStatus* heard = statuses_.status_of(group)) {
+    status = heard->status;
+    const Duration patience = node::in_proportion(leader_silent_after, options_.election_timeout);
+    if (groups_.now().monotonic - heard->heard_at >= patience) status.leader = {};
+  }
+  return status;
+}
+
+ClusterFacts Placement::facts() const {
+  const node::NodeStatus status = control_.status();
+  ClusterFacts facts{.preferred_zone = status.preferred_zone};
+  facts.nodes.reserve(status.members.size());
+  for (const node::MemberStatus& member : status.members) {
+    facts.nodes.push_back(
+        {.id = member.node,
+         .zone = member.zone,
+         .machine = member.peer_address.substr(0, member.peer_address.rfind(':')),
+         .up = member.connected && !member.silent && !member.awaited && !member.diverged,
+         .drained = member.draining,
+         .read_replica = member.read_replica,
+         .memory_ceiling = control_.memory_ceiling_of(member.node)});
+  }
+  if (const state::State* own = control_.local_state()) {
+    facts.bytes[state::control_group] = own->memory_bytes();
+    facts.large_slots[state::control_group] = large_slots_of(*own);
+  }
+  for (size_t i = 1; map() != nullptr && i < map()->groups.size(); ++i) {
+    const GroupId group = map()->groups[i].id;
+    if (const HeardStatus* heard = statuses_.status_of(group)) {
+      facts.bytes[group] = heard->status.bytes;
+      facts.large_slots[group] = heard->status.large_slots;
+    }
+  }
+  return facts;
+}
+
+// Only the controller knows for how long a node has been down, so this names what it will meet.
+node::ShardWork Placement::work() const {
+  if (map() == nullptr) return {};
+  const ClusterFacts known = facts();
+  node::ShardWork work{pending_work(*map(), known)};
+  if (work.pending.empty() && !map()->cause.empty())
+    work.pending.emplace_back("the control group is recording that the work is done");
+  Overdue overdue;
+  for (const NodeFacts& node : known.nodes) {
+    const std::vector<GroupId> groups =
+        node.up ? std::vector<GroupId>() : groups_on(*map(), node.id);
+    if (groups.empty()) continue;
+    work.problems.push_back(
+        fmt::format("node {} is down, and has replicas of {}", node.id, groups_text(groups)));
+    if (map()->replace_after_seconds != 0 && !node.drained) overdue.nodes.insert(node.id);
+  }
+  const std::vector<std::string> lasting = plan_repairs(*map(), known, overdue).problems;
+  work.problems.insert(work.problems.end(), lasting.begin(), lasting.end());
+  work.moves = options_.move_reports();
+  for (const node::MoveReport& move : work.moves) {
+    if (move.error.empty()) continue;
+    work.problems.push_back(fmt::format("slots cannot move from group {} to group {} yet: {}",
+                                        move.from, move.to, readable(move.error, 500)));
+  }
+  return work;
+}
+
+node::Ticket Placement::change(const node::ShardChange& change) {
+  const node::Replica* replica = control_.replica();
+  if (replica == nullptr) return 0;
+  const node::Ticket ticket = control_.take_ticket();
+  requests_.emplace(ticket, Request{change, groups_.now().monotonic});
+  const uint16_t level = std::max(replica->state().feature_level(), replica->level_of_next_write());
+  if (level >= state::feature_level_of_shards) {
+    store(ticket, {}, {});  // it is refused, and then this node knows the newest map
+  } else {
+    answer(ticket, reply_error(fmt::format(
+                       "ERR a cluster can be sharded from feature level {} on, and this one is at "
+                       "level {}: run this version on all nodes, without feature-level-max",
+                       state::feature_level_of_shards, level)));
+  }
+  world_.want_turn();
+  return ticket;
+}
+
+// A node that is down hands nothing over. The controller replaces it when it has left.
+node::Ticket Placement::vacate(NodeId node, bool dry_run) {
+  if (map() == nullptr) return 0;
+  const ClusterFacts known = facts();
+  const auto needs_node = [&](GroupId id) {
+    const state::GroupRecord& group = *map()->find(id);
+    return known.is_up(node) || (group.identity && !has_majority(group, known));
+  };
+  if (known.find(node) == nullptr || std::ranges::none_of(groups_on(*map(), node), needs_node))
+    return 0;
+  return change({.kind = node::ShardChange::Kind::vacate,
+                 .node = node,
+                 .dry_run = dry_run,
+                 .words = fmt::format("member remove {}", node)});
+}
+
+void Placement::store(node::Ticket ticket, state::ShardMap next, Reply success) {
+  const auto done = [this, ticket, success](Reply reply) {
+    Request& request = requests_.at(ticket);
+    request.call = 0;
+    if (success.empty() && reply.view().starts_with("-UNKNOWN"))
+      return answer(ticket,
+                    reply_error("CLUSTERDOWN not executed: the control group does not answer"));
+    if (is_error(reply)) return answer(ticket, std::move(reply));
+    if (reply.view() == ":1\r\n") return answer(ticket, success);
+    request.plan_at = groups_.now().monotonic;
+    world_.want_turn();
+  };
+  requests_.at(ticket).call =
+      send_operation(groups_, state::control_group, state::SetMap{std::move(next)}, done);
+}
+
+bool Placement::knows_all_sizes(const state::ShardMap& map) const {
+  return std::ranges::all_of(map.groups, [&](const state::GroupRecord& group) {
+    return !group.identity || group.slots.empty() || statuses_.status_of(group.id) != nullptr;
+  });
+}
+
+void Placement::plan(node::Ticket ticket, Request& request) {
+  const Instant now = groups_.now().monotonic;
+  request.plan_at = Instant::never();
+  if (now - request.asked_at >= options_.request_timeout + facts_patience)
+    return answer(ticket, reply_error("TRYAGAIN not executed: the shard map keeps changing"));
+  if (const NodeId node = map() == nullptr ? node_with_backlog(control_.status()) : NodeId()) {
+    return answer(ticket, reply_error(fmt::format(
+                              "ERR node {} has writes of EVENTUAL that are not applied yet: shard "
+                              "the cluster when its backlog is empty (COTERIE BACKLOG)",
+                              node)));
+  }
+  const state::ShardMap* applied = applied_map(groups_);
+  const state::ShardMap current = applied == nullptr ? state::unsharded_map() : *applied;
+  const ClusterFacts known = facts();
+  using enum node::ShardChange::Kind;
+  const bool spreads = request.change.kind == add || request.change.kind == rebalance;
+  const bool knows_all =
+      knows_all_sizes(current) && (!spreads || std::ranges::all_of(known.nodes, &NodeFacts::up));
+  if (!knows_all && now - request.asked_at < facts_patience) {
+    request.plan_at = now + facts_interval;
+    return;
+  }
+  Result<state::ShardMap> next = plan_change(current, known, request.change);
+  if (!next) return answer(ticket, reply_error("ERR " + next.error().message));
+  const bool changes = *next != current;
+  next->version += changes ? 1 : 0;
+  Reply success = plan_reply(current, *next, known, request.change);
+  if (!changes || request.change.dry_run) return answer(ticket, std::move(success));
+  store(ticket, *std::move(next), std::move(success));
+}
+
+void Placement::answer(node::Ticket ticket, Reply reply) {
+  requests_.erase(ticket);
+  answers_.emplace_back(ticket, std::move(reply));
+  world_.want_turn();
+}
+
+void Placement::turn() {
+  controller_.turn();
+  for (auto at = requests_.begin(); at != requests_.end();) {
+    auto& [ticket, request] = *at++;
+    if (request.plan_at <= groups_.now().monotonic) plan(ticket, request);
+  }
+}
+
+Instant Placement::next_deadline() const {
+  Instant next = controller_.next_deadline();
+  for (const auto& [ticket, request] : requests_) next = std::min(next, request.plan_at);
+  return next;
+}
+
+}  // namespace coterie::shard

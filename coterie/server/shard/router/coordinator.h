@@ -1,0 +1,130 @@
+// The two-phase commit of one attempt of a transaction, as its coordinator drives it: it takes locks in
+// several groups, has the home decide, and has the other groups apply their parts. It knows nothing about
+// commands. If its node dies at any step, the resolvers finish the job (resolver.h).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+
+CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done);
+
+// A read that tells nothing, except that the group has a majority. If it is the control group, this node's
+// replica has then applied all that was committed before the call.
+CallId catch_up_with(Groups& groups, GroupId group, Done done);
+
+// What the attempts of one node share.
+class Coordinator {
+ public:
+  // `run`: a random number of this process. `groups` outlives it.
+  Coordinator(Groups& groups, uint64_t run) : groups_(groups), run_(run) {}
+
+  bool is_running(const state::TransactionId& id) const;
+  // The version of the catalog that this node knows, which requests carry.
+  uint64_t catalog() const;
+  // Sends it to a group that has refused a request as `behind`. `done` gets the group's reply.
+  void send_catalog(GroupId group, Done done);
+  // Tells the homes what they may forget, if that is due.
+  void turn(Instant now);
+  Instant next_deadline() const { return forget_at_; }
+  // The node is ending: attempts that are destroyed from now on do not call the groups.
+  void close() { closed_ = true; }
+  bool is_closed() const { return closed_; }
+
+ private:
+  friend class Attempt;
+  void forget_later(GroupId home, const state::TransactionId& id);
+
+  Groups& groups_;
+  const uint64_t run_;
+  uint64_t last_number_ = 0;
+  bool closed_ = false;
+  std::set<uint64_t> running_;
+  std::map<GroupId, uint64_t> epochs_;
+  std::map<GroupId, std::vector<state::TransactionId>> to_forget_;
+  Instant forget_at_ = Instant::never();
+  // Those who wait for a catalog on its way, by group and version.
+  std::map<std::pair<GroupId, uint64_t>, std::vector<Done>> catalogs_;
+};
+
+// Destroying it before commit() aborts the transaction. Destroying it later leaves the rest to the
+// resolvers. No callback is called afterwards, and a callback may destroy it.
+class Attempt {
+ public:
+  // `patience`: for how long this node may be silent before other nodes abort the attempt.
+  Attempt(Coordinator& coordinator, GroupId home, Duration patience);
+  ~Attempt();
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
+
+  struct LockResult {
+    // `granted` if all were. Otherwise the attempt is of no further use.
+    state::Locked::Outcome outcome = state::Locked::Outcome::granted;
+    GroupId refused_by = {};
+    Reply error = {};  // not empty: that group could not be reached
+    std::map<GroupId, state::Locked> granted = {};
+  };
+  // Of each Lock it fills in the fields up to `catalog`, except `patience_ms`. Without `waits` all groups
+  // are asked at once. With it they are asked in ascending order, and each waits for its locks, so no
+  // deadlock can form. REQUIRES: the first call includes the home, and only the first call waits
+  void lock(std::map<GroupId, state::Lock> locks, bool waits, std::function<void(LockResult)> done);
+  GroupId waits_for() const;  // a group whose answer is missing; 0: none
+
+  enum class Fate : uint8_t { committed, aborted, unknown };
+  // `done` is called when all groups have applied their parts, or cannot be reached. `error` says why the
+  // fate is unknown, or why the home was not reached; empty: a resolver has aborted it.
+  // What an attempt has read is a snapshot only if it is committed, so one without parts commits too.
+  // REQUIRES: the groups of the parts have granted locks
+  void commit(std::map<GroupId, std::vector<state::Step>> parts,
+              std::function<void(Fate, Reply error)> done);
+
+  const state::TransactionId& id() const { return id_; }
+  bool holds_locks_in(GroupId group) const { return locks_in(group) > 0; }
+  uint32_t locks_in(GroupId group) const;  // for Rehearse::locks
+  // The highest that any group has reported.
+  int64_t time_ms() const { return time_ms_; }
+  Revision revision() const { return revision_; }
+
+ private:
+  void ask_next();
+  void ask(GroupId group);
+  void on_locked(GroupId group, const Reply& reply);
+  void on_decision(const Reply& reply);
+  void on_finished(GroupId group, const Reply& reply);
+  void end_commit(Fate fate, Reply error);
+  void release_all();
+
+  Coordinator& coordinator_;
+  Groups& groups_;
+  const state::TransactionId id_;
+  const GroupId home_;
+  const uint64_t home_epoch_;
+  const Duration patience_;
+  std::map<GroupId, uint32_t>
+      participants_;                      // all that were asked, with the locks that they granted
+  std::set<GroupId> asked_;               // whose answers are missing
+  std::map<GroupId, state::Lock> locks_;  // that are not answered yet
+  bool waits_ = false;
+  LockResult result_;
+  std::function<void(LockResult)> locked_;
+  int64_t time_ms_ = 0;
+  Revision revision_;
+  uint64_t feed_clock_ = 0;
+  Payload feed_rules_;  // of the group whose slots are locked, for the one that adopts them
+  bool may_be_committed_ = false;
+  bool all_applied_ = true;
+  std::vector<state::Part> others_;
+  std::function<void(Fate, Reply)> committed_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace coterie::shard

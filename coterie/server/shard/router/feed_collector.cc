@@ -1,0 +1,93 @@
+// See feed_collector.h.
+#include "coterie/server/shard/router/feed_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+namespace {
+// Between the rounds of the leader: after one that has found entries, and after one that has not.
+constexpr Duration busy_feed_interval = milliseconds(10), idle_feed_interval = milliseconds(50);
+}  // namespace
+
+void FeedCollector::collect(Done done) {
+  next_.push_back(std::move(done));
+  if (asked_.empty()) ask_groups();
+}
+
+bool FeedCollector::is_on_duty() const {
+  const state::State* control = routing_.groups.local_state(state::control_group);
+  return control != nullptr && control->data().feeds != nullptr &&
+         routing_.groups.leader(state::control_group) == routing_.groups.self();
+}
+
+void FeedCollector::turn(Instant now) {
+  if (asked_.empty() && now >= look_at_ && is_on_duty()) ask_groups();
+  for (auto at = collections_.begin(); at != collections_.end();) at++->second->turn(now);
+}
+
+Instant FeedCollector::next_deadline() const {
+  Instant next = asked_.empty() && is_on_duty() ? look_at_ : Instant::never();
+  for (const auto& [feed, run] : collections_) next = std::min(next, run->next_deadline());
+  return next;
+}
+
+void FeedCollector::ask_groups() {
+  for (Done& done : std::exchange(next_, {})) served_.push_back(std::move(done));
+  waiting_.clear();
+  error_ = {};
+  asked_ = routing_.founded_groups();
+  missing_ = asked_.size();
+  const Payload question = state::encode(state::Rehearse{.id = {}, .lists_outboxes = true});
+  const std::string_view argument = question.view();
+  for (const GroupId group : asked_) {
+    routing_.groups.read(
+        group,
+        {.command = state::command_by_number(state::number::rehearse), .args = {&argument, 1}},
+        [this](const Reply& reply) { on_answer(reply); });
+  }
+}
+
+// A group that has no catalog yet refuses the question, and has no entries either.
+void FeedCollector::on_answer(const Reply& reply) {
+  if (is_error(reply)) error_ = not_executed_because_of(reply);
+  if (const auto answer = state::decode_answer<state::Rehearsed>(reply)) {
+    for (const state::WaitingEntries& one : answer->outboxes)
+      waiting_[one.feed] = std::max(waiting_[one.feed], one.clock);
+  }
+  if (--missing_ > 0) return;
+  // The control group was among them, so the map is up to date now.
+  if (asked_ != routing_.founded_groups()) return ask_groups();
+  error_.empty() && !waiting_.empty() ? begin_collections() : end_round();
+}
+
+void FeedCollector::begin_collections() {
+  const Instant deadline = routing_.groups.now().monotonic + routing_.options.request_timeout;
+  for (const auto& [feed, clock] : waiting_) {
+    TransactionRun::Plan plan{};
+    plan.deadline = deadline;
+    plan.collects = {feed, clock};
+    const auto done = [this, name = feed](const TransactionRun::Outcome& outcome) {
+      if (!outcome.error.empty()) error_ = not_executed_because_of(outcome.error);
+      collections_.erase(name);
+      if (collections_.empty()) end_round();
+    };
+    collections_[feed] = std::make_unique<TransactionRun>(routing_, std::move(plan), done, [] {});
+  }
+}
+
+void FeedCollector::end_round() {
+  asked_.clear();
+  look_at_ = routing_.groups.now().monotonic +
+             (waiting_.empty() || !error_.empty() ? idle_feed_interval : busy_feed_interval);
+  const Reply reply = error_.empty() ? reply_ok() : error_;
+  const std::vector<Done> served = std::exchange(served_, {});
+  if (!next_.empty()) ask_groups();
+  for (const Done& done : served) done(reply);
+}
+
+}  // namespace coterie::shard

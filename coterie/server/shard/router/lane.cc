@@ -1,0 +1,434 @@
+// See lane.h.
+#include "coterie/server/shard/router/lane.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/shard/router/view_route.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+namespace {
+
+using state::Refusal;
+
+// Of one round. A single request may be larger.
+constexpr size_t round_requests_max = 1'024, round_bytes_max = 1u << 20;
+// A pipeline runs as one transaction if it would otherwise need more rounds than a transaction takes. A
+// round of reads needs no entry, and is quicker.
+constexpr size_t shared_requests_max = 256, write_rounds_max = 3, read_rounds_max = 12;
+constexpr Duration overdue_interval = milliseconds(100);
+
+bool is_unblocked(const Reply& reply) { return reply.view().starts_with("-UNBLOCKED"); }
+bool is_timeout(const Reply& reply) {
+  return reply.view().starts_with("-CLUSTERDOWN") || reply.view().starts_with("-UNKNOWN");
+}
+
+Reply end_of_scan() {
+  ReplyBuilder reply;
+  reply.array(2);
+  reply.bulk("0");
+  reply.array(0);
+  return reply.take();
+}
+
+}  // namespace
+
+Done Lane::of_round(Done done) {
+  ++open_;
+  return [this, alive = alive_, done = std::move(done)](Reply reply) {
+    if (!*alive) return;
+    done(std::move(reply));
+    end_call();
+  };
+}
+
+void Lane::end_call() {
+  if (--open_ > 0) return;
+  batches_.clear();
+  look_at_ = refusals_ > 1 ? routing_.groups.now().monotonic + Routing::backoff(refusals_ - 1)
+                           : Instant{0};
+  owner_.schedule(*this);
+}
+
+void Lane::answer(Request& request, Reply reply) {
+  if (!is_timeout(reply)) progress_ = Instant::never();  // the next turn reads the clock
+  refusals_ = 0;
+  request.answered = true;
+  if (request.wanted) owner_.answer(request.ticket, std::move(reply));
+}
+
+// A long pipeline may take longer than the timeout, as long as it moves.
+Instant Lane::deadline_of(const Request& request) const {
+  return std::max(request.arrived, progress_) + routing_.options.request_timeout;
+}
+
+bool Lane::is_waiting() const {
+  if (transaction_ != nullptr) return transaction_->is_waiting();
+  return !batches_.empty() && batches_[0].requests[0]->blocking && batches_[0].call != 0;
+}
+
+Instant Lane::next_deadline() const {
+  if (transaction_ != nullptr) return transaction_->next_deadline();
+  return empty() ? Instant::never() : look_at_;
+}
+
+void Lane::cancel(node::Ticket ticket) {
+  auto found = std::ranges::lower_bound(queue_, ticket, {}, &Request::ticket);
+  if (found == queue_.end() || found->ticket != ticket)  // adopted requests may be out of order
+    found = std::ranges::find(queue_, ticket, &Request::ticket);
+  found->wanted = false;
+  if (!found->blocking || found != queue_.begin() || open_ == 0) return;
+  if (transaction_ != nullptr && !transaction_->is_committing()) {
+    transaction_.reset();
+    end_call();
+  } else if (!batches_.empty() && batches_[0].call != 0) {
+    routing_.groups.cancel(batches_[0].call);
+    end_call();
+  }
+}
+
+bool Lane::unblock(node::Ticket ticket) {
+  if (queue_.empty() || queue_.front().ticket != ticket || !queue_.front().blocking) return false;
+  owner_.schedule(*this);
+  if (transaction_ != nullptr) return transaction_->unblock();
+  return !batches_.empty() && routing_.groups.unblock(batches_[0].call);
+}
+
+void Lane::turn(Instant now) {
+  if (progress_ == Instant::never()) progress_ = now;
+  if (transaction_ != nullptr) {
+    if (queue_.front().wanted || !transaction_->is_waiting()) return transaction_->turn(now);
+    return cancel(queue_.front().ticket);  // its client has left during a commit
+  }
+  if (now < look_at_) return;
+  if (open_ > 0) {  // a request that waits for a lock has no timeout in its group
+    look_at_ = now + overdue_interval;
+    for (const Batch& batch : batches_) {
+      if (batch.call != 0) routing_.groups.unblock(batch.call);
+    }
+    return;
+  }
+  while (open_ == 0) {
+    if (progress_ == Instant::never()) progress_ = now;
+    drop_finished(now);
+    if (queue_.empty()) return;
+    begin_round(now);
+  }
+  if (transaction_ != nullptr) transaction_->turn(now);
+}
+
+// They lie within the reach of the last round, unless the client has left. A client may send writes and
+// leave without reading the replies, so those are still executed. Old ones are not: their client may have
+// given up on them, and written newer values since.
+void Lane::drop_finished(Instant now) {
+  const auto is_finished = [&](const Request& request) {
+    if (request.answered || request.wanted) return request.answered;
+    return request.blocking || request.past_log ||
+           now >= request.arrived + routing_.options.patience;
+  };
+  do {
+    const auto end = queue_.begin() + static_cast<ptrdiff_t>(std::min(queue_.size(), reach_));
+    const auto kept_end = std::remove_if(queue_.begin(), end, [&](const Request& request) {
+      if (is_finished(request)) owner_.release(request);
+      return is_finished(request);
+    });
+    queue_.erase(kept_end, end);
+    reach_ = round_requests_max;
+  } while (!queue_.empty() && is_finished(queue_.front()));
+  reach_ = 1;
+}
+
+// Without a call, it has answered the first request.
+void Lane::begin_round(Instant now) {
+  Request& first = queue_.front();
+  look_at_ = first.blocking ? Instant::never() : deadline_of(first);
+  catalog_ = routing_.coordinator.catalog();
+  if (now >= deadline_of(first)) {
+    return answer(first, not_executed(routing_.trouble_with(obstacle_)));
+  }
+  if (!first.shown.empty() && first.slot && !first.skip_to_shown_slot(routing_))
+    return answer(first, end_of_scan());
+  if (first.awaits_feeds) return await_feeds(first);
+  if (first.reads_view) return read_view(first);
+  if (first.has_scripts && !first.scripts_known && !prepare_scripts(first)) return;
+  if (const size_t count = requests_for_one_transaction(); count > 0) return run_transaction(count);
+  gather_batches();
+  for (size_t i = 0; i < batches_.size(); ++i)
+    batches_[i].requests[0]->past_log ? send_reads(i) : send_through_log(i);
+}
+
+// A script that one group has run must be known to EVALSHA in all. So the control group learns of it first.
+// False: the round is taken up by that.
+bool Lane::prepare_scripts(Request& request) {
+  ScriptSources sources =
+      script_sources(request, routing_.groups.local_state(state::control_group));
+  request.scripts_known = true;
+  if (sources.new_ones.empty() && !sources.some_unknown) return true;
+  Done done = of_round([this, &request](const Reply& reply) {
+    if (is_error(reply)) answer(request, not_executed_because_of(reply));
+  });
+  if (sources.new_ones.empty()) {
+    routing_.catch_up(std::move(done));
+    return false;
+  }
+  const Payload header = state::encode(state::RoutedHeader{.scripts = std::move(sources.new_ones)});
+  const std::string_view args[] = {header.view(), ""};
+  routing_.groups.write(state::control_group, *state::command_by_number(state::number::routed),
+                        args, std::move(done));
+  return false;
+}
+
+void Lane::await_feeds(Request& request) {
+  request.awaits_feeds = false;
+  owner_.collect_feeds(of_round([this, &request](const Reply& reply) {
+    if (is_error(reply)) answer(request, reply);
+  }));
+}
+
+void Lane::read_view(Request& request) {
+  if (!knows_view(routing_.groups, request) && !std::exchange(request.view_sought, true)) {
+    return routing_.catch_up(of_round([this, &request](const Reply& reply) {
+      if (is_error(reply)) answer(request, reply);
+    }));
+  }
+  const ViewRoute route = route_to_view(routing_.groups, request);
+  if (!route.error.empty()) return answer(request, route.error);
+  const std::vector<std::string_view> args(route.args.begin(), route.args.end());
+  const state::CommandView view = request.view();
+  routing_.groups.read(
+      route.group,
+      {request.command, view.db(), args, view.caller(), false, catalog_, request.ticket},
+      of_round([this, &request, route](Reply reply) {
+        const auto refused = state::decode_answer<state::RoutedOutcome>(reply);
+        refused ? on_refusal(request, route.group, *refused)
+                : answer(request, route.reply_for(std::move(reply)));
+      }));
+}
+
+// 0: the next round goes to single groups.
+size_t Lane::requests_for_one_transaction() {
+  const Request& first = queue_.front();
+  GroupId previous = first.group(routing_);
+  if (!first.is_plain || (previous && !ordered_)) return previous ? 0 : 1;
+  const size_t alone = previous ? 0 : 1;
+  size_t count = 1, bytes = first.bytes.size(), rounds = previous ? 1 : write_rounds_max;
+  bool only_reads = first.past_log;
+  for (; count < std::min(queue_.size(), shared_requests_max); ++count) {
+    const Request& request = queue_[count];
+    if (!request.is_plain || (bytes += request.bytes.size()) > round_bytes_max) break;
+    const GroupId group = request.group(routing_);
+    rounds += !group ? write_rounds_max : group != previous ? 1 : 0;
+    previous = group;
+    only_reads = only_reads && request.past_log;
+  }
+  return rounds > (only_reads && alone == 0 ? read_rounds_max : write_rounds_max) ? count : alone;
+}
+
+void Lane::gather_batches() {
+  const Request& first = queue_.front();
+  const auto stands_alone = [](const Request& request) {
+    return request.blocking || request.sends_scripts || !request.shown.empty();
+  };
+  size_t count = 0, bytes = 0;
+  for (Request& request : queue_) {
+    const GroupId group = request.group(routing_);
+    bytes += request.bytes.size();
+    if (count > 0) {
+      if (!group || stands_alone(first) || stands_alone(request) || count == round_requests_max ||
+          bytes > round_bytes_max || request.past_log != first.past_log)
+        return;
+      if (group != batches_[0].group && ordered_ && !COTERIE_MUTANT("shard-pipeline-overtakes"))
+        return;
+      if (request.has_scripts && !request.scripts_known) {
+        const ScriptSources sources =
+            script_sources(request, routing_.groups.local_state(state::control_group));
+        if (!sources.new_ones.empty() || sources.some_unknown) return;
+        request.scripts_known = true;
+      }
+    }
+    auto batch = std::ranges::find(batches_, group, &Batch::group);
+    if (batch == batches_.end()) batch = batches_.insert(batch, Batch{group});
+    batch->requests.push_back(&request);
+    if (group == state::control_group && routing_.tracking() != nullptr)
+      request.list_reads(*routing_.tracking());
+    reach_ = ++count;
+  }
+}
+
+void Lane::send_through_log(size_t number) {
+  Batch& batch = batches_[number];
+  const Request& first = *batch.requests[0];
+  state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
+  if (first.sends_scripts) {
+    header.scripts = script_sources(first, routing_.groups.local_state(state::control_group)).found;
+    header.scripts_complete = true;
+  }
+  PayloadBuilder commands;
+  std::vector<uint64_t> tickets;
+  tickets.reserve(batch.requests.size());
+  for (const Request* request : batch.requests) {
+    if (batch.requests.size() > 1) commands.append(request->bytes.view());
+    tickets.push_back(request->ticket);
+  }
+  const Payload encoded = state::encode(header);
+  const std::string_view args[] = {
+      encoded.view(), batch.requests.size() > 1 ? commands.view() : first.bytes.view()};
+  batch.call = routing_.groups.write(
+      batch.group, *state::command_by_number(state::number::routed), args,
+      of_round([this, number](Reply reply) { on_routed(batches_[number], std::move(reply)); }),
+      tickets);
+}
+
+void Lane::on_routed(Batch& batch, Reply reply) {
+  batch.call = 0;
+  Request& first = *batch.requests[0];
+  std::optional<state::RoutedOutcome> outcome = state::decode_answer<state::RoutedOutcome>(reply);
+  if (!outcome &&
+      is_error(reply)) {  // about the request as a whole, unless it is a blocking command's
+    obstacle_ = batch.group;
+    if (is_unblocked(reply) && !first.blocking) return;
+    for (Request* request : batch.requests) answer(*request, reply);
+    return;
+  }
+  if (!outcome && batch.group != state::control_group) {
+    ++routing_.counters.routed;
+    return answer(first, std::move(reply));
+  }
+  if (!outcome) outcome.emplace().replies.push_back(std::move(reply));
+  const size_t executed = std::min(outcome->replies.size(), batch.requests.size());
+  routing_.counters.routed += executed;
+  std::vector<std::pair<Request*, Reply>> replies;
+  replies.reserve(executed);
+  for (size_t i = 0; i < executed; ++i)
+    replies.emplace_back(batch.requests[i], std::move(outcome->replies[i]));
+  answer_after_catalog(batch.group == state::control_group ? catalog_ : UINT64_MAX,
+                       std::move(replies));
+  if (executed < batch.requests.size())
+    on_refusal(*batch.requests[executed], batch.group, *outcome);
+}
+
+// A change of users, functions or settings is acknowledged when every group that can be reached has it.
+void Lane::answer_after_catalog(uint64_t catalog_before,
+                                std::vector<std::pair<Request*, Reply>> replies) {
+  if (catalog_before == UINT64_MAX || routing_.coordinator.catalog() <= catalog_before ||
+      COTERIE_MUTANT("shard-catalog-not-spread")) {
+    for (auto& [request, reply] : replies) answer(*request, std::move(reply));
+    return;
+  }
+  routing_.spread_catalog(of_round([this, replies = std::move(replies)](const Reply& /*reply*/) {
+    for (const auto& [request, reply] : replies) answer(*request, reply);
+  }));
+}
+
+void Lane::send_reads(size_t number) {
+  const Batch& batch = batches_[number];
+  std::vector<std::string_view> args;
+  for (size_t i = 0; i < batch.requests.size(); ++i) {
+    const Request& request = *batch.requests[i];
+    const state::CommandView view = request.view();
+    view.args(args);
+    routing_.groups.read(
+        batch.group,
+        {request.command, view.db(), args, view.caller(), request.stale, catalog_, request.ticket},
+        of_round(
+            [this, number, i](Reply reply) { on_read(batches_[number], i, std::move(reply)); }));
+  }
+}
+
+void Lane::on_read(Batch& batch, size_t position, Reply reply) {
+  if (batch.stopped) return;
+  batch.requests[position]->early_reply = std::move(reply);
+  for (; batch.answered < batch.requests.size(); ++batch.answered) {
+    Request& request = *batch.requests[batch.answered];
+    std::optional<Reply> own = std::exchange(request.early_reply, std::nullopt);
+    if (!own) return;
+    const auto refused = state::decode_answer<state::RoutedOutcome>(*own);
+    if (!refused) {
+      ++routing_.counters.routed;
+      if (is_timeout(*own)) obstacle_ = batch.group;
+      answer(request, *std::move(own));
+      continue;
+    }
+    batch.stopped = true;
+    for (Request* later : batch.requests) later->early_reply.reset();
+    return on_refusal(request, batch.group, *refused);
+  }
+}
+
+void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome) {
+  obstacle_ = group;
+  switch (outcome.refusal) {
+    case Refusal::none:
+    case Refusal::unrouted:
+      return;
+    case Refusal::moved:
+      ++routing_.counters.redirected;
+      if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
+      return;
+    case Refusal::locked:
+      request.past_log = false;
+      return;
+    case Refusal::spans:
+      request.needs_transaction = true;
+      return;
+    case Refusal::behind:
+      ++refusals_;
+      return routing_.coordinator.send_catalog(group, of_round([](const Reply& /*reply*/) {}));
+    case Refusal::needs_script:
+      request.past_log = false;
+      request.sends_scripts = true;
+      return;
+    case Refusal::interrupted:
+      request.bytes = outcome.command;
+      request.deadline_ms = outcome.deadline_ms;
+      request.arrived = routing_.groups.now().monotonic;
+      return;
+  }
+}
+
+void Lane::run_transaction(size_t count) {
+  const Request& first = queue_.front();
+  TransactionRun::Plan plan{.requests = {},
+                            .tickets = {},
+                            .deadline = deadline_of(first),
+                            .shown = first.shown,
+                            .blocking = first.blocking,
+                            .wait_until_ms = first.deadline_ms};
+  plan.requests.reserve(count);
+  plan.tickets.reserve(count);
+  for (size_t i = 0; i < count; ++i) {
+    plan.requests.push_back(queue_[i].bytes);
+    plan.tickets.push_back(queue_[i].ticket);
+  }
+  reach_ = count;
+  ++open_;
+  transaction_ = std::make_unique<TransactionRun>(
+      routing_, std::move(plan),
+      [this, count](TransactionRun::Outcome outcome) { on_transaction(count, std::move(outcome)); },
+      [this] { owner_.schedule(*this); });
+}
+
+void Lane::on_transaction(size_t count, TransactionRun::Outcome outcome) {
+  obstacle_ = transaction_->obstacle();
+  const bool with_control = transaction_->includes_control_group();
+  transaction_.reset();
+  std::vector<std::pair<Request*, Reply>> replies;
+  for (size_t i = 0; i < count; ++i) {
+    if (outcome.too_much && count > 1) {
+      queue_[i].is_plain = false;  // they were together only to save time
+    } else {
+      replies.emplace_back(&queue_[i],
+                           outcome.replies.empty() ? outcome.error : outcome.replies[i]);
+    }
+  }
+  answer_after_catalog(with_control ? catalog_ : UINT64_MAX, std::move(replies));
+  end_call();
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,99 @@
+// A Lane carries the commands of one connection to their groups, in their order (router.h). It works in
+// rounds: it sends what can go together, waits for all of it, and keeps what was refused for the next round.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "coterie/server/shard/router/request.h"
+#include "coterie/server/shard/router/transaction_run.h"
+
+namespace coterie::shard {
+
+class Lane {
+ public:
+  class Owner {
+   public:
+    virtual void answer(node::Ticket ticket, Reply reply) = 0;
+    virtual void release(const Request& request) = 0;  // it has left the lane
+    virtual void schedule(Lane& lane) = 0;      // its turn() is due, or its deadline has changed
+    virtual void collect_feeds(Done done) = 0;  // as FeedCollector::collect
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // `ordered`: otherwise commands keep their order only within a group.
+  Lane(Routing& routing, Owner& owner, uint64_t key, bool ordered)
+      : routing_(routing), owner_(owner), key_(key), ordered_(ordered) {}
+  ~Lane() { *alive_ = false; }
+  Lane(const Lane&) = delete;
+  Lane& operator=(const Lane&) = delete;
+
+  void add(Request request) { queue_.push_back(std::move(request)); }
+  void cancel(node::Ticket ticket);
+  bool unblock(node::Ticket ticket);
+
+  void turn(Instant now);
+  Instant next_deadline() const;
+  uint64_t key() const { return key_; }
+  bool empty() const { return queue_.empty() && open_ == 0; }
+  bool is_waiting() const;  // with a blocking command, for other clients
+
+  // The owner's.
+  bool scheduled = false;
+  Instant timer = Instant::never();
+
+ private:
+  // Requests that go to one group. They point into the queue, which only grows during a round.
+  struct Batch {
+    GroupId group;
+    std::vector<Request*> requests = {};
+    CallId call = 0;       // of one that goes through the log
+    size_t answered = 0;   // of reads: so many from the front
+    bool stopped = false;  // one of its reads was refused, so the later ones are repeated
+  };
+
+  Instant deadline_of(const Request& request) const;
+  void drop_finished(Instant now);
+  void begin_round(Instant now);
+  bool prepare_scripts(Request& request);
+  void await_feeds(Request& request);
+  void read_view(Request& request);
+  size_t requests_for_one_transaction();
+  void gather_batches();
+  void send_through_log(size_t batch);
+  void send_reads(size_t batch);
+  void on_routed(Batch& batch, Reply reply);
+  void on_read(Batch& batch, size_t position, Reply reply);
+  void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
+  void run_transaction(size_t count);
+  void on_transaction(size_t count, TransactionRun::Outcome outcome);
+  void answer_after_catalog(uint64_t catalog_before,
+                            std::vector<std::pair<Request*, Reply>> replies);
+  void answer(Request& request, Reply reply);
+  // A callback of this round, which ends when all of them have been called.
+  Done of_round(Done done);
+  void end_call();
+
+  Routing& routing_;
+  Owner& owner_;
+  const uint64_t key_;
+  const bool ordered_;
+  std::deque<Request> queue_;
+  std::vector<Batch> batches_;
+  std::unique_ptr<TransactionRun> transaction_;
+  size_t reach_ = 1;    // so many requests from the front have taken part in the last round
+  size_t open_ = 0;     // calls of this round
+  Instant look_at_{0};  // during a round for requests that wait for a lock, else for the next round
+  Instant progress_{0};    // when a group has last executed something for it
+  unsigned refusals_ = 0;  // since then
+  GroupId obstacle_;       // the group that has last refused or failed
+  uint64_t catalog_ = 0;   // when the round began
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace coterie::shard

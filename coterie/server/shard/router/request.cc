@@ -1,0 +1,91 @@
+// See request.h.
+#include "coterie/server/shard/router/request.h"
+
+#include <algorithm>
+
+#include "coterie/server/script/characters.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/scan_cursor.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+void Request::locate(const state::Scope& scope) {
+  slot = scope.cursor_slot;
+  for (const std::string_view key : scope.keys) {
+    const uint16_t own = state::key_slot(key);
+    if (!slot) slot = own;
+    if (own != *slot) other_slots.push_back(own);
+  }
+  control = scope.control;
+  needs_transaction = scope.needs_transaction;
+  reads_view = state::reach_of(*command) == state::Reach::view_copy &&
+               arity_fits(*command, view().argc() + command->name_words);
+  // The id of a view does not tell whether a replica has applied its opening.
+  if (command->name.starts_with("view|")) stale = false;
+  has_scripts = !scope.sources.empty() || !scope.digests.empty();
+  is_plain = state::reach_of(*command) == state::Reach::keys && !needs_transaction && !blocking &&
+             !stale && !awaits_feeds && command->kind != state::CommandClass::internal;
+}
+
+GroupId Request::group(Routing& routing) const {
+  if (needs_transaction || awaits_feeds || reads_view) return {};
+  if (control) return state::control_group;
+  const GroupId owner = routing.owner_of(slot.value_or(0));
+  const auto is_there = [&](uint16_t other) { return routing.owner_of(other) == owner; };
+  return std::ranges::all_of(other_slots, is_there) ? owner : GroupId();
+}
+
+void Request::list_reads(state::Activity& tracking) const {
+  if (!command->has(state::flag_readonly) && !has_scripts && command->number != state::number::exec)
+    return;
+  std::vector<std::string_view> args;
+  view().args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *command, args);
+  for (const std::string_view key : scope.keys)
+    tracking.accesses.push_back({state::KeyAccess::Kind::read, {{}, ticket}, std::string(key)});
+}
+
+bool Request::skip_to_shown_slot(Routing& routing) {
+  unsigned next = *slot;
+  while (next < state::slots &&
+         std::ranges::count(shown, routing.owner_of(static_cast<uint16_t>(next))) == 0)
+    ++next;
+  if (next == state::slots || next == *slot) return next < state::slots;
+  slot = static_cast<uint16_t>(next);
+  const std::string cursor = std::to_string(state::encode_cursor({next, 0}, state::cursor_form));
+  std::vector<std::string_view> args;
+  view().args(args);
+  args[0] = cursor;
+  PayloadBuilder out;
+  state::encode_command(out, command->number, view().db(), args, view().caller());
+  bytes = out.take();
+  return true;
+}
+
+ScriptSources script_sources(const Request& request, const state::State* control) {
+  std::vector<std::string_view> args;
+  request.view().args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *request.command, args);
+  const state::ScriptCache none;
+  const state::ScriptCache& cache = control != nullptr ? control->data().scripts : none;
+  ScriptSources sources;
+  for (const std::string_view source : scope.sources) {
+    if (!cache.has_source(source) && std::ranges::count(sources.new_ones, source) == 0)
+      sources.new_ones.emplace_back(source);
+  }
+  std::ranges::sort(scope.digests);
+  scope.digests.erase(std::unique(scope.digests.begin(), scope.digests.end()), scope.digests.end());
+  for (const std::string_view digest : scope.digests) {
+    const state::Script* script = cache.find(script::lower_case(digest));
+    if (script != nullptr) sources.found.emplace_back(script->source.view());
+    sources.some_unknown |= script == nullptr;
+  }
+  return sources;
+}
+
+}  // namespace coterie::shard

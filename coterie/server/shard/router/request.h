@@ -1,0 +1,66 @@
+// One command of a client, from its arrival at the router to its answer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/shard/router/routing.h"
+#include "coterie/server/state/sharding/scope.h"
+
+namespace coterie::shard {
+
+struct Request {
+  node::Ticket ticket = 0;
+  const state::CommandDefinition* command = nullptr;
+  Payload bytes;  // its encoding (batch.h)
+  Instant arrived = {};
+  uint64_t counted_bytes = 0;  // in Router::pending_bytes()
+  bool past_log = false;       // a read that needs no entry
+  bool stale = false;
+  bool blocking = false;
+
+  // What decides where it goes.
+  std::optional<uint16_t> slot = {};       // of its first key, or of its cursor
+  std::vector<uint16_t> other_slots = {};  // of further keys
+  bool control = false;
+  bool needs_transaction = false;
+  bool is_plain = false;  // it only names keys, so it can share a transaction with its neighbours
+  std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
+  bool awaits_feeds =
+      false;  // it names the stream of a feed, which is to be brought up to date first
+  bool reads_view = false;   // view_route.h
+  bool view_sought = false;  // this node has caught up with the control group for it
+  bool has_scripts = false;
+  bool scripts_known = false;  // the control group has been told of its sources, or asked for them
+  bool sends_scripts = false;
+  std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
+
+  bool wanted = true;  // its client is still there
+  bool answered = false;
+  std::optional<Reply> early_reply = {};  // of a read, until those before it have theirs
+
+  state::CommandView view() const { return state::CommandView::trusted(bytes.view()); }
+
+  // Sets what decides where it goes.
+  void locate(const state::Scope& scope);
+  // The one group that can execute it, by the newest map. 0: it needs a transaction.
+  GroupId group(Routing& routing) const;
+  // Has its keys tracked before it is sent. That is for the control group, which reports reads only under
+  // the tickets of the router's own calls.
+  void list_reads(state::Activity& tracking) const;
+  // Moves the cursor of a SCAN on to the next slot that is shown at this node. False: there is none.
+  bool skip_to_shown_slot(Routing& routing);
+};
+
+// The sources of a request's scripts, as far as they are missing in the control group's cache (EVAL), or
+// are found there (EVALSHA).
+struct ScriptSources {
+  std::vector<std::string> new_ones;
+  std::vector<std::string> found;
+  bool some_unknown = false;  // a digest names no script there
+};
+ScriptSources script_sources(const Request& request, const state::State* control);
+
+}  // namespace coterie::shard

@@ -1,0 +1,95 @@
+// See routing.h.
+#include "coterie/server/shard/router/routing.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/data/activity.h"
+
+namespace coterie::shard {
+
+const std::vector<GroupId>& Routing::owners() {
+  const state::ShardMap& map = *groups.map();
+  if (std::exchange(owners_version_, map.version) != map.version || owners_.empty())
+    owners_ = state::slot_owners(map);
+  return owners_;
+}
+
+std::vector<GroupId> Routing::groups_with_slots() const {
+  std::vector<GroupId> found;
+  for (const state::GroupRecord& group : groups.map()->groups) {
+    if (!group.slots.empty()) found.push_back(group.id);
+  }
+  return found;
+}
+
+std::vector<GroupId> Routing::founded_groups() const {
+  std::vector<GroupId> found;
+  for (const state::GroupRecord& group : groups.map()->groups) {
+    if (group.id == state::control_group || group.identity || !group.slots.empty())
+      found.push_back(group.id);
+  }
+  return found;
+}
+
+void Routing::spread_catalog(Done done) {
+  std::vector<GroupId> targets = groups_with_slots();
+  std::erase(targets, state::control_group);
+  if (targets.empty()) return catch_up(std::move(done));
+  const auto missing = std::make_shared<size_t>(targets.size());
+  for (const GroupId group : targets) {
+    coordinator.send_catalog(group, [missing, done](const Reply& reply) {
+      if (--*missing == 0) done(reply);
+    });
+  }
+}
+
+std::string Routing::trouble_with(GroupId group) const {
+  if (!group) return "the request has timed out";
+  if (!groups.leader(group)) return fmt::format("group {} has no majority", group);
+  return fmt::format(
+      "keys in group {} are locked or moving, and wait for a group that has no majority", group);
+}
+
+void Routing::catch_up(Done done) {
+  catch_up_next_.push_back(std::move(done));
+  if (catching_up_.empty()) begin_catching_up();
+}
+
+void Routing::begin_catching_up() {
+  catching_up_ = std::exchange(catch_up_next_, {});
+  catch_up_with(groups, state::control_group, [this](const Reply& reply) {
+    const std::vector<Done> waiting = std::exchange(catching_up_, {});
+    if (!catch_up_next_.empty()) begin_catching_up();
+    for (const Done& done : waiting) done(reply);
+  });
+}
+
+state::Activity* Routing::tracking() const {
+  state::Activity* activity =
+      options.clients != nullptr ? options.clients->key_activity() : nullptr;
+  return activity != nullptr && activity->lists_accesses ? activity : nullptr;
+}
+
+Duration Routing::backoff(unsigned tries) {
+  return tries == 0 ? Duration() : milliseconds(int64_t{1} << std::min(tries - 1, 4u));
+}
+
+Reply not_executed(std::string_view reason) {
+  return reply_error(fmt::format("CLUSTERDOWN not executed: {}", reason));
+}
+
+// A lock that may have been taken is no effect: the transaction is aborted.
+Reply not_executed_because_of(const Reply& error_of_group) {
+  const std::string_view text = error_of_group.view().substr(1, error_of_group.size() - 3);
+  if (!text.starts_with("UNKNOWN")) return error_of_group;
+  const size_t group = text.find("group ");
+  if (group == text.npos) return not_executed("a group does not answer");
+  const std::string_view name =
+      text.substr(group, text.find_first_not_of("0123456789", group + 6) - group);
+  return not_executed(fmt::format("{} does not answer", name));
+}
+
+}  // namespace coterie::shard

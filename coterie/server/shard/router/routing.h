@@ -1,0 +1,55 @@
+// What the lanes and the transactions of one router share.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/router/router.h"
+
+namespace coterie::shard {
+
+class Routing {
+ public:
+  Routing(Groups& all_groups, const RouterOptions& router_options)
+      : groups(all_groups), options(router_options), coordinator(all_groups, router_options.run) {}
+
+  // By the newest map. REQUIRES of both: groups.map() != nullptr
+  GroupId owner_of(uint16_t slot) { return owners()[slot]; }
+  std::vector<GroupId> groups_with_slots() const;
+  // Also those that have had slots, and may still have entries for feeds, and the control group.
+  std::vector<GroupId> founded_groups() const;
+  // Calls `done` when each group with slots has this node's catalog, or cannot be reached.
+  void spread_catalog(Done done);
+  // Why a request that has last been held up by this group is given up. 0: no group is known.
+  std::string trouble_with(GroupId group) const;
+  // Calls `done` with the reply of a read of the control group that begins after this call. Unless that
+  // is an error, the map and the catalog are then up to date.
+  void catch_up(Done done);
+  // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
+  state::Activity* tracking() const;
+  // Until the next try, after so many that a group has refused because its slots are moving.
+  static Duration backoff(unsigned tries);
+
+  Groups& groups;
+  const RouterOptions options;
+  Coordinator coordinator;
+  RouterCounters counters;
+
+ private:
+  const std::vector<GroupId>& owners();
+  void begin_catching_up();
+
+  std::vector<GroupId> owners_;
+  uint64_t owners_version_ = 0;
+  std::vector<Done> catching_up_, catch_up_next_;
+};
+
+// Errors for requests that have had no effect.
+Reply not_executed(std::string_view reason);
+Reply not_executed_because_of(const Reply& error_of_group);
+
+}  // namespace coterie::shard

@@ -1,0 +1,304 @@
+// Whole nodes, from the Gateway down: a cluster becomes sharded while its clients work.
+#include "coterie/server/shard/sharded_node.h"
+
+#include <set>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/messages/shards.h"
+#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+namespace {
+
+struct WholeNode final : world::Process, node::ClientSink {
+  WholeNode(world::World& world, const node::NodeOptions& options)
+      : node(*ShardedNode::start(world, options, *this)) {}
+
+  void on_reply(node::Ticket ticket, Reply reply) override { replies[ticket] = reply.text(); }
+  void on_published(const Payload&, const Payload&) override {}
+  state::Activity* key_activity() override { return &activity; }
+  void on_frame(NodeId from, Payload frame) override { node->on_frame(from, std::move(frame)); }
+  void on_link(NodeId peer, world::LinkChange change) override { node->on_link(peer, change); }
+  void on_wake() override {}
+  void end_turn() override { node->end_turn(); }
+
+  state::Activity activity;
+  std::map<node::Ticket, std::string> replies;
+  std::unique_ptr<ShardedNode> node;
+};
+
+class WholeNodes : public ::testing::Test {
+ protected:
+  using Request = std::function<node::Ticket(ShardedNode&)>;
+  static constexpr uint64_t nodes = 4;
+
+  WholeNodes() {
+    state::reclaim_all();
+    options_.log.segment_bytes = 64u << 10;
+    for (uint64_t id = 1; id <= nodes; ++id)
+      options_.named[NodeId(id)] = fmt::format("host{}:1", id);
+    for (const auto& [id, address] : options_.named) {
+      simulation_.add_node(id, [this, id = id](world::World& world) {
+        node::NodeOptions own = options_;
+        own.node = id;
+        own.replica.after_apply = [this, id](const Entry& entry) {
+          if (entry.bytes.view().find("takes long") != std::string::npos)
+            simulation_.node(id).work(seconds(12));
+        };
+        return std::make_unique<WholeNode>(world, own);
+      });
+    }
+  }
+
+  WholeNode& at(uint64_t id) { return *static_cast<WholeNode*>(simulation_.process(NodeId(id))); }
+  node::Ticket send(uint64_t id, const Request& request) {
+    node::Ticket ticket = 0;
+    simulation_.poke(NodeId(id), [&] { ticket = request(*at(id).node); });
+    simulation_.run_until([&] { return ticket != 0; }, seconds(1));
+    return ticket;
+  }
+  std::string await(uint64_t id, node::Ticket ticket) {
+    simulation_.run_until([&] { return at(id).replies.contains(ticket); }, seconds(30));
+    return at(id).replies[ticket];
+  }
+  std::string ask(uint64_t id, const Request& request) { return await(id, send(id, request)); }
+
+  static Request write(const std::string& name, const std::vector<std::string_view>& args) {
+    return [=](ShardedNode& node) {
+      return node.write_for({1}, *state::find_command(name), 0, args, {});
+    };
+  }
+  static Request get(std::string_view key, bool stale = false) {
+    return [=](ShardedNode& node) {
+      return node.read_for({2}, *state::find_command("get"), 0, {&key, 1}, stale, {});
+    };
+  }
+  // One data group, so one node has no replica.
+  void begin_to_shard() {
+    ASSERT_EQ(ask(1, write("set", {"key", "value"})), "+OK\r\n");
+    const std::string plan = ask(1, [](ShardedNode& node) { return node.shards()->change({}); });
+    ASSERT_TRUE(plan.starts_with('$')) << plan;
+  }
+  bool all_slots_have_moved() {
+    for (uint64_t id = 1; id <= nodes; ++id) {
+      const state::ShardMap* map = at(id).node->groups().map();
+      if (map == nullptr || !map->groups[0].slots.empty() ||
+          at(id).node->groups().leader(group) != map->groups[1].nodes[0])
+        return false;
+    }
+    return true;
+  }
+  void shard() {
+    begin_to_shard();
+    ASSERT_TRUE(simulation_.run_until([&] { return all_slots_have_moved(); }, seconds(60)));
+    leader_ = at(1).node->groups().leader(group).value;
+    for (uint64_t id = 1; id <= nodes; ++id) {
+      if (id != leader_) (at(id).node->groups().held_here().empty() ? outsider_ : follower_) = id;
+    }
+  }
+
+  static constexpr GroupId group{2};
+  node::NodeOptions options_;
+  sim::Simulation simulation_;
+  uint64_t leader_ = 0, follower_ = 0, outsider_ = 0;
+};
+
+TEST_F(WholeNodes, RunExactlyAsPlainNodesWhileTheClusterIsNotSharded) {
+  node::testing::NodeCluster plain(nodes);
+  plain.options = options_;
+  for (uint64_t id = 1; id <= nodes; ++id) {
+    for (sim::Simulation* simulation : {&plain.simulation, &simulation_}) {
+      simulation->wipe(NodeId(id));
+      simulation->start(NodeId(id));
+    }
+  }
+  plain.simulation.run_for(seconds(3));
+  simulation_.run_for(seconds(3));
+  EXPECT_EQ(simulation_.events(), plain.simulation.events());
+  EXPECT_EQ(at(1).node->cluster(), plain.at(1)->node()->cluster());
+  EXPECT_EQ(at(1).node->state_digest(), plain.at(1)->node()->state_digest());
+}
+
+TEST_F(WholeNodes, KeepTheOrderOfAConnectionWhileTheClusterIsSharded) {
+  ASSERT_EQ(ask(1, write("set", {"key", "value"})), "+OK\r\n");
+  send(1, [](ShardedNode& node) { return node.shards()->change({}); });
+  std::vector<node::Ticket> tickets;
+  while (!all_slots_have_moved()) {
+    ASSERT_LT(tickets.size(), 5'000);
+    tickets.push_back(send(2, write("incr", {"counter"})));
+    simulation_.run_for(tickets.size() < 50 ? microseconds(100) : milliseconds(20));
+  }
+  for (size_t i = 0; i < tickets.size(); ++i)
+    ASSERT_EQ(await(2, tickets[i]), fmt::format(":{}\r\n", i + 1));
+  EXPECT_TRUE(simulation_.run_until([&] { return at(3).node->status().keys == 2; }, seconds(2)));
+}
+
+TEST_F(WholeNodes, RepeatAReadAtTheNextLeader) {
+  shard();
+  simulation_.pause(NodeId(leader_));
+  const node::Ticket read = send(outsider_, get("key"));
+  EXPECT_EQ(await(outsider_, read), "$5\r\nvalue\r\n");
+}
+
+TEST_F(WholeNodes, DoNotBelieveALeaderThatWasCutOffTogetherWithThem) {
+  shard();
+  simulation_.partition({NodeId(leader_), NodeId(outsider_)});
+  const node::Ticket read = send(outsider_, get("key"));
+  EXPECT_EQ(await(outsider_, read), "-CLUSTERDOWN not executed: no majority (group 2)\r\n");
+  EXPECT_EQ(ask(leader_, get("key", true)), "$5\r\nvalue\r\n");
+}
+
+TEST_F(WholeNodes, RefuseAReadThatNamesANewerCatalog) {
+  shard();
+  for (const bool stale : {false, true}) {
+    Reply reply;
+    simulation_.poke(NodeId(follower_), [&] {
+      const std::string_view key = "key";
+      const GroupRead read{state::find_command("get"), 0, {&key, 1}, {}, stale, UINT64_MAX};
+      at(follower_).node->groups().read(group, read,
+                                        [&](Reply answer) { reply = std::move(answer); });
+    });
+    ASSERT_TRUE(simulation_.run_until([&] { return !reply.empty(); }, seconds(1)));
+    const auto outcome = state::decode_answer<state::RoutedOutcome>(reply);
+    EXPECT_TRUE(outcome && outcome->refusal == state::Refusal::behind) << reply.view();
+  }
+}
+
+TEST_F(WholeNodes, PauseReadsWhoseRepliesTheNetworkCannotCarrySoFast) {
+  shard();
+  const std::string value(1u << 20, 'v');
+  ASSERT_EQ(ask(outsider_, write("set", {"large", value})), "+OK\r\n");
+  sim::LinkOptions slow;
+  slow.bytes_per_second = 50'000'000;
+  simulation_.link(NodeId(leader_), NodeId(outsider_)).set_options(slow);
+  node::Ticket last = 0;
+  const node::Ticket first = send(outsider_, [&](ShardedNode& node) {
+    const node::Ticket ticket = get("large")(node);
+    for (int i = 1; i < 48; ++i) last = get("large")(node);
+    return ticket;
+  });
+  const node::Node& served = *at(leader_).node->groups().node_of(group);
+  const state::Activity& reads = *served.local_state()->data().activity;
+  simulation_.run_for(milliseconds(20));
+  EXPECT_GT(reads.counters.hits, 30);
+  EXPECT_LT(reads.counters.hits, 40);
+  EXPECT_TRUE(await(outsider_, last).ends_with(value + "\r\n"));
+  EXPECT_TRUE(await(outsider_, first).ends_with(value + "\r\n"));
+}
+
+// First the leader applies the entry, and then the followers, for whom the next write waits.
+TEST_F(WholeNodes, WaitForAGroupThatIsBusyForLongerThanTheTimeout) {
+  shard();
+  const auto term = [&] { return at(outsider_).node->groups().status_of(group)->status.term; };
+  const Term before = term();
+  EXPECT_EQ(ask(outsider_, write("set", {"key", "takes long"})), "+OK\r\n");
+  EXPECT_EQ(ask(outsider_, write("incr", {"counter"})), ":1\r\n");
+  EXPECT_EQ(term(), before);
+}
+
+TEST_F(WholeNodes, HearOfExpiredKeysInFewMessages) {
+  shard();
+  constexpr uint64_t keys = 60;
+  for (uint64_t i = 0; i < keys; ++i) {
+    const std::string key = std::to_string(i), lifetime = std::to_string(5'000 + 5 * i);
+    ASSERT_EQ(ask(follower_, write("set", {key, "value", "PX", lifetime})), "+OK\r\n");
+  }
+  std::set<uint64_t> counts;
+  const auto all_are_counted = [&] {
+    return *counts.insert(at(outsider_).activity.counters.expired).first == keys;
+  };
+  EXPECT_TRUE(simulation_.run_until(all_are_counted, seconds(10)));
+  EXPECT_LT(counts.size(), keys / 2);
+}
+
+TEST_F(WholeNodes, SaveAllTheirReplicasBeforeTheyAnswer) {
+  shard();
+  simulation_.run_for(seconds(5));  // until the map has stopped changing
+  const auto save = [](ShardedNode& node) { return node.save().value(); };
+  const auto changes = [&] { return at(leader_).node->status().saves.changes; };
+  const raft::Raft& raft = at(leader_).node->groups().node_of(group)->replica()->raft();
+  EXPECT_LT(changes(), 1'000'000);
+  ASSERT_EQ(ask(leader_, save), "+OK\r\n");
+  const std::string value(4u << 20, 'v');
+  ASSERT_EQ(ask(leader_, write("set", {"large", value})), "+OK\r\n");
+  ASSERT_EQ(ask(leader_, write("incr", {"counter"})), ":1\r\n");
+  const Index written = at(leader_).node->groups().local_state(group)->applied();
+  EXPECT_GT(changes(), 0);
+  EXPECT_EQ(ask(leader_, save), "+OK\r\n");
+  EXPECT_GE(raft.snapshot().index, written);
+  EXPECT_EQ(changes(), 0);
+}
+
+TEST_F(WholeNodes, ClaimSyncedCopiesOnlyIfEveryWriteIsSynced) {
+  shard();
+  EXPECT_EQ(at(outsider_).node->copies(true).text(), "*2\r\n:1\r\n:1\r\n");
+  options_.log.fsync = store::FsyncMode::never;
+  simulation_.crash(NodeId(outsider_));
+  simulation_.start(NodeId(outsider_));
+  ASSERT_EQ(ask(outsider_, write("incr", {"counter"})), ":1\r\n");
+  EXPECT_EQ(at(outsider_).node->copies(true).text(), "*2\r\n:0\r\n:0\r\n");
+  EXPECT_EQ(at(outsider_).node->copies(false).text(), ":1\r\n");
+}
+
+TEST_F(WholeNodes, HandTheirGroupsOverWhenTheyStop) {
+  shard();
+  bool ended = false;
+  simulation_.poke(NodeId(leader_), [&] { at(leader_).node->shut_down([&] { ended = true; }); });
+  ASSERT_TRUE(simulation_.run_until([&] { return ended; }, seconds(1)));
+  simulation_.crash(NodeId(leader_));
+  const Instant asked_at = simulation_.now();
+  EXPECT_EQ(ask(outsider_, write("incr", {"counter"})), ":1\r\n");
+  EXPECT_LT(simulation_.now() - asked_at, options_.replica.raft.election_timeout_min / 2);
+}
+
+node::Ticket set_eventually(ShardedNode& node) {
+  const std::string_view args[] = {"key", "other"};
+  return node.write_eventually(*state::find_command("set"), 0, args, {}, "default");
+}
+
+TEST_F(WholeNodes, RefuseEventualWritesWhenTheClusterIsSharded) {
+  begin_to_shard();
+  EXPECT_TRUE(ask(1, set_eventually).starts_with("-ERR EVENTUAL is not available"));
+}
+
+TEST_F(WholeNodes, AreNotShardedWhileOneIsKnownToHaveEventualWrites) {
+  ASSERT_EQ(ask(4, write("set", {"key", "value"})), "+OK\r\n");
+  const auto fill_memory = [](ShardedNode& node) {
+    const std::string_view args[] = {"maxmemory", "1"};
+    return node.write(*state::command_by_number(state::number::configure), 0, args);
+  };
+  ASSERT_EQ(ask(4, fill_memory), "+OK\r\n");
+  ASSERT_FALSE(ask(4, set_eventually).starts_with('-'));
+  const std::string reply = ask(4, [](ShardedNode& node) { return node.shards()->change({}); });
+  EXPECT_TRUE(reply.starts_with("-ERR node 4 has writes of EVENTUAL")) << reply;
+}
+
+TEST_F(WholeNodes, HearWhichSlotsAreLarge) {
+  shard();
+  ASSERT_EQ(ask(1, write("setrange", {"large", "999999", "x"})), ":1000000\r\n");
+  simulation_.run_for(seconds(2));
+  const auto large = at(outsider_).node->shards()->group_status(group).large_slots;
+  ASSERT_EQ(large.size(), 1u);
+  EXPECT_EQ(large[0].slot, state::key_slot("large"));
+  EXPECT_NEAR(static_cast<double>(large[0].bytes), 1e6, 1e5);
+}
+
+TEST_F(WholeNodes, HearOfChangedKeysWhileTheirClientsTrackSome) {
+  shard();
+  state::Activity& tracking = at(outsider_).activity;
+  tracking.lists_accesses = true;
+  ask(outsider_, get("key"));
+  ASSERT_EQ(ask(follower_, write("set", {"key", "new"})), "+OK\r\n");
+  ask(outsider_, get("other"));
+  EXPECT_TRUE(std::ranges::any_of(tracking.accesses, [](const state::KeyAccess& one) {
+    return one.kind == state::KeyAccess::Kind::changed && one.key == "key";
+  }));
+}
+
+}  // namespace
+}  // namespace coterie::shard

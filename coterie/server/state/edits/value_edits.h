@@ -1,0 +1,36 @@
+// The edits that turn one version of a value into another, exactly: with the deadlines of fields, and with
+// a stream's blocks, groups and producers. If the second is a changed copy of the first, finding them
+// costs about as much as the changes did.
+#pragma once
+
+#include <memory>
+
+#include "coterie/server/state/edits/edit_writer.h"
+#include "coterie/server/state/values/value.h"
+
+namespace coterie::state {
+
+// The values outlive it, and do not change.
+class ValueEdits {
+ public:
+  virtual ~ValueEdits() = default;
+  // Goes on while `out` has room. True: all are written.
+  virtual bool write(EditWriter& out) = 0;
+};
+
+// They begin with an empty value of the type. `value` may be one that is only half edited.
+std::unique_ptr<ValueEdits> edits_from_empty(const Value& value);
+// nullptr: there are none, or edits_from_empty() is cheaper.
+std::unique_ptr<ValueEdits> edits_between(const Value& before, const Value& after);
+// False: the edit is malformed, or does not fit the value, which may have changed all the same.
+bool apply_edit(EditKind edit, snapshot::FrameReader& in, Value& value);
+
+// The same for the types that have a file of their own. REQUIRES: no list is packed
+std::unique_ptr<ValueEdits> list_edits(const ListValue& before, const ListValue& after);
+bool apply_list_edit(EditKind edit, snapshot::FrameReader& in, ListValue& list);
+std::unique_ptr<ValueEdits> stream_edits(const Stream& before, const Stream& after);
+bool apply_stream_edit(EditKind edit, snapshot::FrameReader& in, Stream& stream);
+std::unique_ptr<ValueEdits> document_edits(const JsonValue& before, const JsonValue& after);
+bool apply_document_edit(EditKind edit, snapshot::FrameReader& in, JsonValue& document);
+
+}  // namespace coterie::state

@@ -1,0 +1,325 @@
+// See group_executor.h: the commands of clients, and requests that wait.
+#include "coterie/server/state/group_executor.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/slot_keys.h"
+
+namespace coterie::state {
+
+namespace {
+
+// A routed request ends early when its replies take so much. Its router sends the rest again.
+constexpr size_t routed_replies_bytes_max = 4u << 20;
+constexpr uint16_t script_flush_number = 1312;
+constexpr std::string_view malformed_routed = "ERR malformed routed request";
+
+constexpr CommandDefinition shard_definitions[] = {
+    {.number = number::routed,
+     .name = "routed",
+     .arity = 3,
+     .flags = flag_write | flag_blocking | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_shards,
+     .group = "internal",
+     .summary = "Executes commands of one connection, as far as their keys are in this group.",
+     .arguments = "header commands"},
+    {.number = number::shard_operation,
+     .name = "shard-operation",
+     .arity = 2,
+     .flags = flag_write | flag_blocking | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_shards,
+     .group = "internal",
+     .summary = "A step of a transaction across groups or of a slot move, or a change of the map.",
+     .arguments = "operation"},
+    {.number = number::rehearse,
+     .name = "rehearse",
+     .arity = 2,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_shards,
+     .group = "internal",
+     .summary = "Fetches locked keys, and tries commands on a copy of them.",
+     .arguments = "request"},
+    {.number = number::key_usage,
+     .name = "key-usage",
+     .arity = 2,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_shards,
+     .keys = all_keys<key_ro>,
+     .group = "internal",
+     .summary = "How long ago and how often a key was used, as this replica knows it.",
+     .arguments = "key"},
+    {.number = number::keys_in_slot,
+     .name = "keys-in-slot",
+     .arity = -2,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_shards,
+     .keys = one_key<key_ro>,
+     .group = "internal",
+     .summary = "Counts or lists the keys that share a slot with this one.",
+     .arguments = "key [count]"},
+};
+
+// Serving a waiter changes whom the following commands are attributed to.
+class SavedOrigin {
+ public:
+  explicit SavedOrigin(const StateData& state) : state_(state) {
+    if (state.activity != nullptr) of_activity_ = state.activity->origin;
+    if (state.observer != nullptr) of_observer_ = state.observer->origin();
+  }
+  // For the command of a routed request at this position.
+  void restore(uint64_t position = 0, uint32_t user = 0) const {
+    const uint64_t bits = position << routed_position_shift;
+    if (state_.activity != nullptr)
+      state_.activity->origin = {of_activity_.session, of_activity_.number | bits};
+    if (state_.observer != nullptr)
+      state_.observer->set_origin(
+          {of_observer_.node, of_observer_.number | bits, of_observer_.own, user});
+  }
+
+ private:
+  const StateData& state_;
+  Origin of_activity_;
+  RequestOrigin of_observer_;
+};
+
+}  // namespace
+
+std::span<const CommandDefinition> shard_commands() { return shard_definitions; }
+
+std::optional<Reply> GroupExecutor::execute(SessionId session, uint64_t number,
+                                            const CommandView& request,
+                                            const CommandDefinition& command) {
+  const Origin origin{session, number, request};
+  if (command.number == number::routed) return run_routed(origin, true);
+  if (command.number == number::shard_operation) return run_operation(origin);
+  const Reach reach = reach_of(command);
+  if (command.kind == CommandClass::internal && reach == Reach::control) return std::nullopt;
+  return refusal_answer(Refusal::unrouted, request.bytes());
+}
+
+void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_view key,
+                               ReplyBuilder& reply) {
+  const KeyUsage* usage = find_usage(state, db, key);
+  if (usage == nullptr || state.activity == nullptr) return reply.null();
+  const int64_t now_ms = state.activity->now_ms;
+  reply.array(2);
+  reply.bulk(std::to_string(std::max<int64_t>(now_ms / 1'000 - usage->last_ms() / 1'000, 0)));
+  reply.bulk(std::to_string(usage->frequency(now_ms, state.settings.lfu_decay_time)));
+}
+
+void GroupExecutor::note_command(const CommandDefinition& command) {
+  if (state_.shard->map == nullptr || !changes_catalog(command)) return;
+  ShardState& shard = shard_for_write(state_);
+  ++shard.catalog_version;
+  if (command.number == script_flush_number) ++shard.script_flushes;
+}
+
+void GroupExecutor::load_scripts(const RoutedHeader& header) {
+  for (const std::string& source : header.scripts) {
+    uint64_t steps_left = script::Limits::load_steps_max;
+    // One that cannot be kept is answered NOSCRIPT, and its client sends the source.
+    (void)state_.scripts.add(source, ScriptCache::From::eval, script_cache_rules(state_),
+                             steps_left);
+  }
+}
+
+Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
+  if (origin.request.argc() != 2) return reply_error(malformed_routed);
+  const auto header = decode_request<RoutedHeader>(Payload::copy_of(origin.request.arg(0)));
+  if (!header) return reply_error(malformed_routed);
+  if (state_.shard == nullptr || (state_.shard->catalog_version < header->catalog &&
+                                  !COTERIE_MUTANT("shard-catalog-version-unchecked")))
+    return refusal_answer(Refusal::behind);
+  load_scripts(*header);
+  const SavedOrigin saved(state_);
+  RoutedOutcome outcome;
+  Scope scope;
+  std::vector<std::string_view> args;
+  size_t bytes = 0;
+  for (std::string_view rest = origin.request.arg(1);
+       !rest.empty() && bytes < routed_replies_bytes_max;) {
+    const auto inner = CommandView::check(rest);
+    const CommandDefinition* command = inner ? executor_.known(inner->command()) : nullptr;
+    if (command == nullptr ||
+        (command->number >= number::routed && command->number != number::keys_in_slot))
+      return reply_error(malformed_routed);
+    rest.remove_prefix(inner->size_bytes());
+    inner->args(args);
+    const bool first = outcome.replies.empty(), alone = first && rest.empty();
+    const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
+    if (blocks && !alone) return reply_error(malformed_routed);
+    scope.assign(executor_.commands_, *command, args);
+    const Obstacle obstacle = obstacle_to(state_, scope, header->scripts_complete);
+    if (obstacle.refusal == Refusal::locked && first && may_wait) {
+      wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
+      return {};
+    }
+    if (obstacle) {
+      // A command of several keys could be passed over for ever. A transaction has its place in a queue.
+      outcome.refusal =
+          obstacle.refusal == Refusal::locked && first ? Refusal::spans : obstacle.refusal;
+      break;
+    }
+    saved.restore(outcome.replies.size(), inner->caller().user);
+    Reply reply = executor_.execute_command(origin.session, origin.number, *inner);
+    if (is_shard_answer(reply)) {  // a script has come upon a key that it cannot have here
+      outcome.refusal = Refusal::spans;
+      break;
+    }
+    if (reply.empty() && header->deadline_ms) {
+      const uint64_t id = *state_.waiters.of_request(origin.session, origin.number);
+      state_.waiters.set_deadline(
+          id, std::min(*header->deadline_ms, state_.waiters.find(id)->deadline_ms));
+    }
+    // The errors of a command that does not block must not look like those of the session.
+    if (alone && (blocks || !is_error(reply))) return reply;
+    bytes += reply.size();
+    outcome.replies.push_back(std::move(reply));
+    executor_.serve_waiters();
+  }
+  return encode_answer(outcome);
+}
+
+std::string GroupExecutor::line_of(std::string_view kind, const TransactionId& id) {
+  return fmt::format("\xff\xfe{} {} {} {}", kind, id.node, id.run, id.number);
+}
+
+std::optional<Operation> GroupExecutor::operation_of(const CommandView& request) {
+  if (request.command() != number::shard_operation || request.argc() != 1) return std::nullopt;
+  return decode_request<Operation>(Payload::copy_of(request.arg(0)));
+}
+
+uint8_t GroupExecutor::database_of_waiter(const CommandView& request) {
+  const std::optional<Operation> operation = operation_of(request);
+  const Await* await = operation ? std::get_if<Await>(&*operation) : nullptr;
+  if (await == nullptr) return request.db();
+  const auto guards = decode_guards(await->guards.view());
+  return guards && !guards->empty() ? guards->front().db : request.db();
+}
+
+void GroupExecutor::wait(const Origin& origin, std::vector<std::string_view> keys,
+                         int64_t deadline_ms) {
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  Waiter waiter;
+  waiter.session = origin.session;
+  waiter.number = origin.number;
+  waiter.deadline_ms = deadline_ms;
+  waiter.command = Payload::copy_of(origin.request.bytes());
+  waiter.keys = {keys.begin(), keys.end()};
+  waiter.db = database_of_waiter(origin.request);
+  state_.waiters.add(std::move(waiter));
+}
+
+void GroupExecutor::serve_line_of(const TransactionId& holder) {
+  const std::string line = line_of("holder", holder);
+  const SavedOrigin saved(state_);
+  for (uint64_t last = 0; const Waiter* next = state_.waiters.next(0, line, last);) {
+    const Waiter waiter = *next;
+    last = waiter.id;
+    const auto request = CommandView::trusted(waiter.command.view());
+    if (request.command() != number::routed) continue;  // a client has named a key like the line
+    state_.waiters.remove(waiter.id);
+    if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
+    if (Observer* observer = state_.observer) {
+      observer->set_origin({state_.sessions.find(waiter.session)->node, waiter.number,
+                            waiter.session == observer->own_session});
+    }
+    Reply reply = run_routed({waiter.session, waiter.number, request}, false);
+    if (!reply.empty()) executor_.deliver(waiter, std::move(reply));
+    executor_.serve_waiters();
+  }
+  saved.restore();
+}
+
+Reply GroupExecutor::await(const Origin& origin, const Await& await) {
+  constexpr int64_t timeout_ms_max = 3'600'000;
+  const auto guards = decode_guards(await.guards.view());
+  if (!guards || guards->empty()) return reply_ok();
+  std::vector<std::string_view> keys;
+  for (const Guard& guard : *guards) {
+    if (!state_.shard->owned[key_slot(guard.key)] ||
+        (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-await-misses-push")))
+      return reply_ok();
+    keys.emplace_back(guard.key);
+  }
+  wait(origin, std::move(keys),
+       state_.now_ms + std::clamp<int64_t>(await.timeout_ms, 1, timeout_ms_max));
+  return {};
+}
+
+bool GroupExecutor::interrupt_if_obstructed(const Waiter& waiter) {
+  const auto request = CommandView::trusted(waiter.command.view());
+  std::vector<std::string_view> args, keys;
+  request.args(args);
+  add_named_keys(*command_by_number(request.command()), args, keys);
+  if (!obstacle_to_keys(state_, keys)) return false;
+  RoutedOutcome outcome{.refusal = Refusal::interrupted, .command = waiter.command};
+  // The deadline of a consumer that claims idle entries is that of its next look.
+  if (!waits_to_claim(waiter)) outcome.deadline_ms = waiter.deadline_ms;
+  executor_.answer(waiter, encode_answer(outcome));
+  return true;
+}
+
+bool GroupExecutor::intercept_waiter(const Waiter& waiter, std::string_view key) {
+  const auto request = CommandView::trusted(waiter.command.view());
+  if (request.command() < number::routed) return interrupt_if_obstructed(waiter);
+  const std::optional<Operation> operation = operation_of(request);
+  const Await* await = operation ? std::get_if<Await>(&*operation) : nullptr;
+  if (await == nullptr) return true;
+  // No more are woken than can be served. Each one wakes the next when it unlocks the key.
+  const Record* record = state_.keyspace.find(waiter.db, KeyPlace(key), state_.now_ms);
+  if (record == nullptr || (!record->value.is(ValueType::stream) &&
+                            executor_.awaiters_woken_ >= record->value.elements()))
+    return true;
+  const std::vector<Guard> guards = *decode_guards(await->guards.view());
+  if (std::ranges::all_of(
+          guards, [&](const Guard& one) { return one.key != key || unchanged(state_, one); }))
+    return true;
+  ++executor_.awaiters_woken_;
+  executor_.answer(waiter, reply_ok());
+  return true;
+}
+
+void GroupExecutor::wake_awaiters(const LockSet& released) {
+  if (state_.waiters.empty()) return;
+  for (const std::string& key : released.awaited) {
+    for (uint8_t db = 0; db < databases; ++db) {
+      if (state_.keyspace.records(db) > 0 && state_.waiters.next(db, key, 0) != nullptr)
+        executor_.pushed_.emplace_back(db, Bytes(key));
+    }
+  }
+}
+
+void GroupExecutor::interrupt_waiters_of_moved_keys() {
+  if (COTERIE_MUTANT("shard-waiters-stay-behind")) return;
+  std::vector<Waiter> all;
+  state_.waiters.visit(0, [&](const Waiter& waiter) {
+    all.push_back(waiter);
+    return true;
+  });
+  const auto has_moved = [&](const Bytes& key) {
+    return !state_.shard->owned[key_slot(key.view())];
+  };
+  for (const Waiter& waiter : all) {
+    const auto request = CommandView::trusted(waiter.command.view());
+    if (request.command() < number::routed) {
+      interrupt_if_obstructed(waiter);
+    } else if (waiter.deadline_ms != no_deadline && std::ranges::any_of(waiter.keys, has_moved)) {
+      executor_.answer(waiter, reply_ok());  // an Await: the others have no deadline
+    }
+  }
+}
+
+}  // namespace coterie::state

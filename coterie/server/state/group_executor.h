@@ -1,0 +1,88 @@
+// What the executor of a group does in a sharded cluster (sharding/operations.h): it executes routed
+// commands as far as their keys are here and not locked, and takes part in transactions across groups.
+// It works on behalf of an Executor, for one request. The routed commands are in group_executor.cc, the
+// locks and decisions in group_executor_locks.cc, and the steps in group_executor_steps.cc and
+// group_executor_changes.cc.
+//
+// A request that meets a lock waits as BLPOP does, in the line of a key that stands for the holder. So
+// snapshots, cancellation and closed sessions need nothing new.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::state {
+
+class GroupExecutor {
+ public:
+  explicit GroupExecutor(Executor& executor) : executor_(executor), state_(executor.state_) {}
+
+  // As Executor::execute. None: the request is the node's own, and is executed as in any cluster.
+  std::optional<Reply> execute(SessionId session, uint64_t number, const CommandView& request,
+                               const CommandDefinition& command);
+  // Before a waiter is asked again because of `key`. True: it has been dealt with.
+  bool intercept_waiter(const Waiter& waiter, std::string_view key);
+  // Before a command is executed.
+  void note_command(const CommandDefinition& command);
+
+  // Serves number::rehearse.
+  static Reply rehearse(const StateData& state, std::string_view request);
+  // Likewise number::key_usage.
+  static void tell_usage(const StateData& state, uint8_t db, std::string_view key,
+                         ReplyBuilder& reply);
+  // The database in whose lines a waiting request stands.
+  static uint8_t database_of_waiter(const CommandView& request);
+
+ private:
+  // The request that is being executed.
+  struct Origin {
+    SessionId session;
+    uint64_t number = 0;
+    CommandView request;
+  };
+
+  Reply run_routed(const Origin& origin, bool may_wait);
+  void load_scripts(const RoutedHeader& header);
+  void wait(const Origin& origin, std::vector<std::string_view> keys, int64_t deadline_ms);
+  void serve_line_of(const TransactionId& holder);
+  Reply await(const Origin& origin, const Await& await);
+  bool interrupt_if_obstructed(const Waiter& waiter);
+  void interrupt_waiters_of_moved_keys();
+  static std::string line_of(std::string_view kind, const TransactionId& id);
+  static std::optional<Operation> operation_of(const CommandView& request);
+
+  Reply run_operation(const Origin& origin);
+  Reply lock(const Origin& origin, const Lock& lock);
+  std::optional<LockSet> locks_of(const Lock& lock) const;
+  Reply grant(const Lock& lock, const LockSet& locks);
+  Reply refuse_lock(Locked::Outcome outcome) const;
+  Reply commit(const Commit& commit);
+  Reply abort(const Abort& abort);
+  Reply finish(const Finish& finish);
+  Reply forget(const Forget& forget);
+  Reply set_catalog(const SetCatalog& catalog);
+  Reply set_map(const SetMap& change);
+  void end_transaction(const TransactionId& id, Payload parts_to_keep);
+  void grant_waiting();
+  void wake_awaiters(const LockSet& released);
+
+  void apply_part(const TransactionId& id, const Part& part);
+  Reply run_step(const Step& step);
+  Reply run_command_step(const CommandStep& step);
+  void run_result_step(const ResultStep& step);
+  void run_feed_rules_step(const FeedRulesStep& step);
+  void run_open_view_step(const OpenViewStep& step);
+  void run_renew_view_step(const RenewViewStep& step);
+  static Fetched fetch(const StateData& state, std::span<const std::string> keys,
+                       uint64_t key_bytes, int64_t time_ms);
+
+  Executor& executor_;
+  StateData& state_;
+};
+
+}  // namespace coterie::state

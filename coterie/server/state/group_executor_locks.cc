@@ -1,0 +1,258 @@
+// See group_executor.h: the operations of transactions, and those on the catalog and the map.
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/catalog.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::state {
+
+namespace {
+
+using TransactionStage = GroupTransaction::Stage;
+
+constexpr std::string_view malformed_operation = "ERR malformed shard operation";
+
+// Room is checked before the decision, because a step must not be refused after it.
+std::string room_refusal(const StateData& state, const Lock& lock) {
+  if (lock.keys.empty() && !lock.all) return {};
+  if (is_out_of_memory(state)) return std::string(out_of_memory_error(state));
+  if (state.quotas == nullptr) return {};
+  constexpr uint16_t set_number = 101;
+  for (const std::string& key : lock.keys) {
+    const std::string_view args[] = {key, ""};
+    std::string error =
+        quota_refusal(state, *command_by_number(set_number), lock.db, args, QuotaMargin::none);
+    if (!error.empty()) return error;
+  }
+  return {};
+}
+
+Reply retire(StateData& state, const Retire& retire) {
+  if (retire.group == control_group || state.shard->map != nullptr)
+    return reply_error(malformed_operation);
+  if (state.shard->owned.any() || !state.shard->locks.all().empty()) return reply_integer(0);
+  if (!state.shard->outboxes.empty() && !COTERIE_MUTANT("shard-feed-retires-with-entries"))
+    return reply_integer(0);
+  shard_for_write(state).retired = true;
+  return reply_integer(1);
+}
+
+}  // namespace
+
+Reply GroupExecutor::run_operation(const Origin& origin) {
+  const std::optional<Operation> operation = operation_of(origin.request);
+  if (!operation) return reply_error(malformed_operation);
+  if (const auto* change = std::get_if<SetMap>(&*operation)) return set_map(*change);
+  if (state_.shard == nullptr) state_.shard = std::make_shared<ShardState>();
+  if (const auto* one = std::get_if<Lock>(&*operation)) return lock(origin, *one);
+  if (const auto* one = std::get_if<Commit>(&*operation)) return commit(*one);
+  if (const auto* one = std::get_if<Finish>(&*operation)) return finish(*one);
+  if (const auto* one = std::get_if<Forget>(&*operation)) return forget(*one);
+  if (const auto* one = std::get_if<Abort>(&*operation)) return abort(*one);
+  if (const auto* one = std::get_if<Await>(&*operation)) return await(origin, *one);
+  if (const auto* one = std::get_if<SetCatalog>(&*operation)) return set_catalog(*one);
+  if (const auto* one = std::get_if<BeginImport>(&*operation)) return begin_import(state_, *one);
+  if (const auto* one = std::get_if<ImportRecords>(&*operation))
+    return import_records(state_, *one);
+  if (const auto* one = std::get_if<CancelImport>(&*operation)) return cancel_import(state_, *one);
+  if (const auto* one = std::get_if<Retire>(&*operation)) return retire(state_, *one);
+  return reply_error(malformed_operation);
+}
+
+// None: a key or a slot is not here.
+std::optional<LockSet> GroupExecutor::locks_of(const Lock& lock) const {
+  const SlotSet& owned = state_.shard->owned;
+  LockSet asked;
+  for (const std::string& key : lock.keys) {
+    const KeyPlace place(key);
+    if (!owned[place.slot]) return std::nullopt;
+    asked.names.push_back(lock_of_key(place));
+    if (lock.wakes) asked.awaited.push_back(key);
+  }
+  for (const std::string& name : lock.names) asked.names.push_back(lock_of_name(name));
+  asked.slots = lock.slots;
+  if (!asked.slots.empty() && (slot_set_of(asked.slots) & ~owned).any()) return std::nullopt;
+  if (lock.all) asked.slots = {{0, slots - 1}};
+  if (lock.all && !COTERIE_MUTANT("shard-backup-misses-once")) asked.slots.push_back(all_names);
+  if (lock.import != 0) {
+    const SlotRanges* arriving = slots_of_import(state_, lock.import);
+    if (arriving == nullptr) return std::nullopt;
+    asked.slots.insert(asked.slots.end(), arriving->begin(), arriving->end());
+  }
+  LockSet ordered;
+  ordered.add(asked);
+  return ordered;
+}
+
+Reply GroupExecutor::refuse_lock(Locked::Outcome outcome) const {
+  return encode_answer(Locked{.outcome = outcome, .epoch = state_.shard->epoch});
+}
+
+Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
+  using enum Locked::Outcome;
+  const ShardState& shard = *state_.shard;
+  if (shard.retired) return refuse_lock(moved);
+  if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
+  const GroupTransaction* known = shard.locks.find(lock.id);
+  if (lock.extends ? known == nullptr || known->stage != TransactionStage::holding
+                   : known != nullptr)
+    return refuse_lock(aborted);
+  if (lock.is_home && !lock.extends && lock.home_epoch != shard.epoch &&
+      !COTERIE_MUTANT("shard-late-lock-begins"))
+    return refuse_lock(stale_epoch);
+  const std::optional<LockSet> locks = locks_of(lock);
+  if (!locks) return refuse_lock(moved);
+  const bool is_free = shard.locks.is_free(lock.id, *locks);
+  if (!is_free && (!lock.waits || lock.extends)) return refuse_lock(busy);
+  if (!lock.extends) {
+    shard_for_write(state_).locks.add({.id = lock.id,
+                                       .home = lock.home,
+                                       .home_epoch = lock.home_epoch,
+                                       .is_home = lock.is_home,
+                                       .patience_ms = lock.patience_ms,
+                                       .locks = *locks});
+  }
+  if (is_free) return grant(lock, *locks);
+  wait(origin, {line_of("lock", lock.id)}, no_deadline);
+  return {};
+}
+
+Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
+  ShardState& shard = shard_for_write(state_);
+  shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
+  Locked locked{.epoch = shard.epoch, .time_ms = state_.now_ms, .revision = state_.revision};
+  locked.catalog = shard.catalog_version;
+  locked.clock = shard.feed_clock;
+  locked.feeds_version = shard.feeds_version;
+  if (!lock.slots.empty()) locked.feed_rules = encode_feed_rules(state_, shard.feeds_version);
+  if (lock.collects) locked.offered = offer_entries(state_, lock);
+  if (!lock.guards.empty()) {
+    const auto guards = decode_guards(lock.guards.view());
+    locked.guards_hold = guards && std::ranges::all_of(*guards, [&](const Guard& guard) {
+                           return unchanged_in_group(state_, guard);
+                         });
+  }
+  if (lock.db < databases) {
+    locked.seen.reserve(lock.keys.size());
+    for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
+    locked.no_room = room_refusal(state_, lock);
+  }
+  locked.fetched = fetch(state_, lock.keys, lock.fetch_bytes, state_.now_ms);
+  if (lock.all) locked.owned = ranges_of(shard.owned);
+  return encode_answer(locked);
+}
+
+void GroupExecutor::grant_waiting() {
+  for (const TransactionId& id : state_.shard->locks.waiting()) {
+    if (!state_.shard->locks.is_free(id, state_.shard->locks.find(id)->locks)) continue;
+    const Waiter* next = state_.waiters.next(0, line_of("lock", id), 0);
+    const std::optional<Operation> operation =
+        next == nullptr ? std::nullopt : operation_of(CommandView::trusted(next->command.view()));
+    const Lock* lock = operation ? std::get_if<Lock>(&*operation) : nullptr;
+    // Its slots may have moved while it waited, and its request may have been cancelled.
+    const std::optional<LockSet> locks = lock != nullptr ? locks_of(*lock) : std::nullopt;
+    const bool is_granted = locks && state_.shard->locks.is_free(id, *locks);
+    if (!is_granted) shard_for_write(state_).locks.remove(id);
+    if (lock == nullptr) continue;
+    executor_.answer(Waiter(*next),
+                     is_granted ? grant(*lock, *locks) : refuse_lock(Locked::Outcome::moved));
+  }
+}
+
+// Those who waited for single commands go first: they take no time, so they starve nobody.
+void GroupExecutor::end_transaction(const TransactionId& id, Payload parts_to_keep) {
+  LockTable& locks = shard_for_write(state_).locks;
+  wake_awaiters(locks.find(id)->locks);
+  const bool has_slots = !locks.find(id)->locks.slots.empty();
+  parts_to_keep.empty() ? locks.remove(id) : locks.commit(id, std::move(parts_to_keep));
+  if (!state_.waiters.empty()) {
+    if (const Waiter* waiter = state_.waiters.next(0, line_of("lock", id), 0))
+      executor_.answer(Waiter(*waiter), refuse_lock(Locked::Outcome::aborted));
+    if (has_slots && std::exchange(executor_.slots_left_, false)) interrupt_waiters_of_moved_keys();
+    executor_.serve_waiters();
+    serve_line_of(id);
+  }
+  grant_waiting();
+}
+
+Reply GroupExecutor::commit(const Commit& commit) {
+  const GroupTransaction* known = state_.shard->locks.find(commit.id);
+  if (known == nullptr && COTERIE_MUTANT("shard-commit-after-abort")) {
+    apply_part(commit.id, commit.own);
+    return encode_answer(Decision{.committed = true});
+  }
+  if (known == nullptr || !known->is_home || known->stage != TransactionStage::holding)
+    return encode_answer(Decision{});
+  apply_part(commit.id, commit.own);
+  const bool others_write =
+      std::ranges::any_of(commit.others, [](const Part& part) { return !part.steps.empty(); });
+  end_transaction(commit.id, others_write && !COTERIE_MUTANT("shard-decision-not-kept")
+                                 ? encode_parts(commit.others)
+                                 : Payload());
+  return encode_answer(Decision{.committed = true});
+}
+
+Reply GroupExecutor::abort(const Abort& abort) {
+  const GroupTransaction* known = state_.shard->locks.find(abort.id);
+  if (known == nullptr) {
+    if (abort.home_epoch >= state_.shard->epoch)
+      shard_for_write(state_).epoch = abort.home_epoch + 1;
+  } else if (known->stage == TransactionStage::committed) {
+    return encode_answer(Decision{true, decode_parts(known->parts).value_or(std::vector<Part>())});
+  } else {
+    end_transaction(abort.id, {});
+  }
+  return encode_answer(Decision{});
+}
+
+Reply GroupExecutor::finish(const Finish& finish) {
+  const GroupTransaction* known = state_.shard->locks.find(finish.id);
+  if (known == nullptr || known->stage == TransactionStage::committed) return reply_ok();
+  if (known->stage == TransactionStage::holding) apply_part(finish.id, finish.part);
+  end_transaction(finish.id, {});
+  return reply_ok();
+}
+
+Reply GroupExecutor::forget(const Forget& forget) {
+  for (const TransactionId& id : forget.ids) {
+    const GroupTransaction* known = state_.shard->locks.find(id);
+    if (known != nullptr && known->stage == TransactionStage::committed)
+      shard_for_write(state_).locks.remove(id);
+  }
+  return reply_ok();
+}
+
+Reply GroupExecutor::set_catalog(const SetCatalog& catalog) {
+  if (catalog.version <= state_.shard->catalog_version || state_.shard->map != nullptr)
+    return reply_ok();
+  shard_for_write(state_).group = catalog.group;
+  if (!install_catalog(state_, catalog.contents)) return reply_error(malformed_operation);
+  shard_for_write(state_).catalog_version = catalog.version;
+  executor_.users_changed_ = true;
+  return reply_ok();
+}
+
+Reply GroupExecutor::set_map(const SetMap& change) {
+  if (state_.shard != nullptr && state_.shard->map == nullptr)
+    return reply_error(malformed_operation);
+  if (!may_follow(state_.shard != nullptr ? *state_.shard->map : unsharded_map(), change.map))
+    return reply_integer(0);
+  if (state_.shard == nullptr) {
+    if (state_.current_import != nullptr)
+      return reply_error("ERR an import is under way: shard the cluster when it has ended");
+    state_.shard = std::make_shared<ShardState>();
+    state_.shard->group = control_group;
+    state_.shard->owned.set();
+    state_.shard->catalog_version = 1;
+  }
+  shard_for_write(state_).map = std::make_shared<const ShardMap>(change.map);
+  return reply_integer(1);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,202 @@
+// See group_executor.h: the steps of a committed transaction, and their rehearsal on a copy.
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/name_limits.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/record_codec.h"
+#include "coterie/server/state/sharding/scope.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::state {
+
+namespace {
+
+// While it exists, the state has the time and the revision of a step, and no limit can refuse the step.
+// Both can be lower than the state's own, but not lower than those of the step's keys, which have been
+// locked since the rehearsal.
+class StepConditions {
+ public:
+  StepConditions(StateData& state, int64_t time_ms, Revision revision)
+      : state_(state),
+        now_ms_(std::exchange(state.now_ms, std::max<int64_t>(time_ms, 0))),
+        revision_(std::exchange(state.revision, revision)),
+        maxmemory_(std::exchange(state.settings.maxmemory, 0)),
+        ceiling_(std::exchange(state.settings.memory_ceiling, 0)),
+        quotas_(std::exchange(state.quotas, nullptr)) {
+    if (COTERIE_MUTANT("shard-step-at-own-time")) state.now_ms = now_ms_;
+  }
+  ~StepConditions() {
+    state_.now_ms = std::max(state_.now_ms, now_ms_);
+    state_.revision = std::max(state_.revision, revision_);
+    state_.settings.maxmemory = maxmemory_;
+    state_.settings.memory_ceiling = ceiling_;
+    state_.quotas = std::move(quotas_);
+  }
+  StepConditions(const StepConditions&) = delete;
+  StepConditions& operator=(const StepConditions&) = delete;
+
+ private:
+  StateData& state_;
+  int64_t now_ms_;
+  Revision revision_;
+  int64_t maxmemory_;
+  uint64_t ceiling_;
+  std::shared_ptr<const Quotas> quotas_;
+};
+
+}  // namespace
+
+void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
+  // The client's node has counted the commands when it rehearsed them.
+  if (state_.observer != nullptr) state_.observer->clear_origin();
+  if (!COTERIE_MUTANT("shard-time-not-carried"))
+    state_.now_ms = std::max(state_.now_ms, part.time_ms);
+  if (!COTERIE_MUTANT("shard-revision-not-carried"))
+    state_.revision = std::max(state_.revision, part.revision);
+  if (part.clock > state_.shard->feed_clock && !COTERIE_MUTANT("shard-feed-clock-not-carried"))
+    shard_for_write(state_).feed_clock = part.clock;
+  for (const Step& step : part.steps) {
+    const Reply reply = run_step(step);
+    const auto* command = std::get_if<CommandStep>(&step);
+    if (command != nullptr && command->reply_hash != 0 &&
+        command->reply_hash != hash_of(reply.view()))
+      ++shard_for_write(state_).mismatches;
+  }
+  executor_.feeds_.end_part(id, part.clock);
+}
+
+Reply GroupExecutor::run_step(const Step& step) {
+  if (const auto* command = std::get_if<CommandStep>(&step)) return run_command_step(*command);
+  if (const auto* result = std::get_if<ResultStep>(&step)) {
+    run_result_step(*result);
+  } else if (const auto* once = std::get_if<OnceStep>(&step)) {
+    if (state_.once.ask(once->client, once->number, state_.now_ms).fate == OnceTable::Fate::fresh &&
+        !COTERIE_MUTANT("shard-once-not-kept")) {
+      state_.once.keep(once->client, once->number, Payload::copy_of(once->reply.view()),
+                       state_.now_ms, once_retention(state_));
+    }
+  } else if (const auto* fence = std::get_if<FenceStep>(&step)) {
+    const uint64_t token = std::max(fence->token, state_.fences.threshold(fence->resource).token);
+    if (!COTERIE_MUTANT("shard-fence-not-raised"))
+      state_.fences.raise(fence->resource, token, fence_table_bytes(state_));
+  } else if (const auto* leaving = std::get_if<GiveUpStep>(&step)) {
+    give_up_slots(state_, slot_set_of(leaving->slots));
+    shard_for_write(state_).data_groups = leaving->data_groups;
+    share_maxmemory(state_);
+    executor_.slots_left_ = true;
+    // News of their next changes would come from another group, and could overtake that of a read here.
+    if (state_.activity != nullptr) state_.activity->list(KeyAccess::Kind::all_changed);
+  } else if (const auto* arriving = std::get_if<AdoptStep>(&step)) {
+    adopt_slots(state_, arriving->import);
+    if (!COTERIE_MUTANT("shard-feed-rules-stay-behind"))
+      install_feed_rules(state_, arriving->feed_rules);
+    shard_for_write(state_).data_groups = arriving->data_groups;
+    share_maxmemory(state_);
+    shard_for_write(state_).slots_arrived = state_.revision = state_.revision.next();
+  } else if (const auto* rules = std::get_if<FeedRulesStep>(&step)) {
+    run_feed_rules_step(*rules);
+  } else if (const auto* collected = std::get_if<AppendStep>(&step)) {
+    executor_.feeds_.append_collected(*collected);
+  } else if (const auto* drained = std::get_if<DrainStep>(&step)) {
+    drain_outbox(state_, *drained);
+  } else if (const auto* opening = std::get_if<OpenViewStep>(&step)) {
+    run_open_view_step(*opening);
+  } else if (const auto* renewal = std::get_if<RenewViewStep>(&step)) {
+    run_renew_view_step(*renewal);
+  } else if (const auto* moved = std::get_if<ReassignStep>(&step); moved && state_.shard->map) {
+    ShardMap map = *state_.shard->map;
+    map.reassign(slot_set_of(moved->slots), moved->to);
+    shard_for_write(state_).map = std::make_shared<const ShardMap>(std::move(map));
+  }
+  return reply_ok();
+}
+
+Reply GroupExecutor::run_command_step(const CommandStep& step) {
+  const auto request = CommandView::check(step.command.view());
+  const CommandDefinition* command = request ? executor_.known(request->command()) : nullptr;
+  if (command == nullptr || command->number >= number::routed)
+    return reply_error("ERR malformed step");
+  std::vector<std::string_view> args;
+  request->args(args);
+  ReplyBuilder reply;
+  std::optional<StepConditions> conditions;
+  if (reach_of(*command) != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
+  executor_.user_ = request->caller().user;
+  executor_.fixed_chance_ = step.chance;
+  executor_.run(*command, request->db(), args, reply);
+  executor_.fixed_chance_.reset();
+  return reply.take();
+}
+
+void GroupExecutor::run_result_step(const ResultStep& step) {
+  constexpr uint16_t set_number = 101;  // any command that overwrites its first argument
+  if (step.db >= databases) return;
+  const StepConditions conditions(state_, step.time_ms, step.revision);
+  const CommandDefinition& command = *command_by_number(set_number);
+  const std::string_view args[] = {step.key, ""};
+  ReplyBuilder reply;
+  Execution x(executor_.context(command), command, step.db, args, reply);
+  if (step.record.empty()) x.erase(step.key);
+  decode_records(step.record.view(), [&](DecodedRecord&& record) {
+    if (step.replaces) x.erase(step.key);
+    x.put(step.key, std::move(record.value), record.deadline_ms);
+    x.pushed(step.key);
+  });
+  for (const StepEvent& event : step.events)
+    x.notify(static_cast<EventClass>(event.event_class), event.event, step.key);
+}
+
+Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string> keys,
+                             uint64_t key_bytes, int64_t time_ms) {
+  // Many small keys may take this much together. A key that is asked for by its size may take more.
+  const uint64_t bytes_max = std::max<uint64_t>(key_bytes, 4u << 20);
+  Fetched fetched;
+  PayloadBuilder out;
+  for (uint32_t i = 0; i < keys.size(); ++i) {
+    const KeyPlace place(keys[i]);
+    const Record* records[databases] = {};
+    uint64_t bytes = 0;
+    for (uint8_t db = 0; db < databases; ++db) {
+      if (state.keyspace.records(db) > 0) records[db] = state.keyspace.find(db, place, time_ms);
+      if (records[db] != nullptr) bytes += Keyspace::record_bytes(*records[db]);
+    }
+    if (bytes > 0 && (bytes > key_bytes || out.size() + bytes > bytes_max)) {
+      fetched.large.push_back(i);
+      continue;
+    }
+    for (uint8_t db = 0; db < databases; ++db) {
+      if (records[db] != nullptr) encode_record(out, db, *records[db]);
+    }
+  }
+  fetched.records = out.take();
+  return fetched;
+}
+
+Reply GroupExecutor::rehearse(const StateData& state, std::string_view request) {
+  const auto asked = decode_request<Rehearse>(Payload::copy_of(request));
+  if (asked && asked->lists_outboxes && state.shard != nullptr)
+    return encode_answer(Rehearsed{.outboxes = waiting_entries(state)});
+  const GroupTransaction* holder =
+      asked && state.shard != nullptr ? state.shard->locks.find(asked->id) : nullptr;
+  if (holder == nullptr || holder->stage != GroupTransaction::Stage::holding ||
+      holder->granted < asked->locks)
+    return encode_answer(Rehearsed{});
+  Rehearsed rehearsed{.holds_locks = true,
+                      .fetched = fetch(state, asked->keys, asked->fetch_bytes, holder->since_ms)};
+  if (asked->steps.empty()) return encode_answer(rehearsed);
+  StateData copy = state;
+  copy.activity = nullptr;
+  copy.observer = nullptr;
+  copy.view_copies = nullptr;
+  ApplyEffects effects;
+  Executor executor(copy, effects);
+  GroupExecutor group(executor);
+  rehearsed.replies.reserve(asked->steps.size());
+  for (const Step& step : asked->steps) rehearsed.replies.push_back(group.run_step(step));
+  return encode_answer(rehearsed);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,81 @@
+// See admission.h.
+#include "coterie/server/state/sharding/admission.h"
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/script/characters.h"
+
+namespace coterie::state {
+
+Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys) {
+  const ShardState& shard = *state.shard;
+  Obstacle obstacle;
+  for (const std::string_view key : keys) {
+    if (!shard.owned[key_slot(key)] && !COTERIE_MUTANT("shard-ownership-unchecked"))
+      return {Refusal::moved};
+    if (obstacle || !shard.locks.holds_any()) continue;
+    if (const GroupTransaction* holder = shard.locks.holder_of(lock_of_key(KeyPlace(key))))
+      obstacle = {Refusal::locked, holder};
+  }
+  return obstacle;
+}
+
+Obstacle obstacle_to(const StateData& state, const Scope& scope, bool scripts_complete) {
+  const ShardState& shard = *state.shard;
+  if (scope.needs_transaction) return {Refusal::spans};
+  if (scope.control && shard.map == nullptr) return {Refusal::moved};
+  if (scope.cursor_slot && !shard.owned[*scope.cursor_slot]) return {Refusal::moved};
+  if (const Obstacle obstacle = obstacle_to_keys(state, scope.keys)) return obstacle;
+  if (scripts_complete || shard.map != nullptr) return {};
+  for (const std::string_view digest : scope.digests) {
+    if (state.scripts.find(digest) == nullptr &&
+        state.scripts.find(script::lower_case(digest)) == nullptr)
+      return {Refusal::needs_script};
+  }
+  return {};
+}
+
+std::optional<Reply> refuse_misrouted_read(const StateData& state, const CommandTable& table,
+                                           const CommandDefinition& command,
+                                           const CommandView& request,
+                                           std::span<const std::string_view> args) {
+  if (command.number == number::rehearse) return std::nullopt;
+  Scope scope;
+  scope.assign(table, command, args);
+  Refusal refusal = obstacle_to(state, scope, false).refusal;
+  if (refusal == Refusal::locked &&
+      (command.number == number::key_usage || COTERIE_MUTANT("shard-read-ignores-locks")))
+    return std::nullopt;
+  if (state.shard->map == nullptr)
+    return refusal == Refusal::none ? std::nullopt : std::optional(refusal_answer(refusal));
+  // Nodes ask the control group for the revision of any key in order to catch up with it.
+  if (command.number == number::revisions && refusal == Refusal::moved) return std::nullopt;
+  // A node that does not know of the shards yet has not kept the request, so it gets it back.
+  if (reach_of(command) == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
+  if (refusal == Refusal::none) return std::nullopt;
+  return refusal_answer(refusal, request.bytes());
+}
+
+bool script_may_call(const StateData& state, const CommandDefinition& command,
+                     std::span<const std::string_view> args) {
+  if (COTERIE_MUTANT("shard-script-calls-unchecked")) return true;
+  const Reach reach = reach_of(command);
+  if (reach == Reach::control) return state.shard->map != nullptr;
+  if (reach != Reach::keys || looks_keys_up(command, args)) return false;
+  std::vector<std::string_view> keys;
+  add_named_keys(command, args, keys);
+  return !obstacle_to_keys(state, keys);
+}
+
+bool unchanged_in_group(const StateData& state, const Guard& guard) {
+  const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
+  if (was_absent && Revision(guard.seen & ~seen_absent) < state.shard->slots_arrived &&
+      !COTERIE_MUTANT("shard-watch-misses-move"))
+    return false;
+  return unchanged(state, guard);
+}
+
+Reply refusal_answer(Refusal refusal, std::string_view command) {
+  return encode_answer(RoutedOutcome{.refusal = refusal, .command = Payload::copy_of(command)});
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,38 @@
+// Whether a group may execute a request by itself, now. All REQUIRE: state.shard != nullptr
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/state/sharding/scope.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::state {
+
+struct Obstacle {
+  Refusal refusal = Refusal::none;
+  const GroupTransaction* holder = nullptr;  // for Refusal::locked
+
+  explicit operator bool() const { return refusal != Refusal::none; }
+};
+
+Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys);
+// `scripts_complete`: as in RoutedHeader.
+Obstacle obstacle_to(const StateData& state, const Scope& scope, bool scripts_complete);
+
+// For a read that does not go through the log: the answer that refuses it, if any.
+std::optional<Reply> refuse_misrouted_read(const StateData& state, const CommandTable& table,
+                                           const CommandDefinition& command,
+                                           const CommandView& request,
+                                           std::span<const std::string_view> args);
+// Whether a running script may call this here. If not, it is undone and runs as a transaction.
+bool script_may_call(const StateData& state, const CommandDefinition& command,
+                     std::span<const std::string_view> args);
+
+// As unchanged() in data/transaction.h, for a key that may have come from another group.
+bool unchanged_in_group(const StateData& state, const Guard& guard);
+
+Reply refusal_answer(Refusal refusal, std::string_view command = {});
+
+}  // namespace coterie::state

@@ -1,0 +1,181 @@
+// See lock_table.h.
+#include "coterie/server/state/sharding/lock_table.h"
+
+#include <algorithm>
+
+#include "coterie/base/digest.h"
+#include "coterie/base/mutant.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr unsigned slot_shift = 48;
+
+bool any_name_in(const std::vector<LockName>& names, const SlotRanges& ranges) {
+  return std::ranges::any_of(ranges, [&](const SlotRange& range) {
+    const auto first = std::ranges::lower_bound(names, uint64_t{range.first} << slot_shift);
+    return first != names.end() && *first >> slot_shift <= range.last;
+  });
+}
+
+bool ranges_overlap(const SlotRanges& a, const SlotRanges& b) {
+  for (size_t i = 0, k = 0; i < a.size() && k < b.size(); a[i].last < b[k].last ? ++i : ++k) {
+    if (a[i].first <= b[k].last && b[k].first <= a[i].last) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+LockName lock_of_name(std::string_view name) {
+  return uint64_t{slots} << slot_shift | hash_of(name) >> 16;
+}
+
+bool LockSet::covers(LockName name) const {
+  return std::ranges::binary_search(names, name) ||
+         has_slot(slots, static_cast<uint16_t>(name >> slot_shift));
+}
+
+bool LockSet::overlaps(const LockSet& other) const {
+  if (names.size() > other.names.size()) return other.overlaps(*this);
+  return ranges_overlap(slots, other.slots) || any_name_in(names, other.slots) ||
+         any_name_in(other.names, slots) || std::ranges::any_of(names, [&](LockName name) {
+           return std::ranges::binary_search(other.names, name);
+         });
+}
+
+void LockSet::add(const LockSet& other) {
+  names.insert(names.end(), other.names.begin(), other.names.end());
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  awaited.insert(awaited.end(), other.awaited.begin(), other.awaited.end());
+  if (other.slots.empty()) return;
+  const bool has_all_names =
+      std::ranges::count(slots, all_names) > 0 || std::ranges::count(other.slots, all_names) > 0;
+  slots = ranges_of(slot_set_of(slots) | slot_set_of(other.slots));
+  if (has_all_names) slots.push_back(all_names);
+}
+
+const GroupTransaction* LockTable::find(const TransactionId& id) const {
+  const auto found = transactions_.find(id);
+  return found == transactions_.end() ? nullptr : &found->second;
+}
+
+const GroupTransaction* LockTable::holder_of(LockName name) const {
+  if (const auto found = names_.find(name); found != names_.end()) return find(found->second);
+  for (const TransactionId& id : slot_holders_) {
+    if (const GroupTransaction* holder = find(id); holder->locks.covers(name)) return holder;
+  }
+  return nullptr;
+}
+
+bool LockTable::is_free(const TransactionId& id, const LockSet& wanted) const {
+  for (const LockName name : wanted.names) {
+    if (const auto held = names_.find(name); held != names_.end() && held->second != id)
+      return false;
+  }
+  for (const SlotRange& range : wanted.slots) {
+    for (auto held = names_.lower_bound(uint64_t{range.first} << slot_shift);
+         held != names_.end() && held->first >> slot_shift <= range.last; ++held) {
+      if (held->second != id) return false;
+    }
+  }
+  for (const TransactionId& other : slot_holders_) {
+    if (other != id && find(other)->locks.overlaps(wanted)) return false;
+  }
+  const GroupTransaction* own = find(id);
+  const bool holds = own != nullptr && own->stage == GroupTransaction::Stage::holding;
+  for (const auto& [arrival, other] : waiting_) {
+    if (other == id) break;
+    // One that waits for this transaction anyway loses nothing by letting it pass.
+    const LockSet& awaited = find(other)->locks;
+    if (awaited.overlaps(wanted) && !(holds && awaited.overlaps(own->locks))) return false;
+  }
+  return true;
+}
+
+std::vector<TransactionId> LockTable::waiting() const {
+  std::vector<TransactionId> ids;
+  ids.reserve(waiting_.size());
+  for (const auto& [arrival, id] : waiting_) ids.push_back(id);
+  return ids;
+}
+
+int64_t LockTable::expiry_horizon_ms() const {
+  int64_t horizon_ms = INT64_MAX;
+  if (COTERIE_MUTANT("shard-locked-key-expires")) return horizon_ms;
+  for (const auto& [id, transaction] : transactions_) {
+    if (transaction.stage == GroupTransaction::Stage::holding)
+      horizon_ms = std::min(horizon_ms, transaction.since_ms);
+  }
+  return horizon_ms;
+}
+
+void LockTable::add(GroupTransaction transaction) {
+  transaction.stage = GroupTransaction::Stage::waiting;
+  transaction.arrival = waiting_.empty() ? 1 : waiting_.rbegin()->first + 1;
+  restore(std::move(transaction));
+}
+
+void LockTable::index(const TransactionId& id, const LockSet& locks) {
+  for (const LockName name : locks.names) names_.emplace(name, id);
+  if (!locks.slots.empty() && std::ranges::count(slot_holders_, id) == 0)
+    slot_holders_.push_back(id);
+}
+
+void LockTable::grant(const TransactionId& id, const LockSet& locks, int64_t now_ms,
+                      uint64_t clock) {
+  GroupTransaction& transaction = transactions_.at(id);
+  if (transaction.stage == GroupTransaction::Stage::waiting) {
+    waiting_.erase(std::exchange(transaction.arrival, 0));
+    transaction.stage = GroupTransaction::Stage::holding;
+    transaction.since_ms = now_ms;
+    transaction.locks = {};
+    ++holders_;
+  }
+  ++transaction.granted;
+  transaction.clock = clock;
+  transaction.locks.add(locks);
+  index(id, locks);
+}
+
+void LockTable::release(GroupTransaction& transaction) {
+  if (transaction.stage == GroupTransaction::Stage::waiting) waiting_.erase(transaction.arrival);
+  if (transaction.stage != GroupTransaction::Stage::holding) return;
+  for (const LockName name : transaction.locks.names) names_.erase(name);
+  std::erase(slot_holders_, transaction.id);
+  transaction.locks = {};
+  --holders_;
+}
+
+void LockTable::commit(const TransactionId& id, Payload parts) {
+  GroupTransaction& transaction = transactions_.at(id);
+  release(transaction);
+  transaction.stage = GroupTransaction::Stage::committed;
+  transaction.parts = std::move(parts);
+}
+
+void LockTable::remove(const TransactionId& id) {
+  const auto found = transactions_.find(id);
+  release(found->second);
+  transactions_.erase(found);
+}
+
+bool LockTable::restore(GroupTransaction transaction) {
+  using enum GroupTransaction::Stage;
+  const TransactionId id = transaction.id;
+  if (transaction.stage > committed || transactions_.contains(id) ||
+      !std::ranges::is_sorted(transaction.locks.names))
+    return false;
+  if (transaction.stage == waiting && !waiting_.emplace(transaction.arrival, id).second)
+    return false;
+  if (transaction.stage == holding) {
+    index(id, transaction.locks);
+    ++holders_;
+  }
+  transactions_.emplace(id, std::move(transaction));
+  return true;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,92 @@
+// The transactions across groups that hold locks in one group, wait for them, or were committed there.
+// Locks are exclusive. They are replicated state, and only an entry releases them.
+//
+// A key is locked by a 64-bit hash of its name, in all databases. Two keys with one hash share a lock,
+// which costs a wait and nothing else. Transactions that wait are served in their order of arrival, and a
+// new one does not overtake them, so none starves.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::state {
+
+// The slot in the upper 16 bits. Names that are no keys have a slot beyond the last.
+using LockName = uint64_t;
+inline LockName lock_of_key(const KeyPlace& place) {
+  return uint64_t{place.slot} << 48 | place.hash >> 16;
+}
+LockName lock_of_name(std::string_view name);
+inline constexpr SlotRange all_names{slots, slots};
+
+struct LockSet {
+  std::vector<LockName> names = {};       // ascending
+  SlotRanges slots = {};                  // likewise
+  std::vector<std::string> awaited = {};  // the keys of a Lock that `wakes`
+
+  bool covers(LockName name) const;
+  bool overlaps(const LockSet& other) const;
+  void add(const LockSet& other);
+};
+
+struct GroupTransaction {
+  enum class Stage : uint8_t { waiting, holding, committed };
+
+  TransactionId id;
+  GroupId home = {};
+  uint64_t home_epoch = 0;
+  bool is_home = false;
+  uint32_t patience_ms = 0;
+  Stage stage = Stage::waiting;
+  uint64_t arrival = 0;  // orders those that wait
+  uint32_t granted = 0;  // its Lock operations
+  int64_t since_ms = 0;  // log time of the first of them
+  LockSet locks = {};    // held, or waited for
+  Payload parts = {};    // of a committed one: those of the other groups (encode_parts)
+  uint64_t clock = 0;    // the group's clock for feeds at its last Lock
+};
+
+class LockTable {
+ public:
+  const std::map<TransactionId, GroupTransaction>& all() const { return transactions_; }
+  const GroupTransaction* find(const TransactionId& id) const;
+  bool holds_any() const { return holders_ > 0; }
+
+  // nullptr: nobody holds it.
+  const GroupTransaction* holder_of(LockName name) const;
+  // Whether `id` can have these locks now: no other holds one, and none that came earlier waits for one.
+  bool is_free(const TransactionId& id, const LockSet& wanted) const;
+  // In their order of arrival.
+  std::vector<TransactionId> waiting() const;
+  // Keys that expire after this time must not be removed, because a holder may still see them.
+  int64_t expiry_horizon_ms() const;
+
+  // A new transaction, which waits for its locks until grant(). Sets `stage` and `arrival`.
+  void add(GroupTransaction transaction);
+  // REQUIRES of the following: the transaction is there
+  void grant(const TransactionId& id, const LockSet& locks, int64_t now_ms, uint64_t clock = 0);
+  void commit(const TransactionId& id, Payload parts);  // releases its locks
+  void remove(const TransactionId& id);
+
+  // For a snapshot. False: it contradicts those restored before.
+  bool restore(GroupTransaction transaction);
+
+ private:
+  void index(const TransactionId& id, const LockSet& locks);
+  void release(GroupTransaction& transaction);
+
+  std::map<TransactionId, GroupTransaction> transactions_;
+  std::map<LockName, TransactionId> names_;  // that are held
+  std::vector<TransactionId> slot_holders_;
+  std::map<uint64_t, TransactionId> waiting_;  // by arrival
+  size_t holders_ = 0;
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,381 @@
+// What nodes ask of a group in a sharded cluster, and what the group answers. These stand in the log, so
+// their wire form (base/codec.h) is format: fields and alternatives are only appended
+// (docs/formats/shards.md). docs/decisions/0063-sharding.md explains the protocol.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/reply.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::state {
+
+namespace number {
+// Args: a RoutedHeader, then the commands, one encoding (batch.h) after the other.
+inline constexpr uint16_t routed = 1800;
+inline constexpr uint16_t shard_operation = 1801;  // args: an Operation
+inline constexpr uint16_t rehearse = 1802;         // a read. Args: a Rehearse
+// A read that never stands in the log. Args: a key. The reply is null, or its idle seconds and its
+// frequency, as the leader has counted them.
+inline constexpr uint16_t key_usage = 1803;
+}  // namespace number
+
+// --- Commands of clients.
+
+// The commands of one connection that go to one group. They are executed in order, up to the first that
+// is refused. The answer is a RoutedOutcome, or the plain reply if the only command was executed.
+struct RoutedHeader {
+  uint64_t catalog = 0;  // the version that the group must have at least
+  // Sources for EVALSHA, which the group loads first. With `scripts_complete` it answers NOSCRIPT for
+  // any other script that it lacks.
+  std::vector<std::string> scripts = {};
+  bool scripts_complete = false;
+  std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
+};
+
+// For observers and tracking, each command of a routed request has the request's number with its own
+// position in the bits from here on.
+inline constexpr unsigned routed_position_shift = 48;
+
+// Why a command was not executed.
+enum class Refusal : uint8_t {
+  none,
+  moved,         // the group does not own the slot of a key
+  locked,        // a transaction holds a key: send it first, through the log, where it waits
+  spans,         // it needs a transaction
+  behind,        // the group needs the catalog
+  needs_script,  // the group lacks a script that EVALSHA names
+  unrouted,  // it came straight to the control group, from a node that did not know of the shards
+  interrupted,  // it was waiting (BLPOP) when one of its keys was locked or moved
+};
+
+struct RoutedOutcome {
+  std::vector<Payload> replies = {};  // of the commands before the refused one
+  Refusal refusal = Refusal::none;
+  Payload command = {};  // the encoding to send again, if it is unrouted or interrupted
+  std::optional<int64_t> deadline_ms = {};  // of one that was interrupted
+};
+
+// --- Transactions across groups.
+
+// One attempt of a transaction. `node` coordinates it; `run` is a random number of that process.
+struct TransactionId {
+  NodeId node;
+  uint64_t run = 0;
+  uint64_t number = 0;
+
+  auto operator<=>(const TransactionId&) const = default;
+};
+
+struct FeedName {
+  uint8_t db = 0;
+  std::string name = {};
+
+  bool operator==(const FeedName&) const = default;
+  bool operator<(const FeedName& other) const {
+    return db != other.db ? db < other.db : name < other.name;
+  }
+};
+
+// What one transaction has recorded for one feed in one group (feed_outbox.h).
+struct FeedChunk {
+  uint64_t clock = 0;
+  TransactionId origin = {};  // of a transaction within the group: no node, and the group as `run`
+  uint16_t slots = 0;         // how many the group had
+  Payload entries = {};       // the fields of each as the arguments of a command (batch.h)
+};
+
+struct FeedStreamEnd {
+  uint64_t epoch = 0, number = 0;  // the last id
+  uint64_t next_epoch = 0;
+};
+
+// The oldest chunks of a group's outbox.
+struct OfferedEntries {
+  uint64_t complete_until = 0;  // the group has no other chunk up to this clock, and will get none
+  std::vector<FeedChunk> chunks = {};
+  bool has_more = false;
+  uint64_t lost_until = 0;
+  std::optional<FeedStreamEnd> stream = {};  // if the group has the feed's stream
+};
+
+struct WaitingEntries {
+  FeedName feed;
+  uint64_t clock = 0;  // of the newest
+};
+
+// Takes locks, and reads what they protect. The answer is Locked.
+struct Lock {
+  TransactionId id;
+  GroupId home = {};        // whose log decides the transaction
+  uint64_t home_epoch = 0;  // see Abort
+  bool is_home = false;
+  bool extends = false;      // the transaction has locks in this group already
+  bool waits = false;        // for other transactions, instead of being answered `busy`
+  uint32_t patience_ms = 0;  // for how long its coordinator may be silent before it is asked about
+  uint64_t catalog = 0;      // as in RoutedHeader
+  std::vector<std::string> keys = {};   // each in all databases
+  std::vector<std::string> names = {};  // in the tables of ONCE and FENCE
+  SlotRanges slots = {};
+  bool all = false;          // every slot that the group owns, and every name
+  Payload guards = {};       // of WATCH (data/transaction.h), on some of `keys`; empty: none
+  uint8_t db = 0;            // for Locked::seen
+  uint32_t fetch_bytes = 0;  // keys that take no more are sent back
+  uint64_t import = 0;       // not 0: granted only while this import is the current one
+  bool wakes = false;        // when the keys are unlocked, the next Await for each is woken
+  std::optional<FeedName> collects = {};  // its outbox is sent back
+  uint64_t clock = 0;                     // the group's clock for feeds is raised to this
+};
+
+struct Fetched {
+  Payload records = {};  // record_codec.h. A key that is not there or in `large` is absent
+  std::vector<uint32_t> large = {};  // positions among the keys that were asked for
+};
+
+struct Locked {
+  enum class Outcome : uint8_t { granted, busy, moved, behind, aborted, stale_epoch };
+  Outcome outcome = Outcome::granted;
+  uint64_t epoch = 0;  // the group's own
+  int64_t time_ms = 0;
+  Revision revision = {};
+  bool guards_hold = true;
+  std::vector<uint64_t> seen = {};  // of each key, as WATCH would see it
+  Fetched fetched = {};
+  SlotRanges owned = {};     // if `all` were asked for
+  std::string no_room = {};  // the error for commands that add data to these keys; empty: they may
+  uint64_t catalog = 0;      // the group's version, which the rehearsal must not be behind
+  uint64_t clock = 0;
+  uint64_t feeds_version = 0;  // as `catalog`, for the rules of the feeds
+  Payload feed_rules = {};     // if `slots` were asked for
+  OfferedEntries offered = {};
+};
+
+// A command that runs at the owner of its keys exactly as it has in the rehearsal.
+struct CommandStep {
+  Payload command = {};
+  int64_t time_ms = 0;
+  Revision revision = {};  // the counter before it
+  uint64_t chance = 0;
+  uint64_t reply_hash = 0;  // of the rehearsal's reply
+};
+
+struct StepEvent {
+  uint16_t event_class = 0;  // EventClass
+  std::string event = {};
+};
+
+// What a command with keys in several groups (RENAME, SUNIONSTORE) has done to one key of this group.
+struct ResultStep {
+  uint8_t db = 0;
+  std::string key = {};
+  Payload record = {};  // record_codec.h; empty: the key is deleted
+  int64_t time_ms = 0;
+  Revision revision = {};  // the counter before it
+  std::vector<StepEvent> events = {};
+  bool replaces = false;  // it is a new key, also if there was one of its name
+};
+
+// Both for the control group.
+struct OnceStep {
+  std::string client = {};
+  uint64_t number = 0;
+  Payload reply = {};
+};
+struct FenceStep {
+  std::string resource = {};
+  uint64_t token = 0;
+};
+
+// The three parts of the transaction that hands slots over: at the source, at the target, and in the map.
+struct GiveUpStep {
+  SlotRanges slots = {};
+  uint64_t data_groups = 0;  // of the cluster, for share_maxmemory()
+};
+struct AdoptStep {
+  uint64_t import = 0;
+  Payload feed_rules = {};  // of the source
+  uint64_t data_groups = 0;
+};
+struct ReassignStep {
+  SlotRanges slots = {};
+  GroupId to = {};
+};
+
+// FEED CREATE or FEED DROP, for every group. The owner of the name also creates or deletes the stream.
+struct FeedRulesStep {
+  Payload rules = {};
+  FeedName feed = {};
+  bool drops = false;
+};
+// The two parts of a collection: at the feed's stream, and at each outbox.
+struct AppendStep {
+  FeedName feed = {};
+  bool after_loss = false;  // the stream is emptied first, and skips one id
+  uint64_t epoch = 0;
+  std::vector<FeedChunk> chunks = {};
+};
+struct DrainStep {
+  FeedName feed = {};
+  uint64_t until = 0;
+};
+
+// The slots that a group had when a view was opened.
+struct ViewShare {
+  GroupId group;
+  SlotRanges slots = {};
+};
+// For every group. The fields are those of ViewLease.
+struct OpenViewStep {
+  std::string id = {};
+  uint32_t user = 0;
+  uint8_t db = 0;
+  Revision revision = {};
+  int64_t time_ms = 0;
+  int64_t ttl_ms = 0;
+  std::string position = {};
+  std::vector<std::string> prefixes = {};
+  std::vector<ViewShare> shares = {};  // only for the control group
+};
+struct RenewViewStep {
+  std::string id = {};
+  int64_t ttl_ms = 0;  // 0: it is closed
+};
+
+using Step =
+    std::variant<CommandStep, ResultStep, OnceStep, FenceStep, GiveUpStep, AdoptStep, ReassignStep,
+                 FeedRulesStep, AppendStep, DrainStep, OpenViewStep, RenewViewStep>;
+
+// What one group does when a transaction is committed.
+struct Part {
+  GroupId group;
+  std::vector<Step> steps = {};
+  int64_t time_ms = 0;  // the group's log time and revision are raised to these
+  Revision revision = {};
+  uint64_t clock = 0;  // likewise its clock for feeds, and the part's entries have this one
+};
+
+// For the home: the commit point. It applies its own part, and keeps the others until it is told to forget
+// them. The answer is Decision.
+struct Commit {
+  TransactionId id;
+  Part own = {};
+  std::vector<Part> others = {};
+};
+
+// For the home, about a transaction whose coordinator seems to be gone: aborts it unless it is committed.
+// If the home has not heard of it, the home's epoch rises above `home_epoch`, so that a Lock that is still
+// on its way cannot begin it. The answer is Decision.
+struct Abort {
+  TransactionId id;
+  uint64_t home_epoch = 0;
+};
+
+struct Decision {
+  bool committed = false;
+  std::vector<Part> parts = {};  // for Abort: those of the other groups
+};
+
+// Applies the part, and releases the locks. Without steps it ends a transaction that is aborted, or has
+// only read. It does nothing the second time.
+struct Finish {
+  TransactionId id;
+  Part part = {};
+};
+
+// For the home: all groups have applied their parts of these transactions.
+struct Forget {
+  std::vector<TransactionId> ids = {};
+};
+
+// A read for a transaction that holds its locks. The answer is Rehearsed.
+struct Rehearse {
+  TransactionId id;
+  uint32_t locks = 0;                  // how many of its Lock operations the group has granted
+  std::vector<std::string> keys = {};  // to be fetched
+  uint64_t fetch_bytes = 0;
+  std::vector<Step> steps = {};  // to be tried on a copy of the state
+  bool lists_outboxes = false;   // it asks only for these, and needs no transaction
+};
+struct Rehearsed {
+  bool holds_locks = false;  // false: not on this replica, or not any more
+  Fetched fetched = {};
+  std::vector<Payload> replies = {};  // one for each step
+  std::vector<WaitingEntries> outboxes = {};
+};
+
+// Waits until one of the guarded keys has changed by a push, or has moved: for a blocking command whose
+// keys are in several groups. Any answer means that the command should be tried again.
+struct Await {
+  Payload guards = {};  // all in one database
+  int64_t timeout_ms = 0;
+};
+
+// --- What belongs to the whole cluster.
+
+// The control group's users, functions, settings and quotas (catalog.h), for another group.
+struct SetCatalog {
+  GroupId group;
+  uint64_t version = 0;
+  Payload contents = {};
+};
+
+// For the control group. The answer is 1, or 0 unless may_follow(), or an error that says why this
+// cluster cannot be sharded now.
+struct SetMap {
+  ShardMap map;
+};
+
+// --- Moving slots (slot_import.h). An import that a transaction has locked is neither replaced nor
+// cancelled, because that transaction may be committed already.
+
+struct BeginImport {
+  uint64_t import = 0;  // rises with each attempt of one source
+  GroupId from = {};
+  SlotRanges slots = {};
+  uint64_t bytes = 0;  // that their keys take at least
+};
+struct ImportRecords {
+  uint64_t import = 0;
+  uint64_t sequence = 0;
+  Payload changes = {};
+};
+struct CancelImport {
+  uint64_t import = 0;
+};
+
+// For a group that is to be dropped. The answer is 0 while it has slots, transactions or entries for
+// feeds. Otherwise it is 1, and from then on the group refuses every Lock as `moved`, so it can never get either again.
+struct Retire {
+  GroupId group;
+};
+
+using Operation = std::variant<Lock, Commit, Abort, Finish, Forget, Await, SetCatalog, SetMap,
+                               BeginImport, ImportRecords, CancelImport, Retire>;
+
+// --- Encodings. Those of answers begin with a byte that begins no other reply.
+
+Payload encode(const RoutedHeader& header);
+Payload encode(const Operation& operation);
+Payload encode(const Rehearse& rehearse);
+Payload encode(const ShardMap& map);
+template <class Request>  // one of these four
+std::optional<Request> decode_request(const Payload& bytes);
+
+inline bool is_shard_answer(const Reply& reply) { return !reply.empty() && reply.data()[0] == '@'; }
+template <class Answer>  // RoutedOutcome, Locked, Decision or Rehearsed
+Reply encode_answer(const Answer& answer);
+// None: it is another reply, such as an error.
+template <class Answer>
+std::optional<Answer> decode_answer(const Reply& reply);
+
+Payload encode_parts(const std::vector<Part>& parts);
+std::optional<std::vector<Part>> decode_parts(const Payload& bytes);
+
+}  // namespace coterie::state

@@ -1,0 +1,35 @@
+// A transaction across groups is rehearsed by the ordinary executor, on a scratch state whose `rehearsal`
+// is set. The executor then hands every command to this interface, which finds out what it answers and
+// notes it as a step for the group that owns its keys. server/shard/router implements it.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::state {
+
+class Execution;
+struct CommandDefinition;
+
+class Rehearsal {
+ public:
+  // True: it has written the reply. False: the command's handler is to run.
+  virtual bool intercept(Execution& execution) = 0;
+  // For what the executor has done itself to the data of the control group.
+  virtual void note_control_command(const CommandDefinition& command,
+                                    std::span<const std::string_view> args) = 0;
+  virtual void note_control_step(Step step) = 0;
+  // For undoing: the steps that were noted after there were `count` are dropped.
+  virtual size_t steps() const = 0;
+  virtual void keep_steps(size_t count) = 0;
+  // The rehearsal has to be repeated, and a script that goes on would reveal nothing more.
+  virtual bool must_stop() const = 0;
+
+ protected:
+  ~Rehearsal() = default;
+};
+
+}  // namespace coterie::state

@@ -1,0 +1,165 @@
+// See shard_state.h.
+#include "coterie/server/state/sharding/shard_state.h"
+
+#include <algorithm>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::state {
+
+namespace {
+
+struct StoredShares {
+  std::string view;
+  std::vector<ViewShare> shares;
+};
+
+// A further frame for each outbox, and one for each of its chunks.
+struct StoredOutbox {
+  FeedName feed;
+  uint64_t lost_until = 0;
+  std::optional<FeedChunk> chunk = {};
+};
+
+// As it stands in a snapshot.
+struct StoredShard {
+  GroupId group;
+  SlotRanges owned;
+  uint64_t catalog_version = 0;
+  uint64_t script_flushes = 0;
+  uint64_t maxmemory_of_cluster = 0;
+  uint64_t epoch = 0;
+  Revision slots_arrived;
+  uint64_t mismatches = 0;
+  std::vector<GroupTransaction> transactions;
+  Payload map;  // empty: it has none
+  bool retired = false;
+  uint64_t feed_clock = 0;
+  uint64_t feeds_version = 0;
+  std::vector<StoredShares> views = {};
+  uint64_t data_groups = 0;
+};
+
+Payload stored_form(const ShardState& shard) {
+  StoredShard stored{shard.group,
+                     ranges_of(shard.owned),
+                     shard.catalog_version,
+                     shard.script_flushes,
+                     shard.maxmemory_of_cluster,
+                     shard.epoch,
+                     shard.slots_arrived,
+                     shard.mismatches,
+                     {},
+                     shard.map != nullptr ? encode(*shard.map) : Payload(),
+                     shard.retired};
+  stored.transactions.reserve(shard.locks.all().size());
+  for (const auto& [id, transaction] : shard.locks.all())
+    stored.transactions.push_back(transaction);
+  stored.data_groups = shard.data_groups;
+  stored.feed_clock = shard.feed_clock;
+  stored.feeds_version = shard.feeds_version;
+  stored.views.reserve(shard.view_shares.size());
+  for (const auto& [view, shares] : shard.view_shares) stored.views.push_back({view, shares});
+  return to_wire(stored);
+}
+
+template <class Visit>
+void visit_stored_forms(const ShardState& shard, const Visit& visit) {
+  visit(stored_form(shard));
+  for (const auto& [feed, outbox] : shard.outboxes) {
+    visit(to_wire(StoredOutbox{feed, outbox.lost_until}));
+    for (const FeedChunk& chunk : outbox.chunks) visit(to_wire(StoredOutbox{feed, 0, chunk}));
+  }
+}
+
+bool read_outbox(ShardState& shard, snapshot::FrameReader& in) {
+  auto stored = from_wire<StoredOutbox>(Payload::copy_of(in.get_bytes()));
+  if (!stored || stored->feed.db >= databases) return false;
+  if (COTERIE_MUTANT("shard-feed-outboxes-not-in-snapshot")) return true;
+  FeedOutbox& outbox = shard.outboxes[stored->feed];
+  outbox.lost_until = std::max(outbox.lost_until, stored->lost_until);
+  if (stored->chunk) outbox.insert(*std::move(stored->chunk));
+  return true;
+}
+
+}  // namespace
+
+ShardState& shard_for_write(StateData& state) {
+  if (state.shard.use_count() > 1) state.shard = std::make_shared<ShardState>(*state.shard);
+  return *state.shard;
+}
+
+const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string_view id) {
+  if (state.shard == nullptr) return nullptr;
+  const auto found = state.shard->view_shares.find(id);
+  return found == state.shard->view_shares.end() ? nullptr : &found->second;
+}
+
+int64_t removal_time_ms(const StateData& state) {
+  if (state.shard == nullptr || !state.shard->locks.holds_any()) return state.now_ms;
+  return std::min(state.now_ms, state.shard->locks.expiry_horizon_ms());
+}
+
+void share_maxmemory(StateData& state) {
+  const ShardState& shard = *state.shard;
+  if (shard.map != nullptr) return;  // CONFIG GET reads the control group's setting
+  const uint64_t total = shard.maxmemory_of_cluster, owned = shard.owned.count();
+  const uint64_t share = std::max(total / slots * owned + total % slots * owned / slots,
+                                  shard.data_groups == 0 ? 0 : total / shard.data_groups);
+  state.settings.maxmemory =
+      static_cast<int64_t>(total == 0 || owned == 0 ? total : std::max<uint64_t>(share, 1));
+  if (total == 0) state.settings.out_of_memory = false;
+}
+
+void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
+  if (state.shard == nullptr) return;
+  visit_stored_forms(*state.shard, [&](const Payload& bytes) {
+    frame.begin(snapshot::FrameKind::shard);
+    frame.put_bytes(bytes.view());
+    frame.end();
+  });
+}
+
+bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
+  if (state.shard != nullptr) return read_outbox(*state.shard, in);
+  auto stored = from_wire<StoredShard>(Payload::copy_of(in.get_bytes()));
+  if (!stored || state.feature_level < feature_level_of_shards) return false;
+  state.shard = std::make_shared<ShardState>();
+  ShardState& shard = *state.shard;
+  shard.group = stored->group;
+  shard.owned = slot_set_of(stored->owned);
+  shard.catalog_version = stored->catalog_version;
+  shard.script_flushes = stored->script_flushes;
+  shard.maxmemory_of_cluster = stored->maxmemory_of_cluster;
+  shard.data_groups = stored->data_groups;
+  shard.epoch = stored->epoch;
+  shard.slots_arrived = stored->slots_arrived;
+  shard.mismatches = stored->mismatches;
+  shard.retired = stored->retired;
+  shard.feed_clock = stored->feed_clock;
+  shard.feeds_version = stored->feeds_version;
+  for (StoredShares& one : stored->views) {
+    if (one.shares.empty()) return false;
+    shard.view_shares[one.view] = std::move(one.shares);
+  }
+  if (COTERIE_MUTANT("shard-snapshot-without-locks")) stored->transactions.clear();
+  for (GroupTransaction& transaction : stored->transactions) {
+    if (!shard.locks.restore(std::move(transaction))) return false;
+  }
+  if (stored->map.empty()) return true;
+  auto map = decode_request<ShardMap>(stored->map);
+  if (!map) return false;
+  shard.map = std::make_shared<const ShardMap>(*std::move(map));
+  return true;
+}
+
+void add_shard_state_to(Digest& digest, const StateData& state) {
+  if (state.shard == nullptr) return;
+  visit_stored_forms(*state.shard, [&](const Payload& bytes) { digest.add(bytes.view()); });
+  add_imports_to(digest, state);
+}
+
+}  // namespace coterie::state

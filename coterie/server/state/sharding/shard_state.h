@@ -1,0 +1,77 @@
+// What a group's state has in addition once the cluster is sharded (StateData::shard). The control group
+// gets it with the first map, and every other group with its first catalog.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "coterie/base/digest.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/feed_outbox.h"
+#include "coterie/server/state/sharding/lock_table.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::state {
+
+namespace snapshot {
+class FrameReader;
+class FrameWriter;
+}  // namespace snapshot
+
+struct SlotImports;  // slot_import.h
+
+struct ShardState {
+  GroupId group;
+  SlotSet owned;
+  // In the control group these rise with each change of the catalog, and with each SCRIPT FLUSH. The other
+  // groups have those of their copy.
+  uint64_t catalog_version = 0;
+  uint64_t script_flushes = 0;
+  uint64_t maxmemory_of_cluster = 0;  // the group's own setting is its share of this
+  uint64_t data_groups = 0;           // of the cluster, when slots last came or went
+  uint64_t epoch = 0;                 // see Abort
+  // When slots last arrived. Of their keys it is not known which came and went before.
+  Revision slots_arrived;
+  // Steps whose reply differed from the rehearsal's. Anything but 0 is a bug.
+  uint64_t mismatches = 0;
+  bool retired = false;  // see Retire
+  LockTable locks;
+  std::shared_ptr<const ShardMap> map;   // only the control group has it
+  std::shared_ptr<SlotImports> imports;  // null: no slots are arriving. Shared with copies
+  uint64_t feed_clock = 0;               // these three: feed_outbox.h
+  uint64_t feeds_version = 0;
+  std::map<FeedName, FeedOutbox> outboxes;
+  // Only the control group has them. Those of ended views stay until the next one is opened.
+  std::map<std::string, std::vector<ViewShare>, std::less<>> view_shares;
+};
+
+// Copies it first if a copy of the state shares it. REQUIRES: state.shard != nullptr
+ShardState& shard_for_write(StateData& state);
+
+// nullptr: the cluster is not sharded, or this is not the control group.
+inline const ShardMap* shard_map(const StateData& state) {
+  return state.shard == nullptr ? nullptr : state.shard->map.get();
+}
+// Whether a transaction holds the key. REQUIRES: state.shard != nullptr
+inline bool is_locked(const StateData& state, const KeyPlace& place) {
+  const LockTable& locks = state.shard->locks;
+  return locks.holds_any() && locks.holder_of(lock_of_key(place)) != nullptr;
+}
+// nullptr: the view is older than the shards, or this is not the control group.
+const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string_view id);
+// The router puts this before a cursor that is meant for one group's share of a view.
+inline constexpr char cursor_of_share = '@';
+// Up to this time expired keys may be removed. Later ones must stay for the holders of locks.
+int64_t removal_time_ms(const StateData& state);
+// Gives the group its share of maxmemory: by its slots, but no less than an equal share, because a few
+// slots may hold much. Due after its slots or the setting have changed.
+void share_maxmemory(StateData& state);
+
+// For snapshots and digests (docs/formats/shards.md).
+void write_shard_state(const StateData& state,
+                       snapshot::FrameWriter& frame);                // nothing without one
+bool read_shard_state(StateData& state, snapshot::FrameReader& in);  // false: malformed
+void add_shard_state_to(Digest& digest, const StateData& state);
+
+}  // namespace coterie::state

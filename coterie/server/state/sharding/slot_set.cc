@@ -1,0 +1,70 @@
+// See slot_set.h.
+#include "coterie/server/state/sharding/slot_set.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace coterie::state {
+
+namespace {
+
+constexpr unsigned long_range_slots = 256;  // more are set quicker by shifting a whole set
+
+// Gives `slots` if there is none. A bitset has no search of its own, but its bytes show where 64 slots
+// in a row are all the same.
+unsigned next_slot_with(bool wanted, const SlotSet& set, unsigned slot) {
+  static_assert(sizeof(SlotSet) * 8 == slots);
+  const auto* bytes = reinterpret_cast<const char*>(&set);
+  while (slot < slots && set[slot] != wanted) {
+    uint64_t word = 0;
+    std::memcpy(&word, bytes + slot / 64 * sizeof word, sizeof word);
+    slot = word == (wanted ? 0 : UINT64_MAX) ? slot / 64 * 64 + 64 : slot + 1;
+  }
+  return slot;
+}
+
+}  // namespace
+
+bool has_slot(std::span<const SlotRange> ranges, uint16_t slot) {
+  return std::ranges::any_of(
+      ranges, [&](const SlotRange& one) { return one.first <= slot && slot <= one.last; });
+}
+
+SlotSet slot_set_of(std::span<const SlotRange> ranges) {
+  SlotSet set;
+  for (const SlotRange& range : ranges) {
+    const unsigned end = std::min<unsigned>(range.last + 1u, slots);
+    if (range.first + long_range_slots < end) {
+      set |= ~SlotSet() >> (slots - (end - range.first)) << range.first;
+      continue;
+    }
+    for (unsigned slot = range.first; slot < end; ++slot) set[slot] = true;
+  }
+  return set;
+}
+
+SlotRanges ranges_of(const SlotSet& set) {
+  SlotRanges ranges;
+  for (unsigned first = next_slot_with(true, set, 0); first < slots;) {
+    const unsigned end = next_slot_with(false, set, first);
+    ranges.push_back({static_cast<uint16_t>(first), static_cast<uint16_t>(end - 1)});
+    first = next_slot_with(true, set, end);
+  }
+  return ranges;
+}
+
+std::optional<uint16_t> next_slot_in(const SlotSet& set, unsigned from) {
+  const unsigned slot = next_slot_with(true, set, from);
+  return slot < slots ? std::optional(static_cast<uint16_t>(slot)) : std::nullopt;
+}
+
+std::string slot_ranges_text(std::span<const SlotRange> ranges) {
+  std::string text;
+  for (const SlotRange& range : ranges) {
+    text += (text.empty() ? "" : ",") + std::to_string(range.first);
+    if (range.last != range.first) text += "-" + std::to_string(range.last);
+  }
+  return text;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,77 @@
+// For tests: a simulated cluster that can be sharded, as the source of the real backup code.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/backup_times.h"
+#include "coterie/tools/backup/shipper.h"
+
+namespace coterie::backup::testing {
+
+class ShardedSource final : public shard::testing::ShardedProcesses, public Source {
+ public:
+  using ShardedProcesses::ShardedProcesses;
+
+  size_t nodes() const override { return 1; }
+  std::string address(size_t /*node*/) const override { return "node 1"; }
+  Result<std::unique_ptr<Link>> connect(size_t /*node*/) override {
+    return std::unique_ptr<Link>(std::make_unique<Connection>(*this, ++readers_));
+  }
+  size_t learn_nodes(size_t node) override { return node; }
+  Instant now() const override { return simulation.now(); }
+  uint32_t random() override { return static_cast<uint32_t>(++readers_); }
+  void wait(Duration time) override {
+    simulation.run_for(time);
+    if (after_wait) std::exchange(after_wait, nullptr)();
+  }
+  bool stopping() const override { return now() >= stop_at; }
+
+  std::function<void()> after_wait;  // once
+  Instant stop_at = Instant::never();
+
+ private:
+  class Connection final : public Link {
+   public:
+    Connection(ShardedSource& source, uint64_t reader) : source_(source), reader_(reader) {}
+    ~Connection() override {
+      source_.simulation.poke(NodeId(1), [&source = source_, reader = reader_] {
+        source.at(1).node->end_backup(reader);
+      });
+    }
+    Result<void> send(std::span<const std::string_view> words) override {
+      requests_.emplace_back(words.begin() + 2, words.end());
+      return {};
+    }
+    Result<resp::Value> receive() override {
+      using enum node::BackupRequest::Kind;
+      const std::vector<std::string> words = std::move(requests_.front());
+      requests_.pop_front();
+      resp::ReplyParser parser;
+      parser.feed(source_.await([&](shard::ShardedNode& node) {
+        if (words[0] == "LOG")
+          return node.read_backup(reader_, {log, Index(std::stoull(words[1]))});
+        if (words[0] != "RECORD")
+          return node.read_backup(reader_, {words[0] == "NEXT" ? next : snapshot});
+        const std::string_view args[] = {words[1], words[2]};
+        return node.write(*state::command_by_number(state::record_backup_number), 0, args);
+      }));
+      auto value = parser.next();
+      if (!value || !*value) return fail(Fault::io, "no answer");
+      return **value;
+    }
+
+   private:
+    ShardedSource& source_;
+    uint64_t reader_;
+    std::deque<std::vector<std::string>> requests_;
+  };
+
+  uint64_t readers_ = 0;
+};
+
+}  // namespace coterie::backup::testing

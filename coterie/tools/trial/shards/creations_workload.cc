@@ -1,0 +1,62 @@
+// Keys come and go, by single commands and by transactions across groups. WATCH must notice a key that has
+// come and gone, in whichever groups that has happened.
+//
+// All keys share one bucket of the table of creations (creations.h). So a few of them meet there as
+// millions do in a real cluster.
+#include <fmt/format.h>
+
+#include "coterie/server/state/data/creations.h"
+#include "coterie/tools/trial/shards/workloads.h"
+
+namespace coterie::trial {
+
+namespace {
+
+// Two for each tag.
+std::vector<std::string> keys_of_one_bucket() {
+  std::vector<std::string> keys;
+  for (uint64_t number = 0; keys.size() < size_t{2} * shared_tags; ++number) {
+    std::string key = tagged(keys.size(), fmt::format("new{}", number));
+    if (hash_of(key) >> (64 - state::Creations::bucket_bits) == 0) keys.push_back(std::move(key));
+  }
+  return keys;
+}
+
+class CreationsWorkload final : public Workload {
+ public:
+  void converse(Talk& talk) override {
+    const std::string key = any_key(talk), other = any_key(talk);
+    Talk::Pipeline visit{{"SET", key, "x"}, {"DEL", key}};
+    if (talk.random().chance(0.5))
+      visit = in_multi({{"MSET", key, "x", other, "x"}, {"DEL", key, other}});
+    if (talk.random().chance(0.8)) return talk.ask(visit);
+    talk.ask({{"WATCH", key}}, [=, &talk](const Told& watched) {
+      if (!watched.ok()) return;
+      talk.ask_all(visit, {.elsewhere = true}, [=, &talk](const std::vector<Told>& visited) {
+        const bool has_changed = visited.front().ok() && visited.back().ok();
+        // Its slot may move in this pause.
+        talk.after(milliseconds(talk.random().between(0, 100)),
+                   [=, &talk] { execute(talk, key, has_changed); });
+      });
+    });
+  }
+
+ private:
+  static std::string any_key(Talk& talk) {
+    static const std::vector<std::string> keys = keys_of_one_bucket();
+    return keys[talk.random().below(keys.size())];
+  }
+
+  static void execute(Talk& talk, const std::string& key, bool has_changed) {
+    talk.ask(in_multi({{"DEL", key}}), {.same_connection = true}, [=, &talk](const Told& told) {
+      if (has_changed && told.ok())
+        talk.wrong(fmt::format("WATCH has missed that the key {} came and went", key));
+    });
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> creations_workload() { return std::make_unique<CreationsWorkload>(); }
+
+}  // namespace coterie::trial

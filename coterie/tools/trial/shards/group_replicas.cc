@@ -1,0 +1,241 @@
+// See group_replicas.h.
+#include "coterie/tools/trial/shards/group_replicas.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/log/recovery.h"
+#include "coterie/server/log/state_format.h"
+#include "coterie/server/node/messages/shards.h"
+#include "coterie/server/shard/groups/group_world.h"
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::trial {
+
+namespace {
+
+std::string prefix_of_group(GroupId group) {
+  return group == state::control_group ? "" : shard::file_of_group(group, "");
+}
+
+std::optional<std::string> stray_keys(const state::StateData& data) {
+  for (uint8_t db = 0; db < state::databases; ++db) {
+    if (data.keyspace.records(db) == 0) continue;
+    for (uint16_t slot = 0; slot < state::slots; slot = data.keyspace.next_used_slot(db, slot)) {
+      if (data.keyspace.slot_size(db, slot) > 0 && !data.shard->owned[slot])
+        return fmt::format("holds keys of slot {}, which it does not own", slot);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+ServedNode* GroupReplicas::served(NodeId node) const {
+  auto* process = static_cast<ServedNode*>(simulation_.process(node));
+  return process == nullptr || process->sharded() == nullptr ? nullptr : process;
+}
+
+const node::Replica* GroupReplicas::replica(NodeId node, GroupId group) const {
+  ServedNode* process = served(node);
+  const node::Node* held = process ? process->sharded()->groups().node_of(group) : nullptr;
+  return held == nullptr ? nullptr : held->replica();
+}
+
+std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
+  ServedNode* process = served(node);
+  if (process == nullptr) return {};
+  std::vector<GroupId> groups = process->sharded()->groups().held_here();
+  groups.push_back(state::control_group);
+  return groups;
+}
+
+std::vector<std::pair<GroupId, const node::Node*>> GroupReplicas::running_on(NodeId node) const {
+  std::vector<std::pair<GroupId, const node::Node*>> running;
+  ServedNode* process = served(node);
+  if (process == nullptr) return running;
+  const shard::NodeGroups& groups = process->sharded()->groups();
+  running.reserve(groups.replicas().all().size() + 1);
+  for (const auto& [group, held] : groups.replicas().all())
+    running.emplace_back(group, held->node());
+  running.emplace_back(state::control_group, groups.node_of(state::control_group));
+  std::erase_if(running, [](const auto& one) {
+    return one.second == nullptr || one.second->replica() == nullptr;
+  });
+  return running;
+}
+
+const state::ShardMap* GroupReplicas::map() const {
+  const state::ShardMap* newest = nullptr;
+  for (NodeId node : nodes_) {
+    const node::Replica* control = replica(node, state::control_group);
+    const state::ShardMap* known = control ? state::shard_map(control->state().data()) : nullptr;
+    if (known != nullptr && (newest == nullptr || known->version > newest->version)) newest = known;
+  }
+  return newest;
+}
+
+std::optional<NodeId> GroupReplicas::leader_of(GroupId group) const {
+  std::optional<std::pair<Term, NodeId>> newest;
+  for (NodeId node : nodes_) {
+    const node::Replica* held = replica(node, group);
+    if (held != nullptr && held->raft().role() == raft::Role::leader)
+      newest = std::max(newest, std::optional(std::pair(held->raft().term(), node)));
+  }
+  return newest ? std::optional(newest->second) : std::nullopt;
+}
+
+const std::vector<NodeId>& GroupReplicas::members_of(const state::GroupRecord& group) const {
+  return group.id == state::control_group ? nodes_ : group.nodes;
+}
+
+bool GroupReplicas::is_whole(const state::GroupRecord& group, NodeId node) const {
+  const node::Replica* held = replica(node, group.id);
+  if (held == nullptr) return false;
+  const raft::Raft& raft = held->raft();
+  if (!raft.may_vote() || raft.membership().voters() != members_of(group).size()) return false;
+  // Until its disk knows that it is healed, a crash makes it damaged again.
+  const std::string file = prefix_of_group(group.id) + std::string(store::state_file);
+  const sim::SimDisk& disk = simulation_.disk(node);
+  if (!disk.exists(file)) return false;
+  const auto scan = store::scan_state(disk.content(file), raft.replica());
+  return scan && scan->state && !scan->state->hard_state.damaged;
+}
+
+bool GroupReplicas::are_whole() const {
+  const state::ShardMap* known = map();
+  if (known == nullptr) return true;
+  const auto data_groups = std::span(known->groups).subspan(1);
+  const auto is_in_place = [](const state::GroupRecord& group) {
+    return group.nodes.size() >= 3 && std::ranges::is_permutation(group.nodes, group.members);
+  };
+  return std::ranges::all_of(data_groups, is_in_place) &&
+         std::ranges::all_of(data_groups, [&](const state::GroupRecord& group) {
+           return std::ranges::all_of(group.nodes,
+                                      [&](NodeId node) { return is_whole(group, node); });
+         });
+}
+
+std::optional<NodeId> GroupReplicas::some_leader(uint64_t seed) const {
+  const state::ShardMap* known = map();
+  return leader_of(known ? known->groups[seed % known->groups.size()].id : state::control_group);
+}
+
+std::string GroupReplicas::some_prefix(NodeId node, uint64_t seed) const {
+  const std::vector<GroupId> held = held_by(node);
+  return held.empty() ? "" : prefix_of_group(held[seed % held.size()]);
+}
+
+std::string GroupReplicas::prefix_of(std::string_view file) const {
+  const auto parsed = shard::parse_file_of_group(file);
+  return parsed ? prefix_of_group(parsed->first) : "";
+}
+
+std::optional<std::string> GroupReplicas::unsettled(const state::GroupRecord& group) const {
+  const std::optional<NodeId> leader = leader_of(group.id);
+  if (!leader) return "has no leader";
+  const node::Replica& leading = *replica(*leader, group.id);
+  for (NodeId node : members_of(group)) {
+    const node::Replica* held = replica(node, group.id);
+    if (held == nullptr || !held->raft().may_vote() ||
+        held->raft().membership().voters() != members_of(group).size())
+      return fmt::format("waits for node {} to be one of {} voters", node,
+                         members_of(group).size());
+    if (held->state().applied() != leading.raft().last_index())
+      return fmt::format("waits for node {} to apply all entries", node);
+  }
+  const auto& shard = leading.state().data().shard;
+  if (shard == nullptr) return group.slots.empty() ? std::nullopt : std::optional("has no slots");
+  const auto is_current = [](const auto& source) { return source.second.current != nullptr; };
+  if (shard->imports != nullptr && std::ranges::any_of(shard->imports->sources, is_current))
+    return "keeps an import";
+  if (shard->locks.all().empty()) return {};
+  const state::GroupTransaction& left = shard->locks.all().begin()->second;
+  constexpr const char* what[] = {"a place in a queue", "the locks", "the decision"};
+  return fmt::format("keeps {} of transaction {} of node {}, whose home is group {}",
+                     what[static_cast<size_t>(left.stage)], left.id.number, left.id.node,
+                     left.home);
+}
+
+std::optional<std::string> GroupReplicas::left_behind(const state::ShardMap& map,
+                                                      NodeId node) const {
+  for (const std::string& file : simulation_.disk(node).names()) {
+    const auto parsed = shard::parse_file_of_group(file);
+    if (!parsed) continue;
+    const state::GroupRecord* group = map.find(parsed->first);
+    if (group == nullptr || std::ranges::count(group->nodes, node) == 0)
+      return fmt::format("node {} keeps the file {} of a group that has left it", node, file);
+  }
+  return {};
+}
+
+std::optional<std::string> GroupReplicas::unsettled() const {
+  const state::ShardMap* known = map();
+  if (known == nullptr) return "the cluster is not sharded";
+  for (const state::GroupRecord& group : known->groups) {
+    if (auto reason = unsettled(group)) return fmt::format("group {} {}", group.id, *reason);
+  }
+  for (NodeId node : nodes_) {
+    if (auto reason = left_behind(*known, node)) return reason;
+  }
+  const node::ShardWork work = served(nodes_[0])->sharded()->shards()->work();
+  if (!work.settled()) return "the map is not settled: " + work.pending[0];
+  return {};
+}
+
+std::optional<std::string> GroupReplicas::wrong_at_rest() const {
+  state::SlotSet all;
+  for (const state::GroupRecord& group : map()->groups) {
+    const std::vector<NodeId>& members = members_of(group);
+    const state::State& first = replica(members[0], group.id)->state();
+    for (NodeId node : members) {
+      if (replica(node, group.id)->state().digest() != first.digest())
+        return fmt::format("nodes {} and {} hold different states of group {}", members[0], node,
+                           group.id);
+    }
+    if (!group.zones.empty() && std::ranges::count(members, NodeId(1)) > 0)
+      return fmt::format("group {} has a replica outside its zone", group.id);
+    if (first.data().shard == nullptr) continue;
+    const state::SlotSet& owned = first.data().shard->owned;
+    if (owned != state::slot_set_of(group.slots)) {
+      return fmt::format("group {} owns the slots {}, and the map says {}", group.id,
+                         state::slot_ranges_text(state::ranges_of(owned)),
+                         state::slot_ranges_text(group.slots));
+    }
+    if ((all & owned).any()) return fmt::format("group {} shares slots with another", group.id);
+    all |= owned;
+    if (auto reason = stray_keys(first.data()))
+      return fmt::format("group {} {}", group.id, *reason);
+  }
+  for (const state::Pin& pin : map()->pins) {
+    if (!state::slot_set_of(map()->find(pin.group)->slots)[state::key_slot(pin.tag)])
+      return fmt::format("the tag {} is not in group {}, to which it is pinned", pin.tag,
+                         pin.group);
+  }
+  if (!all.all())
+    return "no group owns the slots " + state::slot_ranges_text(state::ranges_of(~all));
+  return {};
+}
+
+std::string GroupReplicas::standing() const {
+  const state::ShardMap* known = map();
+  if (known == nullptr) return "";
+  std::string text;
+  for (const state::GroupRecord& group : known->groups) {
+    text += fmt::format("; group {} (planned on {}):", group.id, fmt::join(members_of(group), ","));
+    for (NodeId node : nodes_) {
+      const node::Replica* held = replica(node, group.id);
+      if (held == nullptr) continue;
+      const raft::Raft& raft = held->raft();
+      text += fmt::format(" node {} {} in term {} at {} of {}{},", node,
+                          raft::role_name(raft.role()), raft.term(), held->state().applied(),
+                          raft.last_index(), raft.may_vote() ? "" : " without a vote");
+    }
+    text.pop_back();
+  }
+  return text;
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,67 @@
+// See lost_majority.h.
+#include "coterie/tools/trial/shards/lost_majority.h"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+namespace coterie::trial {
+
+namespace {
+
+// A group with few slots may get none.
+std::map<GroupId, std::string> key_of_each_group(const state::ShardMap& map) {
+  const std::vector<GroupId> owners = state::slot_owners(map);
+  std::map<GroupId, std::string> keys;
+  for (int number = 0; number < 100; ++number) {
+    const std::string key = fmt::format("probe{}", number);
+    keys.emplace(owners[state::key_slot(key)], key);
+  }
+  return keys;
+}
+
+void expect_named(Talk& talk, const Talk::Words& words, GroupId group, std::function<void()> then) {
+  talk.ask({words}, {.endless = true}, [=, &talk](const Told& told) {
+    if (!told.value.is_error() && !told.ok())  // it has asked a node that is stopped
+      return expect_named(talk, words, group, then);
+    if (told.value.text.find(fmt::format("group {}", group)) == std::string::npos) {
+      talk.wrong(fmt::format("group {} has lost its majority, and {} is answered: {}", group,
+                             words[0], resp::describe(told.value)));
+    }
+    then();
+  });
+}
+
+}  // namespace
+
+bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Talk& talk) {
+  const std::map<GroupId, std::string> keys = key_of_each_group(map);
+  const auto chosen =
+      std::next(keys.begin(), static_cast<ptrdiff_t>(talk.plan().seed % keys.size()));
+  const GroupId lost = chosen->first;
+  std::vector<NodeId> stopped = map.find(lost)->members;
+  stopped.resize((stopped.size() + 1) / 2);
+  if (2 * stopped.size() >= talk.plan().nodes) return false;
+  Talk::Words write_all{"MSET", chosen->second, "x"}, write_living{"MSET"};
+  for (const auto& [group, key] : keys) {
+    const std::vector<NodeId>& members = map.find(group)->members;
+    const auto down = std::ranges::count_if(
+        members, [&](NodeId node) { return std::ranges::count(stopped, node) > 0; });
+    if (2 * static_cast<size_t>(down) >= members.size()) continue;
+    for (Talk::Words* write : {&write_all, &write_living}) write->insert(write->end(), {key, "x"});
+  }
+  for (NodeId node : stopped) simulation.crash(node);
+  const auto serve_living = [&talk, write_living](const Talk::Then& then) {
+    talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PUBLISH", "probe", "x"}}, {},
+                then);
+  };
+  // The transaction that fails must leave no lock in the other groups.
+  serve_living([=, &talk, key = chosen->second](const Told&) {
+    expect_named(talk, {"GET", key}, lost,
+                 [=, &talk] { expect_named(talk, write_all, lost, [=] { serve_living({}); }); });
+  });
+  return true;
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,189 @@
+// See talk.h.
+#include "coterie/tools/trial/shards/talk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/tools/trial/plan/scenario_syntax.h"
+#include "coterie/tools/workload/conversation.h"
+
+namespace coterie::trial {
+
+namespace {
+
+constexpr Duration talk_patience = seconds(12);  // above the node's own request timeout
+constexpr uint32_t second_connections = 200;     // have the number of their client plus this
+
+bool is_expected_error(std::string_view error) {
+  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM", "WRONGPASS", "ERR no such key",
+                                         "ERR Function not found"};
+  return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
+}
+
+std::string in_short(const Talk::Words& words) {
+  constexpr size_t shown_bytes = 100;
+  return fmt::format("{}", fmt::join(words, " ")).substr(0, shown_bytes);
+}
+
+}  // namespace
+
+Talk::Talk(TalkSetting& setting, uint32_t number, PlannedClient planned)
+    : setting_(setting),
+      number_(number),
+      planned_(std::move(planned)),
+      connection_(setting.connect(number)),
+      second_(setting.connect(second_connections + number + 1)),
+      random_(mix_seed(setting.plan.seed, 2'000 + number)) {}
+
+void Talk::start(Workload& workload) {
+  workload_ = &workload;
+  started_ = now();
+  go_on();
+}
+
+void Talk::go_on() {
+  Duration pause;
+  const auto draw_pause = [&] {
+    random_ = Random(mix_seed(mix_seed(plan().seed, 2'000 + number_), conversation_));
+    const double mean_ns = static_cast<double>(plan().pause_us) * 1'000;
+    return nanoseconds(static_cast<int64_t>(random_.exponential(mean_ns)));
+  };
+  NodeId node;
+  if (planned_.held.empty()) {
+    do {
+      if (++conversation_ > planned_.conversations_max) return;
+      pause = pause + draw_pause();
+    } while (planned_.left_out.contains(conversation_));
+  } else {
+    const auto next = planned_.held.upper_bound(conversation_);
+    if (next == planned_.held.end()) return;
+    conversation_ = next->first;
+    draw_pause();  // which nobody waits for: what is said stays the same
+    pause = std::max(started_ + next->second.at - now(), Duration());
+    node = next->second.node;
+  }
+  setting_.simulation.after(pause, [this, node] { begin(node); });
+}
+
+void Talk::begin(NodeId node) {
+  if (finishing_) return;
+  values_ = 0;
+  recorded_ = setting_.decisions == nullptr;
+  connection_->begin(conversation_, node);
+  ++under_way_;
+  workload_->converse(*this);
+  ended_one();
+}
+
+void Talk::ended_one() {
+  if (--under_way_ == 0 && workload_ != nullptr && !finishing_) go_on();
+}
+
+void Talk::ask(const Pipeline& pipeline, How how, Then then) {
+  ask_all(pipeline, how, [then = std::move(then)](const std::vector<Told>& all) {
+    if (then) then(all.back());
+  });
+}
+
+void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
+  last_asked_ = in_short(pipeline[pipeline.size() > 1 ? 1 : 0]);
+  if (!std::exchange(recorded_, true)) {
+    Decisions& decisions = *setting_.decisions;
+    decisions.complete &= decisions.conversations.size() < Decisions::most;
+    if (decisions.complete) {
+      decisions.conversations.push_back(
+          {number_, conversation_, now() - started_, connection_->at(), last_asked_});
+    }
+  }
+  const bool hurried = random_.below(1'000) < planned_.hurry_permille;
+  const Duration hurry = milliseconds(random_.between(1, 50));
+  const Duration patience = how.endless ? seconds(36'000) : hurried ? hurry : talk_patience;
+  struct Asked {
+    std::vector<Told> answers;
+    ThenAll then;
+  };
+  const auto asked = std::make_shared<Asked>(Asked{{}, std::move(then)});
+  ++under_way_;
+  for (const Words& words : pipeline) {
+    const auto done = [this, asked, words, called = now(),
+                       count = pipeline.size()](const workload::Answer& answer) {
+      asked->answers.push_back(told(words, answer, called));
+      if (asked->answers.size() < count) return;
+      const Told& last = asked->answers.back();
+      Seen& seen = setting_.seen;
+      ++(last.ok() ? seen.acknowledged : last.failed() ? seen.refused : seen.unknown);
+      asked->then(asked->answers);
+      ended_one();
+    };
+    (how.elsewhere ? second_ : connection_)
+        ->command({{}, {}, words, patience, how.same_connection}, done);
+  }
+}
+
+Told Talk::told(const Words& words, const workload::Answer& answer, Instant called) {
+  Told result{checker::Outcome::failed, answer.value.value_or(resp::Value()), called, now()};
+  if (!answer.sent) return result;
+  const std::string& text = result.value.text;
+  if (!answer.value || (result.value.is_error() && text.starts_with("UNKNOWN"))) {
+    result.outcome = checker::Outcome::unknown;
+  } else if (!result.value.is_error() || is_expected_error(text)) {
+    if (words[0] != "EXEC" || !result.value.is_null()) result.outcome = checker::Outcome::ok;
+  } else if (!workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
+             setting_.seen.surprise.empty()) {
+    setting_.seen.surprise =
+        fmt::format("client {}: {} was answered: {}", number_, in_short(words), text);
+  }
+  return result;
+}
+
+void Talk::insist(const Pipeline& pipeline, How how, Then then) {
+  ask(pipeline, how, [this, pipeline, how, then = std::move(then)](const Told& last) {
+    if (!last.ok()) return after(milliseconds(20), [=, this] { insist(pipeline, how, then); });
+    if (then) then(last);
+  });
+}
+
+void Talk::after(Duration pause, std::function<void()> then) {
+  ++under_way_;
+  setting_.simulation.after(pause, [this, then = std::move(then)] {
+    then();
+    ended_one();
+  });
+}
+
+void Talk::wrong(const std::string& what) {
+  if (setting_.wrong.empty()) setting_.wrong = fmt::format("{} (client {})", what, number_);
+}
+
+std::string Talk::describe() const {
+  return fmt::format("client {}, conversation {}: {} at node {}", number_, conversation_,
+                     last_asked_, connection_->at());
+}
+
+std::string Talk::unique() { return fmt::format("{}-{}-{}", number_, conversation_, ++values_); }
+
+std::string tagged(uint64_t tag, std::string_view name) {
+  return fmt::format("{{{}}}{}", shared_tag(tag), name);
+}
+
+Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name) {
+  Talk::Words words{std::move(command)};
+  for (uint64_t tag = 0; tag < count; ++tag) words.push_back(tagged(tag, name));
+  return words;
+}
+
+Talk::Pipeline in_multi(Talk::Pipeline commands) {
+  commands.insert(commands.begin(), {"MULTI"});
+  commands.push_back({"EXEC"});
+  return commands;
+}
+
+int64_t number_in(const resp::Value& value) {
+  int64_t number = 0;
+  if (value.kind == resp::Value::Kind::integer) return value.integer;
+  return parse_number(value.text, number) ? number : 0;
+}
+
+}  // namespace coterie::trial

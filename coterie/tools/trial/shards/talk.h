@@ -1,0 +1,113 @@
+// The clients that work across groups. A Workload says what its clients send, and judges what they are
+// told. A Talk is one client: it holds the workload's conversations one after the other. Unlike a
+// workload::Script it learns the answer to every command of a pipeline, and has a second connection.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/script_runner.h"
+#include "coterie/tools/trial/sim_client.h"
+
+namespace coterie::trial {
+
+class Talk;
+
+// One object serves all clients of its kind.
+class Workload {
+ public:
+  virtual ~Workload() = default;
+  virtual void set_up(Talk&) {}  // once, before the faults begin and the cluster is sharded
+  virtual void converse(Talk& talk) = 0;
+  virtual void close(Talk&) {}  // once, when all is healed and the clients have ended
+};
+
+struct Told {
+  // An error that a workload may expect, such as STALETOKEN, counts as `ok`. An EXEC that was
+  // refused or aborted has `failed`.
+  checker::Outcome outcome = checker::Outcome::unknown;
+  resp::Value value;
+  Instant called, returned;
+
+  bool ok() const { return outcome == checker::Outcome::ok; }
+  bool failed() const { return outcome == checker::Outcome::failed; }
+};
+
+// What the clients of a run share. It outlives them.
+struct TalkSetting {
+  sim::Simulation& simulation;
+  const Plan& plan;
+  Seen& seen;
+  std::function<std::shared_ptr<SimClient>(uint32_t number)> connect;
+  Decisions* decisions = nullptr;
+  std::string wrong = {};  // the first thing that a workload has found
+};
+
+class Talk {
+ public:
+  using Words = std::vector<std::string>;
+  using Pipeline = std::vector<Words>;
+  using Then = std::function<void(const Told& last)>;
+  using ThenAll = std::function<void(const std::vector<Told>&)>;
+  struct How {
+    bool same_connection = false;  // as the last answer, or not at all
+    bool elsewhere = false;        // on the second connection
+    bool endless = false;          // it waits for the answer however long that takes
+  };
+
+  Talk(TalkSetting& setting, uint32_t number, PlannedClient planned = {});
+
+  // Holds conversations until finish(). `workload` outlives this.
+  void start(Workload& workload);
+  void finish() { finishing_ = true; }
+  // Nothing is under way. A conversation ends when that is so.
+  bool idle() const { return under_way_ == 0; }
+  std::string describe() const;
+
+  // For workloads.
+  void ask(const Pipeline& pipeline, Then then = {}) { ask(pipeline, {}, std::move(then)); }
+  void ask(const Pipeline& pipeline, How how, Then then);
+  void ask_all(const Pipeline& pipeline, How how, ThenAll then);
+  // Repeats the pipeline until its last command succeeds.
+  void insist(const Pipeline& pipeline, How how, Then then = {});
+  void after(Duration pause, std::function<void()> then);
+  void wrong(const std::string& what);
+
+  Random& random() { return random_; }  // of this conversation
+  const Plan& plan() const { return setting_.plan; }
+  uint32_t number() const { return number_; }
+  Instant now() const { return setting_.simulation.now(); }
+  std::string unique();  // among all clients
+
+ private:
+  void go_on();
+  void begin(NodeId node);
+  void ended_one();
+  Told told(const Words& words, const workload::Answer& answer, Instant called);
+
+  TalkSetting& setting_;
+  const uint32_t number_;
+  const PlannedClient planned_;
+  const std::shared_ptr<SimClient> connection_, second_;
+  Workload* workload_ = nullptr;
+  Random random_;
+  Instant started_;
+  uint64_t conversation_ = 0, values_ = 0, under_way_ = 0;
+  bool finishing_ = false;
+  bool recorded_ = true;  // the conversation is in the decisions
+  std::string last_asked_;
+};
+
+// "{t3}name": a key under one of the shared tags.
+std::string tagged(uint64_t tag, std::string_view name);
+// `command` followed by the keys "{t0}name" to "{t<count - 1>}name".
+Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name);
+// The commands between MULTI and EXEC.
+Talk::Pipeline in_multi(Talk::Pipeline commands);
+// 0: it is no number.
+int64_t number_in(const resp::Value& value);
+
+}  // namespace coterie::trial

@@ -1,0 +1,105 @@
+"""An operator backs up, restores and watches a sharded cluster of real processes (docs/backup.md, docs/monitoring-shards.md)."""
+
+import json
+import random
+import subprocess
+import unittest
+
+import redis
+from harness import BINARY, PATIENCE_S, Background, ClusterTest, wait_until
+from logins import get
+from metrics_page import metrics
+
+ACCOUNTS = [f"account:{i}" for i in range(20)]
+LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
+
+
+def new_token(client):
+    client.set_response_callback("SET", int)
+    return client.execute_command("SET", "lock", "holder", "TOKEN")
+
+
+class ShardedOperations(ClusterTest):
+    def coterie(self, *words, code=0):
+        done = subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S * 4, check=False)
+        if code is not None:
+            self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout if "--json" in words else done.stdout + done.stderr
+
+    def test_a_backup_under_transfers_gives_a_whole_cluster(self):
+        old = self.cluster(3, ["--fsync", "never"], shards=2)
+        client, place, key = old[1].client(socket_timeout=PATIENCE_S), old.directory / "backup", old.directory / "key"
+        key.write_text(random.randbytes(32).hex())
+        key.chmod(0o600)
+        client.mset(dict.fromkeys(ACCOUNTS, 100))
+        client.execute_command("ACL SETUSER clerk on >secret ~* +@all")
+        client.execute_command("FUNCTION", "LOAD", LIBRARY)
+        for tag in ("billing", "north\\south"):
+            client.execute_command("COTERIE", "SHARD", "PIN", tag, 3)
+        client.execute_command("ONCE teller 1 INCR visits")
+        token = new_token(old[2].client())
+        client.execute_command("FENCE", "printer", token, "INCR", "pages")
+        transfers = []
+
+        def transfer(stop):
+            while not stop.wait(0.002):
+                payer, payee = random.sample(ACCOUNTS, 2)
+                transfers.append(client.pipeline().decrby(payer, 3).incrby(payee, 3).execute())
+
+        backup = ["backup", "--url", old[2].url(), "--to", place, "--key-file", key]
+        with Background(transfer):
+            wait_until(lambda: len(transfers) > 5, "transfers")
+            client.execute_command("COTERIE SHARD ADD 1")
+            self.coterie(*backup)
+            report = json.loads(self.coterie(*backup, "--verify", "--retain", "1ms", "--json"))
+        self.assertEqual([report[name] for name in ("snapshots", "entries", "verified", "encrypted", "recorded")], [1, 0, True, True, True])
+        self.assertEqual([chain.name for chain in place.iterdir()], [report["chain"]])
+        self.assertIn("no continuous backup", self.coterie(*backup, "--continuous", code=1))
+        export = subprocess.run(["redis-cli", "-p", str(old[1].resp_port), "--rdb", old.directory / "dump.rdb"], capture_output=True, text=True, check=False)
+        self.assertIn("makes no RDB file", export.stdout + export.stderr)
+
+        new = self.cluster(3, ["--fsync", "never"], start=False)
+        restored = json.loads(self.coterie("restore", "--from", place, "--key-file", key, "--data", new[1].data, "--json"))
+        self.assertEqual(restored["index"], report["index"])
+        new.start()
+        wait_until(lambda: new[1].status()["feature_level"] >= 9, "the feature level")
+        for command in restored["shard_with"]:
+            words = subprocess.run(["sh", "-c", f"printf '%s\\n' {command}"], capture_output=True, text=True, check=True).stdout.splitlines()
+            self.coterie(*words[1:], "--url", new[1].url())
+        listed = new.wait_settled()
+        self.assertEqual((len(listed["groups"]), [pin["group"] for pin in listed["pins"]]), (3, [3, 3]))
+        self.assertEqual(listed["pins"], old[1].shard_list()["pins"])
+        clerk = new[3].client(username="clerk", password="secret", socket_timeout=PATIENCE_S)
+        self.assertEqual(sum(map(int, clerk.mget(ACCOUNTS))), 100 * len(ACCOUNTS))
+        self.assertEqual(clerk.execute_command("FCALL answer 0"), 42)
+        self.assertEqual(new[3].client(socket_timeout=PATIENCE_S).execute_command("ONCE teller 1 INCR visits"), 1)
+        self.assertRaisesRegex(redis.ResponseError, "STALETOKEN", clerk.execute_command, "FENCE", "printer", token - 1, "INCR", "pages")
+        self.assertGreater(new_token(clerk), token)
+
+    def test_a_group_without_its_node_shows_everywhere(self):
+        cluster = self.cluster(3, ["--fsync", "never"])
+        node = cluster[1]
+        client = node.client(socket_timeout=PATIENCE_S)
+        self.assertEqual((client.info("sharding"), "shards" in node.status()), ({}, False))
+        wait_until(lambda: client.execute_command("COTERIE SHARD ADD TOTAL 3 COPIES 1"), "the cluster to be sharded")
+        cluster.wait_settled()
+        client.mset(dict.fromkeys(ACCOUNTS, 100))
+        wait_until(lambda: metrics(node)["keys"] == len(ACCOUNTS), "the keys of all groups to be counted")
+        info = client.info("sharding")
+        self.assertEqual((info["shard_groups"], info["shard_transactions"]), (3, 1))
+        self.assertEqual(sum(info[f"group{group}"]["slots"] for group in (1, 2, 3, 4)), 16384)
+        wait_until(lambda: "data groups: 3, each with a leader" in self.coterie("status", "--url", node.url(), code=None), "a healthy status")
+
+        [lost] = [group["id"] for group in node.status()["shards"]["groups"] if group["members"] == [3]]
+        cluster[3].kill()
+        wait_until(lambda: metrics(node)[f'group_leader{{group="{lost}"}}'] == 0, "the loss to be noticed")
+        wait_until(lambda: get(node, "/readyz")[0] == 200, "the other nodes to be ready")
+        wait_until(lambda: f"group {lost} has no leader" in self.coterie("status", "--url", node.url(), code=1), "the status to name it")
+        wait_until(lambda: "its keys are unavailable" in self.coterie("doctor", "--url", node.url(), code=1), "the doctor to name it")
+        for page in ("/status.json", "/console.json"):
+            self.assertIsNone(json.loads(get(node, page)[1])["shards"]["groups"][lost - 1]["leader"])
+        self.assertIn("groups", json.loads(self.coterie("status", "--url", node.url(), "--json", code=1))["shards"])
+
+
+if __name__ == "__main__":
+    unittest.main()

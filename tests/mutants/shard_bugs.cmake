@@ -1,0 +1,61 @@
+# The planted bugs of sharding that a unit test finds. The tests of those modules are linked once more, with the bugs. Each line
+# below names a bug, and a test that must fail with it.
+add_executable(shard_tests_with_bugs bug_from_environment.cc
+  $<TARGET_OBJECTS:shard_test> $<TARGET_OBJECTS:state_test> $<TARGET_OBJECTS:backup_test>)
+target_link_libraries(shard_tests_with_bugs PRIVATE ${all_bugs} backup_with_bugs
+  $<TARGET_PROPERTY:state_test,LINK_LIBRARIES> $<TARGET_PROPERTY:backup_test,LINK_LIBRARIES>)
+
+function(shard_bug name test)
+  add_test(NAME shard_bug.${name} COMMAND shard_tests_with_bugs --gtest_filter=${test})
+  set_tests_properties(shard_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=shard-${name}
+    PASS_REGULAR_EXPRESSION " 1 FAILED TEST" TIMEOUT 300)
+endfunction()
+
+# Routing and transactions
+shard_bug(await-misses-push BlockingPop.GetsAnElementThatIsPushedAtAnyStep)
+shard_bug(catalog-not-spread Routed.ScriptsAndFunctionsAreKnownInEveryGroup)
+shard_bug(catalog-version-unchecked Routed.AGroupThatHasMissedAFunctionGetsItWithTheNextRequest)
+shard_bug(commit-after-abort PausedCoordinator.NeitherReadsNorWritesHalfOfATransaction)
+shard_bug(decision-not-kept DeadCoordinator.LeavesAllOrNothingAtEveryStep)
+shard_bug(fence-not-raised Routed.OnceAndFenceHoldInEveryGroup)
+shard_bug(forgets-too-early DeadCoordinator.LeavesAllOrNothingAtEveryStep)
+shard_bug(late-lock-begins PausedCoordinator.NeitherReadsNorWritesHalfOfATransaction)
+shard_bug(lock-released-by-timeout DeadCoordinator.LeavesAllOrNothingAtEveryStep)
+shard_bug(locks-wait-in-any-order Contention.NoTransactionIsLostOrSeenInPart)
+shard_bug(pipeline-overtakes Routed.NoCommandOvertakesOneThatWaitsForItsGroup)
+shard_bug(pop-lost-with-its-reply Routed.APopWhoseReplyIsTooLargeTakesNothing)
+shard_bug(read-ignores-catalog WholeNodes.RefuseAReadThatNamesANewerCatalog)
+shard_bug(reads-skip-the-decision PausedCoordinator.NeitherReadsNorWritesHalfOfATransaction)
+shard_bug(snapshot-wants-rising-revisions FourGroups.SurviveSnapshotsAmidManyClients)
+shard_bug(snapshot-without-locks Routed.LocksAndWaitingRequestsSurviveASnapshot)
+shard_bug(tracking-hears-nothing WholeNodes.HearOfChangedKeysWhileTheirClientsTrackSome)
+shard_bug(xread-forgets-its-place Routed.AReaderOfStreamsKeepsItsPlace)
+
+# Replicas and links
+shard_bug(deletion-not-finished Replicas.WhatIsLeftOfOneThatWasBeingDeletedNeverRunsAgain)
+shard_bug(full-disk-stops-the-node Replicas.ANewOneWaitsForRoomOnAFullDisk)
+shard_bug(ghost-group GroupLink.BelievesNeitherAnEarlierTermNorAnotherFoundingNorAStranger)
+shard_bug(leader-outruns-successor Replicas.ASuccessorThatNeedsTheVoteOfABusyLeaderGetsIt)
+shard_bug(link-follows-deposed-leader GroupLink.BelievesNeitherAnEarlierTermNorAnotherFoundingNorAStranger)
+shard_bug(link-skips-kept-replies GroupLink.TheNextLeaderGivesTheRepliesAndMessagesThatTheLastCouldNotSend)
+shard_bug(rate-holds-writers LimitedCopy.HurriesRatherThanSlowTheWriters)
+shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)
+shard_bug(stream-skips-gap Channel.DeliversEachMessageOnceAndInOrderDespiteLossAndReordering)
+
+# Moves and placement
+shard_bug(adopted-keys-never-removed SlotImport.ACrowdedSlotTakesItsDeadlinesWithIt)
+shard_bug(crowded-slot-never-expires DeadlineIndex.AgreesWithAnOrderedSetAndLeavesItsCopiesAlone)
+shard_bug(dropped-with-transactions Controlled.AnEmptiedGroupIsDroppedOnlyWithoutTransactions)
+shard_bug(key-revision-above-counter SlotImport.RaisesTheRevisionToThoseOfItsKeysAndCountsThemForQuotas)
+shard_bug(late-batch-stays Planner.ABatchThatArrivesAfterThePlanHasChangedIsMovedBack)
+shard_bug(locked-import-replaced SlotImport.StaysWhileItIsLocked)
+shard_bug(rebalance-ignores-pins Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
+shard_bug(snapshot-without-imports SlotImport.CarriesWhatRandomCommandsLeave)
+shard_bug(waiters-stay-behind Routed.AWaiterFollowsItsSlot)
+shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwner)
+shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
+
+# Backups
+shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
+shard_bug(backup-without-locks ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
+shard_bug(restore-revision-of-control ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)

@@ -1,0 +1,147 @@
+// The planted bugs of the traps in docs/testing/shards.md, each sought by the clients that are aimed at it.
+#include <algorithm>
+#include <fstream>
+#include <set>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/base/test_paths.h"
+#include "coterie/server/shard/groups/groups_test_util.h"
+#include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/state/catalog.h"
+#include "tests/mutants/hunt.h"
+
+namespace coterie::trial {
+namespace {
+
+struct Trap {
+  std::string bug;
+  ShardClientKind workload;
+  std::set<FaultKind> faults;
+  uint64_t seed;  // the search begins with one that has found it
+};
+void PrintTo(const Trap& trap, std::ostream* out) { *out << trap.bug; }
+
+Plan plan_for(const Trap& trap, uint64_t seed) {
+  PlanOptions options = sharded_plan_options(3);
+  options.seed = seed;
+  options.workload = trap.workload;
+  options.faults = !trap.faults.empty();
+  options.only = trap.faults;
+  Plan plan = draw_plan(options);
+  plan.freeze = false;
+  return plan;
+}
+
+class ShardMutants : public ::testing::TestWithParam<Trap> {};
+
+TEST_P(ShardMutants, IsFound) {
+  for (uint64_t seed = GetParam().seed; seed < GetParam().seed + 60; ++seed) {
+    const Plan plan = plan_for(GetParam(), seed);
+    const std::optional<Found> found = try_plan(GetParam().bug, plan);
+    if (!found) continue;
+    fmt::print("{}, seed {}: {}\n", GetParam().bug, seed, found->reason);
+    const std::optional<Found> anyway = try_plan("", plan);
+    ASSERT_FALSE(anyway) << "the run also fails without the bug: " << anyway->reason;
+    return;
+  }
+  FAIL() << "no run has found it";
+}
+
+std::vector<Trap> traps() {
+  using enum ShardClientKind;
+  using F = FaultKind;
+  return {{"shard-move-skips-last-round", accounts, {}, 1},
+          {"shard-ownership-unchecked", lists, {}, 1},
+          {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 2},
+          {"shard-source-keeps-keys", census, {}, 1},
+          {"shard-restart-keeps-values", accounts, {}, 1},
+          {"shard-read-ignores-locks", lists, {}, 1},
+          {"shard-revision-not-carried", tokens, {}, 8},
+          {"shard-time-not-carried", tokens, {F::step, F::drift}, 3},
+          {"shard-once-not-kept", lists, {F::crash, F::fragile}, 1},
+          {"shard-imported-keys-visible", census, {}, 1},
+          {"shard-move-misses-flush", flushes, {}, 2},
+          {"shard-flush-misses-moved-slots", flushes, {}, 5},
+          {"shard-script-calls-unchecked", accounts, {}, 1},
+          {"shard-step-at-own-time", deadlines, {}, 1},
+          {"shard-locked-key-expires", deadlines, {}, 1},
+          {"shard-locked-key-evicted", evictions, {}, 1},
+          {"shard-snapshot-wants-rising-revisions", creations, {}, 1},
+          {"shard-pipeline-overtakes", order, {}, 1},
+          {"shard-watch-misses-move", creations, {}, 1},
+          {"shard-feed-ends-in-halves", feeds, {}, 1}};
+}
+
+INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), [](const auto& one) {
+  std::string name = one.param.bug;
+  std::ranges::replace(name, '-', '_');
+  return name;
+});
+
+// Random runs rarely meet the moments that these two need. Each is true of a correct cluster.
+bool a_failed_transaction_leaves_nothing() {
+  for (uint64_t entry = 1; entry <= 6; ++entry) {
+    shard::MemoryCluster cluster(1, 4);
+    cluster.run({"mset", "a", "old", "b", "old"});
+    cluster.expect_clean();
+    cluster.unanswered_entry = cluster.entries() + entry;
+    const std::string reply = cluster.run({"mset", "a", "new", "b", "new"});
+    const bool may_have_run = reply == "+OK\r\n" || reply.starts_with("-UNKNOWN");
+    const std::string a = cluster.run({"get", "a"}), b = cluster.run({"get", "b"});
+    if (a != b || (!may_have_run && a != "$3\r\nold\r\n")) return false;
+  }
+  return true;
+}
+
+bool a_leader_that_is_cut_off_serves_no_read() {
+  shard::testing::GroupsCluster cluster(3);
+  cluster.add_group({1, 2, 3});
+  EXPECT_TRUE(cluster.settles_on({1, 2, 3}));
+  const state::StateData& control = cluster.at(1)->control->local_state()->data();
+  const state::Operation catalog =
+      state::SetCatalog{cluster.group, 1, state::encode_catalog(control)};
+  cluster.await(cluster.send(1, cluster.group,
+                             *state::command_by_number(state::number::shard_operation),
+                             {state::encode(catalog).text()}));
+  cluster.simulation.partition({NodeId(1)});
+  const auto answer = std::make_shared<std::optional<std::string>>();
+  cluster.simulation.poke(NodeId(1), [&] {
+    const std::string_view key = "counter";
+    cluster.at(1)->groups.read(cluster.group,
+                               {.command = state::find_command("get"), .args = {&key, 1}},
+                               [answer](const Reply& reply) { *answer = reply.text(); });
+  });
+  return cluster.await(answer).starts_with("-CLUSTERDOWN");
+}
+
+TEST(ShardSchedules, FindTheOthers) {
+  const std::pair<const char*, bool (*)()> cases[] = {
+      {"shard-unknown-commit-told-as-failed", a_failed_transaction_leaves_nothing},
+      {"shard-leader-reads-unconfirmed", a_leader_that_is_cut_off_serves_no_read}};
+  for (const auto& [name, holds] : cases) {
+    EXPECT_TRUE(holds()) << name;
+    ASSERT_TRUE(choose_mutant(name));
+    EXPECT_FALSE(holds()) << name;
+    choose_mutant("");
+  }
+}
+
+TEST(ShardBugs, EachIsSoughtBySomeTest) {
+  std::ostringstream lists;
+  for (const std::string file :
+       {"shard_mutants_test.cc", "shard_feed_mutants_test.cc", "shard_bugs.cmake"})
+    lists << std::ifstream(source_path("tests/mutants/" + file)).rdbuf();
+  for (const std::string& name : all_mutants()) {
+    if (!name.starts_with("shard-")) continue;
+    EXPECT_NE(lists.view().find(name.substr(name.find('-') + 1)), std::string_view::npos) << name;
+  }
+}
+
+}  // namespace
+}  // namespace coterie::trial
