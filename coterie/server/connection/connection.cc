@@ -44,7 +44,26 @@ void Connection::on_bytes(std::string_view bytes) {
   }
 }
 
+// Before EXEC. A client that has sent it together with MULTI cannot be waiting for the replies in
+// between, so they can share one send with its result.
+void Connection::note_transaction_output() {
+  constexpr std::string_view ok = "+OK\r\n", queued = "+QUEUED\r\n";
+  const size_t bytes = ok.size() + transaction().commands() * queued.size();
+  if (!pipeline_.waiting() && outbox_.size_bytes() == bytes)
+    awaited_exec_ = {pipeline_.replies().end_sequence(), outbox_.total_bytes()};
+}
+
+bool Connection::output_waits_for_exec() const {
+  return awaited_exec_.sequence == pipeline_.replies().begin_sequence() && pipeline_.waiting() &&
+         awaited_exec_.output_total_bytes == outbox_.total_bytes() && !pipeline_.blocked() &&
+         !ending_;
+}
+
 std::vector<Payload>& Connection::output() {
+  if (output_waits_for_exec()) {
+    thread_local std::vector<Payload> nothing;
+    return nothing;
+  }
   RdbTransfer* transfer = info_.rdb_transfer.get();
   if (transfer != nullptr && transfer->under_way() && !cut_off_ && outbox_.size_bytes() == 0)
       [[unlikely]]
@@ -131,6 +150,7 @@ Outcome Connection::execute(Words words) {
   const auto [verdict, command] = admit(services_, *this, words);
   switch (verdict) {
     case Verdict::execute: {
+      if (command->has(state::flag_runs_transaction)) note_transaction_output();
       pipeline_.begin_timing(*command);
       const Outcome outcome = services_.settings().audit == nullptr
                                   ? dispatch(services_, *this, *command, words)

@@ -40,6 +40,15 @@ class Connection final : public ByteStream, public Client {
   void process();
   Outcome execute(Words words);
   void command_done();
+  void note_transaction_output();
+  bool output_waits_for_exec() const;
+
+  // The output was only +OK and +QUEUED when this EXEC began.
+  struct AwaitedExec {
+    uint64_t sequence = UINT64_MAX;  // of its reply
+    uint64_t output_total_bytes = 0;
+  };
+  AwaitedExec awaited_exec_;
 };
 
 }  // namespace coterie::server

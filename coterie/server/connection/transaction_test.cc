@@ -55,6 +55,28 @@ TEST(Transaction, OneThatCouldNotBeRolledBackIsRefused) {
               HasSubstr("cannot be rolled back"));
 }
 
+TEST(Transaction, SentInOnePieceIsAnsweredInOnePiece) {
+  FakeNode node;
+  TestClient client(node.hub);
+  const auto sent = [&] {
+    std::string out;
+    for (const Payload& piece : std::exchange(client.connection().output(), {}))
+      out += piece.view();
+    return out;
+  };
+  const std::string begin = request({"MULTI"}) + request({"INCR", "n"}), exec = request({"EXEC"});
+  client.send(begin + exec);
+  EXPECT_EQ(sent(), "");
+  node.gateway.answer(0, "*1\r\n:1\r\n");
+  EXPECT_EQ(sent(), "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+  // The client may be waiting for these replies.
+  client.send(request({"PING"}) + begin + exec);
+  EXPECT_EQ(sent(), "+PONG\r\n+OK\r\n+QUEUED\r\n");
+  node.gateway.answer(1, "*1\r\n:2\r\n");
+  client.send(begin);
+  EXPECT_EQ(sent(), "*1\r\n:2\r\n+OK\r\n+QUEUED\r\n");
+}
+
 TEST(Transaction, GoesToTheLogAsOneCommand) {
   FakeNode node;
   TestClient client(node.hub);
