@@ -153,6 +153,33 @@ TEST_F(Scripts, ALongStringIsChangedInPlaceAndUndone) {
   }
 }
 
+TEST_F(Scripts, MembersOfALargeSortedSetAreUndone) {
+  eval("for i = 1, 300 do redis.call('zadd', 'z', i, i) end");
+  for (const char* last_kept : {"300", "2"}) {  // with two, it is still in its large form
+    ask({"ZREMRANGEBYSCORE", "z", std::string("(") + last_kept, "+inf"});
+    const auto before = keys();
+    for (int round = 0; round < 150; ++round) {
+      std::vector<Words> commands;
+      while (commands.size() < 6) {
+        const std::string member = std::to_string(random_.below(4));
+        const Words common[] = {
+            {"ZADD", "z", "7", member}, {"ZINCRBY", "z", "2", member}, {"ZREM", "z", member}};
+        const Words rare[] = {
+            {"DEL", "z"}, {"ZPOPMIN", "z"}, {"COPY", "z", "y"}, {"FLUSHALL"}, {"EXPIRE", "z", "9"}};
+        commands.push_back(random_.chance(0.85) ? common[random_.below(3)]
+                                                : rare[random_.below(5)]);
+      }
+      ASSERT_THAT(ask(calling(commands, too_hungry)), was_undone);
+      ASSERT_EQ(keys(), before) << testing::PrintToString(commands);
+    }
+  }
+}
+
+TEST_F(Scripts, TextsOfEqualLengthAreToldApart) {
+  for (const std::string digit : {"1", "2", "1"})
+    EXPECT_EQ(eval("return " + digit), ":" + digit + "\r\n");
+}
+
 TEST_F(Scripts, WaitersAreServedAfterAScriptThatWasNotUndone) {
   const SessionId other = open(2);
   ASSERT_EQ(run(other, {"BLPOP", "q", "0"}), "");

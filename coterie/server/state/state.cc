@@ -47,7 +47,7 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
 
 namespace {
 
-// Only a first argument is looked at: that is the key of nearly all commands.
+// Only the first key of each command is looked at.
 void prefetch_keys(const Keyspace& keyspace, std::span<const CommandView> commands) {
   if (commands.size() < 2) return;
   const CommandTable& table = command_table();
@@ -56,20 +56,24 @@ void prefetch_keys(const Keyspace& keyspace, std::span<const CommandView> comman
   size_t count = 0;
   for (const CommandView& command : commands) {
     const CommandDefinition* definition = table.by_number(command.command());
-    if (definition == nullptr || definition->keys.empty() || command.argc() == 0) continue;
-    if (command.db() == db && definition->keys.front().begin == definition->name_words)
-      keys[count++] = command.arg(0);
+    if (definition == nullptr || definition->keys.empty() || command.db() != db) continue;
+    const KeySpecification& first = definition->keys.front();
+    const auto at =
+        static_cast<uint32_t>(first.begin - definition->name_words + (first.counted ? 1 : 0));
+    if (at < command.argc()) keys[count++] = command.arg(at);
   }
   keyspace.prefetch(db, {keys, count});
 }
 
-// In a sharded cluster, the commands of clients stand within routed requests.
-void prefetch_routed_keys(const Keyspace& keyspace, std::span<const CommandView> requests) {
+// Of the commands within transactions, and within the routed requests of a sharded cluster.
+void prefetch_inner_keys(const Keyspace& keyspace, std::span<const CommandView> requests) {
   CommandView group[State::prefetch_commands_max];
   size_t count = 0;
   size_t left = 512;  // more would push each other out of the cache
   for (const CommandView& request : requests) {
-    if (request.command() != number::routed || request.argc() != 2) continue;
+    const bool holds_commands =
+        request.command() == number::routed || request.command() == number::exec;
+    if (!holds_commands || request.argc() != 2) continue;
     for (std::string_view rest = request.arg(1); !rest.empty() && left > 0; --left) {
       const auto inner = CommandView::check(rest);
       if (!inner) break;
@@ -86,7 +90,7 @@ void prefetch_routed_keys(const Keyspace& keyspace, std::span<const CommandView>
 void State::prefetch(std::span<const CommandView> commands) const {
   COTERIE_ASSERT(commands.size() <= prefetch_commands_max);
   prefetch_keys(impl_->keyspace, commands);
-  if (impl_->shard != nullptr) prefetch_routed_keys(impl_->keyspace, commands);
+  prefetch_inner_keys(impl_->keyspace, commands);
 }
 
 const StateData& State::data() const { return *impl_; }

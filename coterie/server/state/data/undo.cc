@@ -56,6 +56,20 @@ void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_
                           static_cast<size_t>(first), Bytes(string.substr(first, count))});
 }
 
+void Undo::save_member(uint8_t db, const KeyPlace& place, std::string_view member) {
+  if (all_ != nullptr || find(db, place) != nullptr) return;
+  constexpr size_t members_max = 64, name_bytes_max = 1'024;
+  const Record* record = state_.keyspace.find(db, place, state_.now_ms);
+  // With its last member the key would go.
+  const bool is_large = record != nullptr && record->value.is(ValueType::sorted_set) &&
+                        !record->value.sorted_set().is_packed() && record->value.elements() > 1;
+  if (!is_large || saved_members_.size() == members_max ||
+      place.key.size() + member.size() > name_bytes_max)
+    return save(db, place);
+  saved_members_.push_back({db, Bytes(place.key), record->revision, Bytes(member),
+                            record->value.sorted_set().score(member)});
+}
+
 void Undo::save_all() {
   if (all_ != nullptr) return;
   all_ = std::make_unique<All>(All{state_.keyspace, state_.creations});
@@ -103,6 +117,21 @@ void Undo::restore_bytes() {
   }
 }
 
+void Undo::restore_members() {
+  for (auto saved = saved_members_.rbegin(); saved != saved_members_.rend(); ++saved) {
+    Record& record =
+        *state_.keyspace.find_for_write(saved->db, KeyPlace(saved->key.view()), state_.now_ms);
+    const uint64_t bytes_before = record.value.content_bytes();
+    record.revision = saved->revision;
+    if (saved->score) {
+      record.value.sorted_set().set(saved->member.view(), *saved->score);
+    } else {
+      record.value.sorted_set().erase(saved->member.view());
+    }
+    state_.keyspace.update_size(saved->db, record, bytes_before);
+  }
+}
+
 void Undo::roll_back() {
   if (all_ != nullptr) {
     state_.keyspace = std::move(all_->keyspace);
@@ -121,6 +150,7 @@ void Undo::roll_back() {
   }
   saved_.clear();
   restore_bytes();
+  restore_members();
   state_.revision = revision_;
   if (!COTERIE_MUTANT("undo-keeps-messages")) effects_.published.resize(published_count_);
   pushed_.resize(pushed_count_);

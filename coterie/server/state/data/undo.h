@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -34,6 +35,9 @@ class Undo {
   // Of a string that grows, or changes in these bytes alone. A long one would have to be copied if
   // its record were kept.
   void save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count);
+  // Of a sorted set in which only this member is added, changed or removed. Keeping the record of a
+  // large one would make the change copy the paths in both of its trees.
+  void save_member(uint8_t db, const KeyPlace& place, std::string_view member);
   void save_all();
   // Instead of Creations::note, after the key was saved.
   void note_creation(uint8_t db, const KeyPlace& place, Revision revision);
@@ -57,6 +61,13 @@ class Undo {
     size_t first = 0;
     Bytes bytes;
   };
+  struct SavedMember {
+    uint8_t db = 0;
+    Bytes key;
+    Revision revision;
+    Bytes member;
+    std::optional<double> score;  // none: it was not there
+  };
   struct All {
     Keyspace keyspace;
     Creations creations;
@@ -65,6 +76,7 @@ class Undo {
   Saved* find(uint8_t db, const KeyPlace& place);
   void note_creations();
   void restore_bytes();
+  void restore_members();
 
   StateData& state_;
   ApplyEffects& effects_;
@@ -78,6 +90,7 @@ class Undo {
   size_t steps_count_;  // of a rehearsal
   // What they have of one key was taken in this order.
   std::vector<SavedBytes> saved_bytes_;
+  std::vector<SavedMember> saved_members_;
   std::vector<Saved> saved_;
   std::unique_ptr<All> all_;
 };

@@ -24,6 +24,12 @@ ChangeNote* change_note(Execution& x, std::string_view key) {
   return x.context().journal == nullptr ? nullptr : x.context().journal->find(x.db(), key);
 }
 
+// Of a sorted set. The member is the last argument.
+bool changes_one_member(std::string_view command, size_t arguments) {
+  return arguments == 3 ? command == "zadd" || command == "zincrby"
+                        : arguments == 2 && command == "zrem";
+}
+
 }  // namespace
 
 Edit::Edit(Execution* execution, const KeyPlace& place, Record* record, bool created)
@@ -152,7 +158,13 @@ KeyPlace Execution::place(std::string_view key) const {
 
 KeyPlace Execution::place_to_change(std::string_view key) {
   const KeyPlace at = place(key);
-  if (context_.undo != nullptr) context_.undo->save(db_, at);
+  if (context_.undo != nullptr) {
+    if (changes_one_member(command_.name, args_.size())) {
+      context_.undo->save_member(db_, at, args_.back());
+    } else {
+      context_.undo->save(db_, at);
+    }
+  }
   if (context_.journal != nullptr)
     context_.journal->before_change(db_, at, elements_named_by(command_.name, args_));
   return at;
