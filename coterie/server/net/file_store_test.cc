@@ -244,6 +244,25 @@ TEST_F(FileStoreTest, CreatedFilesAreZerosAndSyncedWithTheirDirectory) {
   EXPECT_EQ(content("segment").size(), (3u << 20) + 5);
 }
 
+TEST_F(FileStoreTest, ZerosAreWrittenOnlyWhereTheyHelp) {
+  ASSERT_TRUE(create("first", 1u << 20));
+  const auto is_filled = [&](const std::string& name, size_t synced_bytes) {
+    EXPECT_TRUE(write("first", 0, {std::string(synced_bytes, 'x')}));
+    DiskTask task;
+    task.kind = DiskTask::Kind::create;
+    task.name = name;
+    task.size_bytes = 1u << 20;
+    bool filled = false;
+    store_->carry_out(task, [&] { return filled = true; });
+    EXPECT_EQ(content(name), std::string(1u << 20, '\0'));
+    return filled;
+  };
+  EXPECT_FALSE(is_filled("after large syncs", 200'000));
+  EXPECT_TRUE(is_filled("after small ones", 4'096));
+  calls_.allocate_error = EOPNOTSUPP;
+  EXPECT_TRUE(is_filled("without allocation", 200'000));
+}
+
 TEST_F(FileStoreTest, AFileThatCannotBeMadeLeavesNothing) {
   calls_.allocate_error = ENOSPC;
   EXPECT_EQ(fault(create("segment", 4096)), Fault::no_space);
