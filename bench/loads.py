@@ -1,4 +1,4 @@
-"""One run of a load generator against a server's leader, in a closed loop: keys of 16 bytes out of 100,000, values of 64."""
+"""One run of a load generator against a server, in a closed loop. Keys have 16 bytes. Usually there are 100,000, with values of 64 bytes."""
 
 import csv
 import json
@@ -14,12 +14,24 @@ from servers import Server, processor_seconds
 
 KEYS, VALUE_BYTES = 100_000, 64
 Figures = dict[str, float]
+SCRIPT = "redis.call('HSET', KEYS[1], 'data', ARGV[1]) redis.call('ZADD', KEYS[2], ARGV[2], KEYS[1]) return redis.call('HGET', KEYS[1], 'data')"
+TEMPLATES = {
+    "SET": ["SET {key} {value}"],
+    "GET": ["GET {key}"],
+    "mixed": ["9: GET {key}", "1: SET {key} {value}"],
+    "MULTI": ["MULTI; INCR count:{key}; EXPIRE count:{same-key} 3600; EXEC"],
+    "EVAL": [f'EVAL "{SCRIPT}" 2 job:{{key}} jobs {{value}} {{number:1000000}}'],
+    "other-SET": ["SET other:{key} {value}"],  # leaves the values that GET reads as they are
+}
 
 
 class Load(NamedTuple):
-    command: str
+    command: str  # one of TEMPLATES
     clients: int
     pipeline: int = 1
+    at_follower: bool = False  # if the server has one
+    keys: int = KEYS
+    value_bytes: int = VALUE_BYTES
 
 
 def output_of(*words: object) -> str:
@@ -31,13 +43,13 @@ def output_of(*words: object) -> str:
 
 
 def coterie_bench(server: Server, port: int, load: Load, *flags: object) -> Figures:
-    template, together = "GET {key}" if load.command == "GET" else "SET {key} {value}", 1
+    templates, together = TEMPLATES[load.command], 1
     if load.command == "SET" and server.after_writes:
         # One WAIT behind a whole pipeline, as an application would send it.
-        template, together = f"{template}; " * load.pipeline + server.after_writes, load.pipeline
+        templates, together = [f"{templates[0]}; " * load.pipeline + server.after_writes], load.pipeline
     url = f"{server.scheme}://{server.login}127.0.0.1:{port}"
-    report = json.loads(output_of(BINARY, "bench", "--json", "--url", url, *server.flags, "--command", template, "--timeout", "30s",
-                                  "--clients", load.clients, "--pipeline", load.pipeline // together, "--keys", KEYS, "--value-bytes", VALUE_BYTES,
+    report = json.loads(output_of(BINARY, "bench", "--json", "--url", url, *server.flags, "--command", *templates, "--timeout", "30s",
+                                  "--clients", load.clients, "--pipeline", load.pipeline // together, "--keys", load.keys, "--value-bytes", load.value_bytes,
                                   "--seed", random.getrandbits(32), *flags))
     return {"requests": report["succeeded"] * together, "per_s": report["per_second"] * together,
             "p50_ms": report["latency_ms"]["p50"], "p99_ms": report["latency_ms"]["p99"]}
@@ -74,8 +86,9 @@ def with_processor_time(server: Server, port: int, run: Callable[[], Figures]) -
 
 def measure(server: Server, load: Load, seconds: float, generator: str = "coterie") -> Figures:
     """per_s, p50_ms, p99_ms; and processor time a request, of those that are known: generator_us, leader_us, follower_us (their mean)."""
-    port = server.leader_port()
+    leader = server.leader_port()
+    port = next((other for other in server.pids if other != leader and load.at_follower), leader)
     if generator == "coterie":
-        return with_processor_time(server, port, lambda: coterie_bench(server, port, load, "--duration", f"{seconds * 1000:.0f}ms"))
+        return with_processor_time(server, leader, lambda: coterie_bench(server, port, load, "--duration", f"{seconds * 1000:.0f}ms"))
     rate = coterie_bench(server, port, load, "--duration", "200ms")["per_s"]  # redis-benchmark knows no duration
-    return with_processor_time(server, port, lambda: redis_benchmark(port, load, round(rate * seconds) + 1))
+    return with_processor_time(server, leader, lambda: redis_benchmark(port, load, round(rate * seconds) + 1))

@@ -24,7 +24,7 @@ OUR_CODE = [
     ("parse", r"resp::"),
     ("frame", r"raft::|wire::|node::\w+_frame|world::(Frame|Peer|Outgoing|Incoming)"),
     ("log", r"store::|world::\w*(Disk|File)"),
-    ("apply", r"state::(State|Executor|Execution|Apply\w*)::|state::\w*[Rr]eclaim|node::Replica::\w*apply"),
+    ("apply", r"script::|lua[A-Z_]|state::(State|StateHost|Executor|Execution|Apply\w*)::|state::\w*[Rr]eclaim|node::Replica::\w*apply"),
     ("batch", r"node::(Session|Proposal|Replica|Reads|GroupCommit)"),
     ("receive", r"server::Client\w+::.*(receive|read|hand_over)"),
     ("send", r"server::Client(Connection|Listener)|world::SendQueue"),

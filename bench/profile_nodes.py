@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import servers
+from applications import ROWS, Row
 from harness import BINARY
 from loads import Figures, Load, fill, measure, output_of
 from profile_layers import LAYERS, Frame, innermost_function, layer_of, parse_frame
@@ -24,6 +25,7 @@ from tables import print_table, program
 # A timer, since virtual machines often lack counters. With :uk perf fails where it may not see the kernel, instead of leaving it out.
 PERF_RECORD = ["perf", "record", "--event", "cpu-clock:uk", "--freq", "1999", "--call-graph", "fp", "--no-buildid", "--no-bpf-event"]
 SHAPES = {"50 clients": 1, "50 clients, pipelines of 16": 16}
+PLAIN_ROWS = {name: (row.title, row.load) for name, row in ROWS.items() if row.load and row == Row(row.title, row.load)}
 
 
 @dataclasses.dataclass
@@ -94,6 +96,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="bench/run profile", description=__doc__)
     parser.add_argument("--seconds", type=float, default=6, help="of each run")
     parser.add_argument("--command", choices=["SET", "GET"], default="SET")
+    parser.add_argument("--rows", nargs="+", choices=PLAIN_ROWS, metavar="ROW", help="loads of `applications` instead: " + ", ".join(PLAIN_ROWS))
     parser.add_argument("--before", type=program, metavar="BINARY", help="another Coterie, in columns of its own")
     parser.add_argument("--functions", type=int, default=0, metavar="N", help="list the N functions that take the most, too")
     arguments = parser.parse_args()
@@ -105,8 +108,8 @@ def main() -> None:
         clusters = {suffix: servers.coterie(stack, binary) for suffix, binary in binaries.items()}
         for cluster in clusters.values():
             fill(cluster)
-        for shape, pipeline in SHAPES.items():
-            title, load = f"{arguments.command}, {shape}", Load(arguments.command, 50, pipeline)
+        shapes = [(f"{arguments.command}, {shape}", Load(arguments.command, 50, pipeline)) for shape, pipeline in SHAPES.items()]
+        for title, load in [PLAIN_ROWS[row] for row in arguments.rows] if arguments.rows else shapes:
             profiles = {suffix: profile(cluster, load, arguments.seconds, path) for suffix, cluster in clusters.items()}
             columns = {role + suffix: roles[role] for role in ("leader", "follower") for suffix, roles in profiles.items()}
             print_profiles(title, columns, arguments.functions)

@@ -18,6 +18,8 @@ from record import append, command_line
 from tables import print_table
 
 HERE = pathlib.Path(__file__).resolve().parent
+NPM_FOLDER = HERE.parent / "build" / "bullmq"
+BULLMQ = ["node", str(HERE / "queue_bullmq.js")]
 
 
 class Case(NamedTuple):
@@ -68,13 +70,13 @@ def main() -> int:
     parser.add_argument("--payload-bytes", type=int, default=100)
     parser.add_argument("--results", type=int, default=1000, help="how many results both sides keep")
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES), help="how jobs are added, and the worker's concurrency")
-    parser.add_argument("--npm-folder", type=pathlib.Path, default=HERE.parent / "build" / "bullmq", help="where BullMQ is, or gets installed")
+    parser.add_argument("--npm-folder", type=pathlib.Path, default=NPM_FOLDER, help="where BullMQ is, or gets installed")
     arguments = parser.parse_args()
     install_bullmq(arguments.npm_folder)
     rounds: dict[str, list[dict[str, dict[str, float]]]] = {name: [] for name in arguments.cases}
     with contextlib.ExitStack() as stack:
         sides = [("coterie", [sys.executable, str(HERE / "queue_load.py")], servers.coterie(stack)),
-                 ("bullmq", ["node", str(HERE / "queue_bullmq.js")], servers.redis_always(stack))]
+                 ("bullmq", BULLMQ, servers.redis_always(stack))]
         for _ in range(arguments.rounds):
             for name in arguments.cases:
                 rounds[name].append({side: measure(program, server, CASES[name], arguments) for side, program, server in sides})

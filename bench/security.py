@@ -16,10 +16,8 @@ from typing import NamedTuple
 import redis
 
 import servers
-from harness import Cluster, free_ports
 from loads import Load, fill, measure
 from record import append, command_line
-from secured import use_tls
 from tables import print_table
 
 ROWS = {
@@ -48,11 +46,7 @@ Rates = dict[str, list[float]]  # of a row: by server, one for each round
 
 def start_servers(stack: ExitStack) -> dict[str, servers.Server]:
     """In the order of their turns, each near its baseline."""
-    secured = Cluster(3)
-    stack.callback(secured.close)
-    certificates = use_tls(secured)
-    trust = ["--cacert", str(certificates / "ca.crt")]
-    tls = dataclasses.replace(servers.of_cluster(secured.start()), scheme="rediss", flags=trust)
+    tls, certificates = servers.coterie_with_tls(stack)
 
     plain = servers.coterie(stack)
     with redis.Redis("127.0.0.1", plain.leader_port()) as client:
@@ -64,10 +58,7 @@ def start_servers(stack: ExitStack) -> dict[str, servers.Server]:
     key.write_text(secrets.token_hex(32))
     encrypted = servers.coterie(stack, flags=["--encryption-key-file", str(key)])
 
-    port, own = free_ports(1)[0], certificates / "node-1"
-    redis_plain = servers.redis_alone(stack, "--tls-port", str(port), "--tls-auth-clients", "no",
-                                      "--tls-cert-file", str(own / "server.crt"), "--tls-key-file", str(own / "server.key"))
-    redis_tls = servers.Server(lambda: int(port), {port: redis_plain.pids[redis_plain.leader_port()]}, scheme="rediss", flags=trust)
+    redis_plain, redis_tls = servers.redis_with_tls(stack, certificates)
     for server in (tls, plain, encrypted, redis_plain):
         fill(server)
     return {"tls": tls, "coterie": plain, "user": user, "encrypted": encrypted, "redis": redis_plain, "redis-tls": redis_tls}

@@ -3,6 +3,9 @@
 import dataclasses
 import os
 import pathlib
+import re
+import shutil
+import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 
@@ -10,7 +13,10 @@ import redis
 
 from beside_redis import RedisServer
 from etcd_cluster import EtcdCluster
-from harness import BINARY, Cluster, wait_until
+from harness import BINARY, Cluster, free_ports, wait_until
+from secured import use_tls
+
+SYNC_ALWAYS = ("--appendonly", "yes", "--appendfsync", "always")
 
 
 @dataclasses.dataclass
@@ -29,6 +35,13 @@ def processor_seconds(pid: int) -> float:
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
+def wait_for_files(server: Server) -> None:
+    """Until no snapshot or rewrite of the append-only file is under way, which would slow down the server that is measured next."""
+    for port in server.pids:
+        with redis.Redis("127.0.0.1", port) as client:
+            wait_until(lambda: not any(map(client.info("persistence").get, ("rdb_bgsave_in_progress", "aof_rewrite_in_progress"))), "files to be written")
+
+
 def running(port: int) -> Server:
     return Server(lambda: port, {})
 
@@ -44,15 +57,48 @@ def of_cluster(cluster: Cluster) -> Server:
     return Server(lambda: int(cluster.leader().resp_port), {node.resp_port: node.process.pid for node in cluster.nodes})
 
 
-def redis_alone(stack: ExitStack, *flags: str) -> Server:
-    server = RedisServer(*flags)
+def redis_alone(stack: ExitStack, *flags: str, program: str = "redis-server") -> Server:
+    server = RedisServer(*flags, program=program)
     stack.callback(server.close)
     server.wait_ready()
     return Server(lambda: int(server.port), {server.port: server.process.pid})
 
 
 def redis_always(stack: ExitStack) -> Server:
-    return redis_alone(stack, "--appendonly", "yes", "--appendfsync", "always")
+    return redis_alone(stack, *SYNC_ALWAYS)
+
+
+def coterie_with_tls(stack: ExitStack, binary: str = BINARY) -> tuple[Server, pathlib.Path]:
+    """TLS for clients and between the nodes. Also returns the folder of the certificates."""
+    cluster = Cluster(3)
+    stack.callback(cluster.close)
+    certificates = use_tls(cluster)
+    cluster.binary = binary
+    return dataclasses.replace(of_cluster(cluster.start()), scheme="rediss", flags=["--cacert", str(certificates / "ca.crt")]), certificates
+
+
+def redis_with_tls(stack: ExitStack, certificates: pathlib.Path, *flags: str, program: str = "redis-server") -> tuple[Server, Server]:
+    """One process, at its plain port and at its TLS port."""
+    port, own = free_ports(1)[0], certificates / "node-1"
+    plain = redis_alone(stack, *flags, "--tls-port", str(port), "--tls-auth-clients", "no", "--tls-cert-file", str(own / "server.crt"),
+                        "--tls-key-file", str(own / "server.key"), program=program)
+    return plain, Server(lambda: int(port), {port: plain.pids[plain.leader_port()]}, scheme="rediss", flags=["--cacert", str(certificates / "ca.crt")])
+
+
+def installed_peers() -> dict[str, str]:
+    """The programs of Redis and Valkey that `./dev test --tier engines` has installed, and those on the PATH, by names such as "Redis 8.8"."""
+    engines = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coterie" / "engines"
+    peers: dict[str, str] = {}
+    for candidate in (engines / "redis/bin/redis-server", engines / "valkey/bin/valkey-server", "redis-server", "valkey-server"):
+        if program := shutil.which(str(candidate)):
+            if found := re.match(r"(\w+) .*v=(\d+\.\d+)", subprocess.run([program, "--version"], capture_output=True, text=True).stdout):
+                peers.setdefault(" ".join(found.groups()), program)
+    return peers
+
+
+def has_tls(program: str) -> bool:
+    """Redis and Valkey can be built without it."""
+    return b"SSL_CTX_new" in pathlib.Path(program).read_bytes()
 
 
 def redis_wait(stack: ExitStack) -> Server:
