@@ -84,6 +84,7 @@ struct SimFlags {
   bool quotas = false;
   bool documents = false;
   bool sites = false;
+  bool leases = false;
   bool members = false;
   OneRun one;
   ManyRuns many;
@@ -116,6 +117,7 @@ struct SimFlags {
              "the nodes encrypt their files, and their keys change while faults strike");
     flags.on("--sites", sites,
              "nodes have zones and are drained, and clients read with bounds on staleness");
+    flags.on("--leases", leases, "leaders and followers answer reads under read leases");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
     flags.on("--documents", documents,
              "half of the clients work on JSON documents, and the others send any command");
@@ -250,6 +252,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.faults = given.faults != "none";
   plan.encryption = given.encryption;
   plan.sites = given.sites;
+  plan.leases = given.leases;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -304,6 +307,7 @@ int sim(Arguments arguments) {
   }
   if (given.encryption) campaign.flags += " --encryption";
   if (given.sites) campaign.flags += " --sites";
+  if (given.leases) campaign.flags += " --leases";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

@@ -145,6 +145,8 @@ constexpr ServeSetting serve_setting_rows[] = {
      "keep the cluster from going above this feature level, so that an upgrade can be rolled back"},
     {"snapshot-compression", &ServeSettings::snapshot_compression, "yes|no",
      "whether this node compresses the snapshots that it makes [yes]"},
+    {"read-leases", &ServeSettings::read_leases, "ROLES",
+     "off, leader or all: where reads save their round trip by relying on the clocks [off]"},
     {"requirepass", &ServeSettings::requirepass, "PASSWORD",
      "the password that clients must send with AUTH (visible in ps: prefer a file)"},
     {"requirepass-file", &ServeSettings::requirepass_file, "FILE",
@@ -322,10 +324,10 @@ Result<void> check_parameters(const ServeSettings& settings, server::ServeOption
     if (state::find_cluster_setting(setting.name) != nullptr && !(settings.*setting.member).empty())
       given[setting.name] = settings.*setting.member;
   }
-  for (const auto& [name, text] :
-       {std::pair{"eventual-backlog-max", settings.eventual_backlog_max},
-        std::pair{"feature-level-max", settings.feature_level_max},
-        std::pair{"snapshot-compression", settings.snapshot_compression}}) {
+  for (const auto& [name, text] : {std::pair{"eventual-backlog-max", settings.eventual_backlog_max},
+                                   std::pair{"feature-level-max", settings.feature_level_max},
+                                   std::pair{"snapshot-compression", settings.snapshot_compression},
+                                   std::pair{"read-leases", settings.read_leases}}) {
     if (!text.empty()) given[name] = text;
   }
   for (const auto& [name, text] : given) {

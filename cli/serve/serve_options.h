@@ -78,6 +78,7 @@ struct ServeSettings {
   std::string eventual_backlog_max;
   std::string feature_level_max;
   std::string snapshot_compression;
+  std::string read_leases;
   std::map<std::string, std::string> parameters;  // others of CONFIG SET, from the file
   std::string requirepass;
   std::string requirepass_file;

@@ -91,6 +91,10 @@ std::vector<std::string> within_reach() {
        {"late-member-request", "old-data-take-the-new-seat", "old-removal-bars-new-node",
         "removal-is-not-recorded", "removed-node-goes-on", "uncommitted-roster-is-believed"})
     std::erase(names, name);
+  // These have runs of their own: read_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) {
+    return name.starts_with("lease-") || name.starts_with("pipelined-read-");
+  });
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",

@@ -46,6 +46,10 @@ add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3
          --members --eventual 3 --sites --encryption --restricted 4)
 set_tests_properties(sim.sites sim.members_and_features PROPERTIES TIMEOUT 300)
+add_test(NAME sim.leases COMMAND coterie sim --seeds 1..30 --duration 5 --leases)
+add_test(NAME sim.leases_and_members COMMAND coterie sim --seeds 1..12 --duration 5 --leases --members)
+add_test(NAME sim.leases_and_shards COMMAND coterie sim --seeds 1..12 --leases --shards 3)
+set_tests_properties(sim.leases sim.leases_and_members sim.leases_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)
 add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --documents)
 add_test(NAME sim.feeds COMMAND coterie sim --seeds 1..20 --duration 5 --feeds 3)

@@ -89,6 +89,9 @@ void add_raft(Families& out, const MetricSources& sources) {
   out.gauge("term", "The current term of Raft.", status.term.value);
   out.counter("elections_total", "Elections that this node has seen won.",
               sources.reading.elections);
+  out.counter("leased_read_batches_total",
+              "Batches of reads that a lease has spared their round trip.",
+              sources.reading.leased_read_batches);
   out.gauge("commit_index", "The last entry that this node knows to be committed.",
             status.commit.value);
   out.gauge("applied_index", "The last entry that this node has applied.", status.applied.value);

@@ -41,6 +41,7 @@ struct Reading {
   // It has been ready since its start. Before that, what it reads from the state may be old.
   bool caught_up = false;
   uint64_t elections = 0;  // that it has seen won, after the first leader that it knew
+  uint64_t leased_read_batches = 0;
 
   // See memory_limits.h. A limit of 0 is none.
   uint64_t counted_bytes = 0, data_limit_bytes = 0, ceiling_bytes = 0, process_limit_bytes = 0;

@@ -90,7 +90,7 @@ bool NetDisk::short_enough(const DiskTask& task, uint64_t inline_bytes, bool slo
 
 void NetDisk::work() {
   if (submitted_.empty()) return;
-  const bool slow_now = slow();
+  const bool slow_now = slow() || pace_.reads_arrive(surroundings_.now());
   DiskTasks here;
   DiskTasks elsewhere;
   uint64_t inline_bytes = 0;

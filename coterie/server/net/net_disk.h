@@ -38,6 +38,7 @@ class NetDisk final : public Disk {
   // Nothing is submitted, under way or undelivered.
   bool idle() const { return submitted_.empty() && completed_.empty() && with_helper_.empty(); }
   bool slow() const;  // the helper has the synced writes now
+  void count_reads(uint64_t count, Instant now) { pace_.count_reads(count, now); }
 
   // Disk.
   Result<std::vector<FileInfo>> list() override;

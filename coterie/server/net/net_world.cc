@@ -275,6 +275,7 @@ LoopStatistics NetWorld::statistics() {
 bool NetWorld::disk_idle() const { return impl_->disk.idle(); }
 
 bool NetWorld::disk_slow() const { return impl_->disk.slow(); }
+void NetWorld::count_reads(uint64_t count) { impl_->disk.count_reads(count, impl_->turn_began); }
 
 Now NetWorld::now() const { return {.monotonic = monotonic_now(), .wall = wall_now()}; }
 

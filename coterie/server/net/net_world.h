@@ -92,6 +92,8 @@ class NetWorld final : public World {
   LoopStatistics statistics();  // resets longest_turn
   bool disk_idle() const;       // no disk work is under way: for a clean end
   bool disk_slow() const;       // syncs have been slow lately
+  // In each turn; see SyncPace.
+  void count_reads(uint64_t count);
 
   Now now() const override;
   uint64_t entropy() override;

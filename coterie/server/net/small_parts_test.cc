@@ -73,6 +73,20 @@ TEST(Backoff, DiffersBetweenSeeds) {
   EXPECT_NE(one.next(), other.next());
 }
 
+TEST(SyncPace, TellsSteadyReadsFromHeartbeats) {
+  SyncPace pace(milliseconds(5), milliseconds(250), seconds(8));
+  Instant now;
+  uint64_t count = 0;
+  const auto after_a_second_with = [&](Duration interval) {
+    for (const Instant end = now + seconds(1); now < end; now = now + interval)
+      pace.count_reads(++count, now);
+    return pace.reads_arrive(now);
+  };
+  EXPECT_FALSE(after_a_second_with(milliseconds(20)));
+  EXPECT_TRUE(after_a_second_with(milliseconds(2)));
+  EXPECT_FALSE(after_a_second_with(milliseconds(20)));
+}
+
 TEST(SyncPace, AFastDiskStaysInTheLoop) {
   SyncPace pace(milliseconds(5), milliseconds(250), seconds(8));
   pace.record(milliseconds(4), {0});

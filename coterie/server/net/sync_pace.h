@@ -3,6 +3,8 @@
 // and says nothing. So the loop does it as long as syncs are fast; after a slow one the helper
 // does, for some time, and longer when slow ones keep coming back. Many in a row that take a fifth
 // of a slow one count as slow too: such is the disk.
+//
+// The helper also syncs while reads arrive steadily, since they do not depend on the sync.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +22,18 @@ class SyncPace {
       : slow_(slow), helper_least_(helper_least), helper_most_(helper_most), hold_(helper_least) {}
 
   bool use_helper(Instant now) const { return now < helper_until_; }
+  bool reads_arrive(Instant now) const { return now < reads_until_; }
+
+  // `count` rises with each batch of reads, and far more slowly with heartbeats.
+  void count_reads(uint64_t count, Instant now) {
+    constexpr Duration window = milliseconds(50);
+    constexpr uint64_t steady = 10;
+    if (now - window_began_ > window || count < count_before_) {
+      window_began_ = now;
+      count_before_ = count;
+    }
+    if (count - count_before_ >= steady) reads_until_ = now + window;
+  }
 
   // A sync that ended at `now` took so long.
   void record(Duration took, Instant now) {
@@ -37,6 +51,9 @@ class SyncPace {
   int long_in_a_row_ = 0;
   Duration hold_;  // how long the helper has the work after a slow sync
   Instant helper_until_{INT64_MIN / 2};
+  Instant reads_until_{INT64_MIN / 2};
+  Instant window_began_{INT64_MIN / 2};
+  uint64_t count_before_ = 0;
 };
 
 }  // namespace coterie::world

@@ -66,6 +66,7 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* request = std::get_if<MemberRequest>(&message))
     return member_changes_->on_request(from, *request);
   if (auto* reply = std::get_if<MemberReply>(&message)) return member_changes_->on_reply(*reply);
+  if (auto* lease = std::get_if<LeaseMessage>(&message)) return replica_->on_lease(from, *lease);
   if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
   if (auto* forward = std::get_if<Forward>(&message))
     return replica_->on_forward(from, std::move(*forward));

@@ -221,6 +221,7 @@ void Raft::add_leader_state(Digest& digest) const {
     digest.add(copy_pace_.rate());
     add(digest, copy_pace_.free_at());
   }
+  if (commit_limit_) digest.add(commit_limit_->value);
   digest.add(term_start_.value);
   add(digest, heartbeat_at_);
   digest.add(round_);

@@ -2,8 +2,8 @@
 // inputs keep such work from causing elections: a peer that says it is busy counts as heard, and
 // the time that this node has itself spent on work is not held against the others.
 //
-// Only timeouts move. Safety does not depend on them, since reads are confirmed by rounds and not
-// by leases.
+// Only timeouts move. Safety does not depend on them, since reads are confirmed by rounds, or by
+// leases whose times never move.
 #include <algorithm>
 
 #include "coterie/server/raft/raft.h"

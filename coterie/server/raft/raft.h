@@ -58,6 +58,8 @@ class Raft {
   // Limits how fast a leader sends learners what is older than the membership: the snapshot and the
   // log. Later entries are not limited, or a learner might never catch up. 0: no limit.
   void set_copy_rate(uint64_t bytes_per_second) { copy_pace_.set_rate(bytes_per_second); }
+  // A leader commits nothing beyond this index, whatever a majority holds. None: there is no limit.
+  void set_commit_limit(std::optional<Index> limit) { commit_limit_ = limit; }
 
   // Like a step, but answered at once. Any change may be asked of any replica at any time. Versions
   // without this function ignore read replicas, removals and the context: the owner must not call
@@ -360,6 +362,7 @@ class Raft {
   std::vector<Read> reads_waiting_;
   std::deque<Round> rounds_;
   BytePace copy_pace_;
+  std::optional<Index> commit_limit_;
   std::optional<Transfer> transfer_;
 };
 

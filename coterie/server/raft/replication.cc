@@ -421,6 +421,7 @@ void Raft::advance_commit() {
       static_cast<int64_t>(durable_index_.value),
       [](const Progress& peer) { return static_cast<int64_t>(peer.match.value); })));
   if (COTERIE_MUTANT("commit-when-appended")) held = durable_index_;
+  if (commit_limit_) held = std::min(held, *commit_limit_);
   if (held <= commit_) return;
   if (log_.term_at(held) != term() && !COTERIE_MUTANT("commit-old-term")) return;
   commit_ = held;

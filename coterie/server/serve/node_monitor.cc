@@ -63,6 +63,7 @@ monitor::Reading NodeMonitor::read() {
   reading.status = services_.gateway().status();
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
+  if (node_.replica() != nullptr) reading.leased_read_batches = node_.replica()->leased_rounds();
   if (const state::State* local = node_.local_state()) {
     reading.counted_bytes = state::counted_bytes(local->data());
     reading.data_limit_bytes = state::data_limit_bytes(local->data());

@@ -110,6 +110,7 @@ node::NodeOptions node_options(const ServeOptions& options) {
   node.log.fsync = options.fsync;
   node.log.keys = options.keys;
   node.replica.codec = &compression::zstd_codec();
+  node.replica.may_have_promised_leases = true;
   node.replica.request_timeout = options.request_timeout;
   node::set_election_timeout(node.replica.raft, options.election_timeout);
   return node;
@@ -284,6 +285,8 @@ class Server {
 
   void after_replies() {
     turns_->after_replies();
+    if (const node::Replica* replica = node_->control().replica())
+      world_->count_reads(replica->read_activity());
     count_refused();
     if (monitor_) monitor_->after_turn();
     if (audit_) audit_->watch_members(node_->control());

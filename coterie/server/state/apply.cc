@@ -44,8 +44,13 @@ bool parse(std::string_view text, T& value, int base = 10) {
 
 class Application {
  public:
-  Application(const State& whole, StateData& state, ApplyEffects& effects)
-      : whole_(whole), state_(state), effects_(effects), executor_(state, effects) {}
+  Application(const State& whole, StateData& state, ApplyEffects& effects,
+              const State::BeforeRequest& before)
+      : whole_(whole),
+        state_(state),
+        effects_(effects),
+        before_(before),
+        executor_(state, effects) {}
 
   void time_moved() {
     if (state_.views != nullptr) remove_expired_views(state_);
@@ -150,6 +155,7 @@ class Application {
       stopped_ = true;
       return;
     }
+    if (before_ && effects_.wants_replies_of(session_id_)) before_(number);
     if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
     if (Observer* observer = state_.observer) {
       observer->set_origin(
@@ -240,6 +246,7 @@ class Application {
   const State& whole_;
   StateData& state_;
   ApplyEffects& effects_;
+  const State::BeforeRequest& before_;
   Executor executor_;
   SessionId session_id_;
   Session* session_ = nullptr;
@@ -257,7 +264,9 @@ void raise_level(StateData& state, uint16_t level) {
 
 }  // namespace
 
-void State::apply(const Entry& entry, ApplyEffects& out) {
+void State::apply(const Entry& entry, ApplyEffects& out) { apply(entry, out, {}); }
+
+void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before_request) {
   COTERIE_ASSERT(entry.index == impl_->applied.next() || !impl_->applied);
   impl_->applied = entry.index;
   impl_->applied_term = entry.term;
@@ -269,7 +278,7 @@ void State::apply(const Entry& entry, ApplyEffects& out) {
   raise_level(*impl_, entry.feature_level);
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
-  Application application(*this, *impl_, out);
+  Application application(*this, *impl_, out, before_request);
   application.time_moved();
   reclaim_some();
   if (entry.kind == EntryKind::commands) {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -62,6 +63,10 @@ class State {
   // a snapshot's index). Entries of other kinds than commands advance index and time only. Effects
   // are appended.
   void apply(const Entry& entry, ApplyEffects& out);
+  // The same, and calls `before` ahead of each request that is executed, if `out` wants the replies of
+  // its session. It may read this state, which then has all effects of the earlier requests.
+  using BeforeRequest = std::function<void(uint64_t number)>;
+  void apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before);
 
   // Serves a command of class read from this state. `args` without the name. `chance`: any number,
   // for a command that picks at random. `user`: the account that a script acts for. The command

@@ -127,6 +127,9 @@ struct NodeWords {
   MessageName operator()(const node::MemberRequest& request) const {
     return {"member change", fmt::format("change of node {}", request.change.node), false};
   }
+  MessageName operator()(const node::LeaseMessage& lease) const {
+    return {"lease", fmt::format("lease t{}", lease.term), true};
+  }
   MessageName operator()(const node::MemberReply& reply) const {
     return {"member change reply", fmt::format("roster is {}", reply.version), false};
   }

@@ -99,6 +99,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   set(options.replica.snapshot_step_bytes_max, knobs.snapshot_step_bytes);
   if (plan.eventual > 0) options.replica.codec = &sim::run_length_codec();
   options.replica.memory_ceiling = planned_ceiling(plan, node);
+  options.replica.may_have_promised_leases = plan.leases;
   set(options.replica.entry_bytes, knobs.entry_bytes);
   set(options.replica.apply_bytes_a_turn, knobs.apply_bytes_a_turn);
   set(options.replica.raft.snapshot_chunk_bytes, knobs.snapshot_chunk_bytes);

@@ -111,6 +111,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
       fmt::format("early {}\nfreeze {}\n", plan.early ? "yes" : "no", plan.freeze ? "yes" : "no");
   if (plan.encryption) text += "encryption yes\n";
   if (plan.sites) text += "sites yes\n";
+  if (plan.leases) text += "leases yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

@@ -145,6 +145,10 @@ const std::vector<Setting>& scenario_settings() {
        [](std::string_view value, Scenario& scenario) {
          return read_switch(value, scenario.plan.encryption);
        }},
+      {"leases", "yes or no",
+       [](std::string_view value, Scenario& scenario) {
+         return read_switch(value, scenario.plan.leases);
+       }},
       {"sites", "yes or no",
        [](std::string_view value, Scenario& scenario) {
          return read_switch(value, scenario.plan.sites);

@@ -8,8 +8,10 @@
 namespace coterie::trial {
 
 namespace {
-server::Settings settings(world::World& world, const server::ConnectionLimits& limits) {
+server::Settings settings(world::World& world, const server::ConnectionLimits& limits,
+                          bool leases) {
   server::Settings settings;
+  if (leases) settings.read_leases = static_cast<uint8_t>(node::NodeParameters::ReadLeases::all);
   settings.limits = limits;
   settings.protected_mode = false;
   settings.want_turn = [&world] { world.want_turn(); };
@@ -18,8 +20,8 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 }  // namespace
 
 ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
-                       const server::ConnectionLimits& limits)
-    : hub_(settings(world, limits)) {
+                       const server::ConnectionLimits& limits, bool leases)
+    : hub_(settings(world, limits, leases)) {
   auto started = shard::ShardedNode::start(world, options, hub_);
   if (!started) {
     world.stop(started.error().message);

@@ -24,7 +24,7 @@ class ServedNode final : public world::Process {
   using Receive = std::function<void(std::string bytes, bool closed)>;
 
   ServedNode(world::World& world, const node::NodeOptions& options,
-             const server::ConnectionLimits& limits = {});
+             const server::ConnectionLimits& limits = {}, bool leases = false);
   ~ServedNode() override;
 
   // The rest within a turn of the node only (sim::Simulation::poke).

@@ -52,7 +52,7 @@ class Trial {
         return std::make_unique<ServedNode>(
             plan_.changes_members() ? addresses_.world_for(world, flags) : world,
             with_slow_apply(long_work_.prepare(keys_.prepare(flags)), plan_, simulation_),
-            connection_limits(plan_));
+            connection_limits(plan_), plan_.leases);
       });
     }
     faults_.emplace(simulation_, plan_, simulation_.options().link);

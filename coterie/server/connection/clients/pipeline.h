@@ -4,9 +4,9 @@
 // What a pipeline promises about order, whatever the gateway's timing: a command sees the effects
 // of the earlier commands of its connection and not those of later ones.
 //   1. Writes go through the log, in the order in which they came; the log keeps it.
-//   2. While a write is under way, reads go through the log too (Gateway::write takes them). A read
+//   2. While a write is under way, Gateway::write takes reads too, and keeps their place in the log. A read
 //      that comes in the same turn before a write is sent only when the turn's commands are known,
-//      so that it too goes through the log.
+//      so that it takes the same way. "Through the log" below includes these reads.
 //   3. While reads are under way that do not go through the log, a write is held back until they
 //      are answered: executed later, such a read might see it. Therefore reads and log commands are
 //      never under way together.

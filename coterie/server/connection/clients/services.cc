@@ -19,7 +19,8 @@ namespace coterie::server {
 namespace {
 node::NodeParameters parameters_of_node(const Settings& settings) {
   return {settings.feature_level_max, settings.eventual_backlog_bytes_max,
-          settings.snapshot_compression};
+          settings.snapshot_compression,
+          static_cast<node::NodeParameters::ReadLeases>(settings.read_leases)};
 }
 }  // namespace
 

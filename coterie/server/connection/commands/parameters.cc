@@ -193,6 +193,7 @@ std::string debug_access(const Settings& settings) {
 
 std::vector<Parameter> node_parameters() {
   constexpr SettingSyntax per_address = syntax::integer(0, state::limit_number_max);
+  static constexpr std::string_view lease_roles[] = {"off", "leader", "all"};
   return {
       number<&Settings::acl_log_length>("acllog-max-len", syntax::integer(0, acl_log_length_max)),
       {"allow-clients",
@@ -206,6 +207,7 @@ std::vector<Parameter> node_parameters() {
                                                     syntax::bytes(0, 1 << 30)),
       number<&Settings::feature_level_max>("feature-level-max", syntax::integer(0, UINT16_MAX)),
       number<&Settings::snapshot_compression>("snapshot-compression", syntax::yes_or_no),
+      number<&Settings::read_leases>("read-leases", syntax::one_of(lease_roles)),
       {"client-output-buffer-limit", {}, output_limits, set_output_limits},
       number<&Settings::spike_ms>("latency-monitor-threshold", syntax::integer()),
       number<&Settings::latency_histograms>("latency-tracking", syntax::yes_or_no),

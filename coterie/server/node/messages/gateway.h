@@ -163,6 +163,9 @@ struct NodeParameters {
   uint16_t feature_level_max = 0;  // 0: none
   uint64_t eventual_backlog_bytes_max = 32u << 20;
   bool snapshot_compression = true;
+  // In which roles this node answers reads under a lease (server/node/replica/read_leases.h).
+  enum class ReadLeases : uint8_t { off, leader, all };
+  ReadLeases read_leases = ReadLeases::off;
 };
 
 // Up to when the cluster is backed up, as `coterie backup` has recorded it there. None: it has not.

@@ -187,9 +187,24 @@ struct MemberReply {
   std::string reason;
 };
 
+// Sent only in a cluster of this level or a higher one. See read_leases.h.
+inline constexpr uint16_t feature_level_of_leases = 9;
+struct LeaseMessage {
+  enum class Kind : uint8_t { promise_wanted, promise, lease_wanted, lease };
+  Kind kind = Kind::promise_wanted;
+  Term term;
+  ReplicaId replica;  // the sender's
+  // Of the replica that asks, and by its monotonic clock. The answer repeats both.
+  uint64_t incarnation = 0;
+  int64_t asked_ns = 0;
+  int64_t length_ns = 0;  // of a promise or lease, by the sender's clock
+  Index commit;           // of a lease: the leader's commit index
+  Index membership;       // of a lease: the index of the leader's membership
+};
+
 using NodeMessage =
     std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted,
-                 KeysRead, Busy, RosterNotice, MemberRequest, MemberReply>;
+                 KeysRead, Busy, RosterNotice, MemberRequest, MemberReply, LeaseMessage>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);

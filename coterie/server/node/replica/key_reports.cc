@@ -25,7 +25,8 @@ void KeyReports::follow(state::State& state) {
 
 void KeyReports::after_apply(const Session& session) {
   for (state::KeyAccess& access : std::span(activity_.accesses).subspan(first_of_entry_)) {
-    const bool own = access.origin.session && access.origin.session == session.id();
+    if (!access.origin.session) continue;  // a pipelined read has its ticket already
+    const bool own = access.origin.session == session.id();
     access.origin = {.session = {}, .number = own ? session.ticket_of(access.origin.number) : 0};
   }
 }

@@ -8,9 +8,11 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/session.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
 
@@ -25,21 +27,31 @@ constexpr size_t arguments_kept = 1'024;  // a read of a million keys leaves no 
 constexpr std::string_view read_timed_out = "CLUSTERDOWN not executed: no majority";
 }  // namespace
 
+Reads::Read Reads::make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
+                             std::span<const std::string_view> args, Now now,
+                             state::Caller caller) {
+  PayloadBuilder command;
+  state::encode_command(command, definition.number, db, args, caller);
+  Read read{ticket, &definition, command.take(), now.monotonic + request_timeout_};
+  pending_bytes_ += bytes_of(read);
+  return read;
+}
+
 void Reads::submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                    std::span<const std::string_view> args, bool stale, Now now,
                    state::Caller caller) {
-  PayloadBuilder command;
-  state::encode_command(command, definition.number, db, args, caller);
   if (!stale && waiting_.empty()) waiting_.reserve(last_round_size_);
-  Read& read = (stale ? stale_ : waiting_).emplace_back();
-  read.ticket = ticket;
-  read.definition = &definition;
-  read.command = command.take();
-  read.deadline = now.monotonic + request_timeout_;
-  pending_bytes_ += bytes_of(read);
+  (stale ? stale_ : waiting_).push_back(make_read(ticket, definition, db, args, now, caller));
 }
 
-bool Reads::cancel_in(List& reads, Ticket ticket) {
+void Reads::refuse(Read& read, std::string_view error) {
+  if (!std::exchange(read.wanted, false)) return;
+  pending_bytes_ -= bytes_of(read);
+  answers_.emplace_back(read.ticket, reply_error(error));
+}
+
+template <class Container>
+bool Reads::cancel_in(Container& reads, Ticket ticket) {
   const auto found =
       std::lower_bound(reads.begin(), reads.end(), ticket,
                        [](const Read& read, Ticket wanted) { return read.ticket < wanted; });
@@ -52,7 +64,8 @@ bool Reads::cancel_in(List& reads, Ticket ticket) {
 
 // A client that leaves may cancel thousands, so it only marks them.
 bool Reads::cancel(Ticket ticket) {
-  if (cancel_in(waiting_, ticket) || cancel_in(stale_, ticket)) return true;
+  if (cancel_in(waiting_, ticket) || cancel_in(stale_, ticket) || cancel_in(pipelined_, ticket))
+    return true;
   for (auto& [number, round] : rounds_) {
     if (cancel_in(round.reads, ticket)) return true;
   }
@@ -124,11 +137,13 @@ void Reads::ask_again() {
 }
 
 // For the first few of `reads`.
-void Reads::prefetch(std::span<const Read> reads, const state::State& state) {
+template <class Container>
+void Reads::prefetch(const Container& reads, const state::State& state) {
   state::CommandView commands[state::State::prefetch_commands_max];
   size_t count = 0;
-  for (const Read& read : reads.first(std::min(reads.size(), std::size(commands)))) {
-    if (read.wanted) commands[count++] = state::CommandView::trusted(read.command.view());
+  const auto end = reads.begin() + std::min(std::ssize(reads), std::ssize(commands));
+  for (auto read = reads.begin(); read != end; ++read) {
+    if (read->wanted) commands[count++] = state::CommandView::trusted(read->command.view());
   }
   state.prefetch({commands, count});
 }
@@ -164,6 +179,52 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
   answers_.emplace_back(read.ticket, state.read(*read.definition, command.db(), args_,
                                                 random_.next(), command.caller().user));
   return answers_.back().second.size();
+}
+
+bool Reads::submit_pipelined(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
+                             std::span<const std::string_view> args, Now now, state::Caller caller,
+                             uint64_t reply_bytes, const state::State& state) {
+  if (pipelined_reply_bytes_ + reply_bytes > state::session_window_bytes(state.data()))
+    return false;
+  pipelined_reply_bytes_ += reply_bytes;
+  pipelined_.push_back(make_read(ticket, definition, db, args, now, caller));
+  pipelined_.back().reply_bytes = static_cast<uint32_t>(reply_bytes);
+  return true;
+}
+
+void Reads::end_pipelined_with_request(Session& session, Now now) {
+  while (!pipelined_.empty() && pipelined_.back().ticket > session.last_pending_ticket()) {
+    const Read read = std::move(pipelined_.back());
+    pipelined_.pop_back();
+    pipelined_reply_bytes_ -= read.reply_bytes;
+    if (!read.wanted) continue;
+    pending_bytes_ -= bytes_of(read);
+    const auto command = state::CommandView::trusted(read.command.view());
+    command.args(args_);
+    session.submit(read.ticket, *read.definition, command.db(), args_, now, command.caller());
+  }
+}
+
+void Reads::pop_pipelined() {
+  pipelined_reply_bytes_ -= pipelined_.front().reply_bytes;
+  pipelined_.pop_front();
+}
+
+void Reads::serve_pipelined_before(Ticket ticket, const state::State& state) {
+  for (; !pipelined_.empty() && pipelined_.front().ticket < ticket; pop_pipelined()) {
+    if (pipelined_served_++ % state::State::prefetch_commands_max == 0) prefetch(pipelined_, state);
+    // The keys have grown far beyond the estimates since the reads arrived.
+    if (pipelined_bytes_of_turn_ > reply_bytes_a_turn &&
+        pipelined_bytes_of_turn_ > state::working_bytes(state.data()))
+      refuse(pipelined_.front(),
+             "OOM the replies to pipelined reads are too large: ask for less at a time");
+    pipelined_bytes_of_turn_ += serve_one(pipelined_.front(), state);
+  }
+}
+
+void Reads::refuse_pipelined_before(Ticket ticket, std::string_view error) {
+  for (; !pipelined_.empty() && pipelined_.front().ticket < ticket; pop_pipelined())
+    refuse(pipelined_.front(), error);
 }
 
 void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
@@ -231,13 +292,10 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
 void Reads::tick(Now now) {
   const auto expire = [&](List& reads) {
     if (reads.empty() || reads.front().deadline > now.monotonic) return;  // they rise with tickets
-    std::erase_if(reads, [&](const Read& read) {
-      if (read.deadline > now.monotonic) return false;
-      if (!read.wanted) return true;
-      pending_bytes_ -= bytes_of(read);
-      answers_.emplace_back(read.ticket, reply_error(read_timed_out));
-      return true;
-    });
+    auto read = reads.begin();
+    for (; read != reads.end() && read->deadline <= now.monotonic; ++read)
+      refuse(*read, read_timed_out);
+    reads.erase(reads.begin(), read);
   };
   for (auto it = rounds_.begin(); it != rounds_.end();) {
     if (!it->second.index && now.monotonic - it->second.asked >= round_patience_) {
@@ -250,15 +308,19 @@ void Reads::tick(Now now) {
     ++it;
   }
   expire(waiting_);
+  pipelined_bytes_of_turn_ = 0;
+  for (; !pipelined_.empty() && pipelined_.front().deadline <= now.monotonic; pop_pipelined())
+    refuse(pipelined_.front(), read_timed_out);
 }
 
 void Reads::excuse(Duration time, Now now) {
   const Instant latest = now.monotonic + request_timeout_;
-  const auto postpone = [&](List& reads) {
+  const auto postpone = [&](auto& reads) {
     for (Read& read : reads) read.deadline = std::min(read.deadline + time, latest);
   };
   postpone(waiting_);
   postpone(stale_);
+  postpone(pipelined_);
   for (auto& [number, round] : rounds_) {
     postpone(round.reads);
     round.asked = std::min(round.asked + time, now.monotonic);
@@ -268,6 +330,7 @@ void Reads::excuse(Duration time, Now now) {
 
 Instant Reads::next_deadline() const {
   Instant next = Instant::never();
+  if (!pipelined_.empty()) next = pipelined_.front().deadline;
   if (!waiting_.empty()) next = std::min({next, retry_at_, waiting_.front().deadline});
   for (const auto& [number, round] : rounds_) {
     if (!round.index) next = std::min(next, round.asked + round_patience_);

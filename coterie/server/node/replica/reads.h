@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <span>
@@ -24,6 +25,8 @@
 
 namespace coterie::node {
 
+class Session;
+
 class Reads {
  public:
   static constexpr Duration usual_round_patience = milliseconds(500);
@@ -39,6 +42,18 @@ class Reads {
               state::Caller caller = {});
   // False: it is not a read that waits.
   bool cancel(Ticket ticket);
+
+  // --- Reads between the writes of a pipeline (pipelined_reads.h). They need no round: each is served
+  // just before the first request of this node's session that has a higher ticket.
+  // False: there is no room for a reply of `reply_bytes`.
+  bool submit_pipelined(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
+                        std::span<const std::string_view> args, Now now, state::Caller caller,
+                        uint64_t reply_bytes, const state::State& state);
+  bool has_pipelined() const { return !pipelined_.empty(); }
+  // If no request of `session` follows the last of them, that read becomes one.
+  void end_pipelined_with_request(Session& session, Now now);
+  void serve_pipelined_before(Ticket ticket, const state::State& state);
+  void refuse_pipelined_before(Ticket ticket, std::string_view error);
 
   // Ends a turn's collecting: the number of the round to ask for, when there is something to ask.
   // Also asks again for what was refused, once `retry_interval` has passed.
@@ -75,6 +90,7 @@ class Reads {
     Payload command;  // as server/state/format/batch.h encodes it
     Instant deadline;
     bool wanted = true;
+    uint32_t reply_bytes = 0;  // of a pipelined one, as estimated
   };
   // In order of their tickets.
   using List = std::vector<Read>;
@@ -94,9 +110,15 @@ class Reads {
 
   void note_applied(uint64_t number, Now began);
   void take_back(Round&& round);
-  static void prefetch(std::span<const Read> reads, const state::State& state);
+  template <class Container>
+  static void prefetch(const Container& reads, const state::State& state);
   size_t serve_one(Read& read, const state::State& state);
-  bool cancel_in(List& reads, Ticket ticket);
+  template <class Container>
+  bool cancel_in(Container& reads, Ticket ticket);
+  Read make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
+                 std::span<const std::string_view> args, Now now, state::Caller caller);
+  void refuse(Read& read, std::string_view error);
+  void pop_pipelined();
   static uint64_t bytes_of(const Read& read) { return sizeof(Read) + read.command.size(); }
 
   Duration request_timeout_;
@@ -104,6 +126,10 @@ class Reads {
   Random random_;
   List waiting_;  // for the next round
   List stale_;
+  std::deque<Read> pipelined_;
+  uint64_t pipelined_reply_bytes_ = 0;  // the sum of their estimates
+  uint64_t pipelined_served_ = 0;
+  uint64_t pipelined_bytes_of_turn_ = 0;  // of the replies that were made
   std::map<uint64_t, Round> rounds_;
   std::vector<std::pair<Ticket, state::LongRead>> long_reads_;
   std::vector<std::string_view> args_;  // of the read that is being served

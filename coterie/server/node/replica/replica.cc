@@ -19,7 +19,6 @@
 namespace coterie::node {
 
 namespace {
-constexpr Duration probe_interval = milliseconds(300);
 constexpr Duration pacing_interval = milliseconds(8);
 // Without entries to apply, large structures that were dropped are freed so often, a part of them.
 constexpr Duration reclaim_interval = milliseconds(1);
@@ -117,6 +116,9 @@ void Replica::step(raft::Input&& input) { raft_.step(std::move(input), world_.no
 
 void Replica::write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                     std::span<const std::string_view> args, Now now, state::Caller caller) {
+  if (definition.kind == state::CommandClass::read &&
+      keeps_read_out_of_log(ticket, definition, db, args, now, caller))
+    return;
   session_.submit(ticket, definition, db, args, now, caller);
 }
 
@@ -150,6 +152,10 @@ void Replica::on_message(NodeId, raft::Message&& message) {
     return on_chunk(std::move(message));
   }
   const Now now = world_.now();
+  if (leases_.holds_back(message, now.monotonic)) return;
+  if (std::holds_alternative<raft::Heartbeat>(message.body) ||
+      std::holds_alternative<raft::ReadIndexRequest>(message.body))
+    ++read_messages_;
   if (const auto* reply = std::get_if<raft::ReadIndexReply>(&message.body))
     leader_clock_.heard(message.term, reply->log_time_ms, now.monotonic);
   raft_.step(raft::ReceivedMessage{std::move(message)}, now, effects_);
@@ -268,6 +274,7 @@ void Replica::give_writes_to_leader() {
 }
 
 void Replica::gather_writes() {
+  if (reads_.has_pipelined()) reads_.end_pipelined_with_request(session_, world_.now());
   if (majority_full_)
     session_.answer_unsent(
         "DISKFULL the disks of a majority are full: make room, then write again");
@@ -387,14 +394,6 @@ void Replica::notify_followers() {
   for (const auto& [node, peer] : raft_.progress()) notify_follower(node);
 }
 
-void Replica::ask_for_reads(Now now) {
-  if (auto round = reads_.begin_round(now)) step(raft::ReadIndex{*round});
-  if (now.monotonic >= probe_at_ || backup_readers_.wants_round(reads_.next_round())) {
-    probe_at_ = now.monotonic + probe_interval;
-    if (auto round = reads_.begin_probe(now)) step(raft::ReadIndex{*round});
-  }
-}
-
 void Replica::apply_committed() {
   uint64_t bytes = 0;
   bool any = false;
@@ -428,7 +427,7 @@ void Replica::apply(const Entry& entry) {
     applying->index = entry.index.value | (group << Applying::index_bits);
     applied_.current_command = &applying->command;
   }
-  state_.apply(entry, applied_);
+  state_.apply(entry, applied_, serving_pipelined_reads());
   if (applying != nullptr) applying->index = 0;
   state_checks_.applied(state_, before_ms);
   backup_readers_.committed(entry);
@@ -477,7 +476,7 @@ std::vector<std::pair<Ticket, Reply>> Replica::take_answers() {
 Instant Replica::next_deadline() const {
   Instant next = std::min({raft_.next_deadline(), reads_.next_deadline(), probe_at_,
                            copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
-  next = std::min(next, snapshot_step_at_);
+  next = std::min({next, snapshot_step_at_, leases_.next_deadline()});
   if (!backup_readers_.idle()) next = std::min(next, backup_readers_.next_deadline());
   if (reencryption_) next = std::min(next, reencryption_->next_deadline());
   if (link_is_full_) next = std::min(next, world_.now().monotonic + full_link_look);

@@ -30,6 +30,7 @@
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/node/replica/proposal_queue.h"
+#include "coterie/server/node/replica/read_leases.h"
 #include "coterie/server/node/replica/reads.h"
 #include "coterie/server/node/replica/reencryption.h"
 #include "coterie/server/node/replica/saves.h"
@@ -83,6 +84,8 @@ struct ReplicaOptions {
   uint64_t memory_ceiling = 0;                // of this node (MemoryPlan); 0: it has none
   Applying* applying = nullptr;               // kept up to date if it is set; outlives the replica
   RemoteSessions* remote_sessions = nullptr;  // likewise
+  // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
+  bool may_have_promised_leases = false;
   // The simulator lets entries take time in it.
   std::function<void(const Entry&)> after_apply = {};
 };
@@ -116,6 +119,9 @@ class Replica {
   void on_message(NodeId from, raft::Message&& message);
   void on_forward(NodeId from, Forward&& forward);
   void on_refused(const ForwardRefused& refused);
+  void on_lease(NodeId from, const LeaseMessage& message) {
+    leases_.on_message(from, message, world_.now().monotonic);
+  }
   void on_keys_read(const KeysRead& report) { key_reports_.on_report(report, state_); }
   // `admitted`: its replica may take its node's place in the group.
   void on_hello(const Hello& hello, bool admitted = true);
@@ -150,6 +156,7 @@ class Replica {
   void set_parameters(const NodeParameters& parameters) {
     levels_.hold(options_.raft.node, parameters.feature_level_max);
     compresses_snapshots_ = parameters.snapshot_compression;
+    leases_.set_mode(parameters.read_leases);
   }
   // The state has applied a change of users that its newest snapshot lacks.
   bool has_unsaved_users() const {
@@ -176,6 +183,9 @@ class Replica {
     return session_.pending() == 0 && reads_.pending_bytes() == 0 && !saves_.wanted();
   }
   Instant last_read_granted() const { return reads_.last_granted(); }
+  // Counts the turns in which reads arrived, and the messages of the kinds by which peers confirm theirs.
+  uint64_t read_activity() const { return reads_.next_round() + read_messages_; }
+  uint64_t leased_rounds() const { return leases_.rounds_saved(); }
   Freshness freshness() const {
     return {reads_.next_round(), reads_.applied_round(),
             reads_.applied_round() == 0 && state_.applied() < users_changed_at_,
@@ -191,6 +201,7 @@ class Replica {
   void run_timers(Now now);
   void propose_entries(Now now);
   void ask_for_reads(Now now);
+
   bool send_and_persist(Now now);
   void apply_committed();
   void answer_clients(Now now);
@@ -199,6 +210,14 @@ class Replica {
   bool has_work_left() const;
   void step(raft::Input&& input);
   void lead_or_follow();
+  // replica_reads.cc
+  bool keeps_read_out_of_log(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
+                             std::span<const std::string_view> args, Now now, state::Caller caller);
+  state::State::BeforeRequest serving_pipelined_reads();
+  void refuse_skipped_reads();
+  void grant_read(uint64_t round, Index index, Now now);
+  void keep_leases(Now now);
+
   void give_writes_to_leader();
   void gather_writes();
   void propose_memory_ceiling();
@@ -240,6 +259,9 @@ class Replica {
                         options_.founding_level};
   Session session_;
   Reads reads_;
+  ReadLeases leases_{raft_, options_.resumes&& options_.may_have_promised_leases,
+                     world_.now().monotonic};
+  uint64_t read_messages_ = 0;
   Copies copies_{world_, log_};
   StateChecks state_checks_;
   BackupReaders backup_readers_{

@@ -97,6 +97,7 @@ void Replica::on_snapshot_received(const raft::SnapshotPoint& point,
   compaction_.installed(point.index);
   log_.reset(point.index.next());
   backup_readers_.log_was_replaced();
+  refuse_skipped_reads();
   session_.reconcile(state_, world_.now());
   callbacks_.note(world::LogLevel::info,
                   "snapshot at " + std::to_string(point.index.value) + " installed");

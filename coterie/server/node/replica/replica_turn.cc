@@ -5,7 +5,7 @@
 //    the resulting role and leader.
 // 2. Propose. All writes of the turn are known now, so they can share one entry.
 // 3. Ask for a read index. All reads of the turn share one round, which can travel with the new
-//    entries.
+//    entries. A read lease saves the round, and tells Raft how far it may commit in phase 4.
 // 4. Send and persist. Raft is flushed once, after its last input from phases 1 to 3, so that a peer
 //    gets few messages and the disk one write. Raft itself holds back each reply that must wait
 //    until a write is durable.
@@ -47,6 +47,8 @@ void Replica::run_timers(Now now) {
       chunks_.pop_front();
     }
   }
+  for (raft::Message& message : leases_.take_released(now.monotonic))
+    step(raft::ReceivedMessage{std::move(message)});
   if (raft_.next_deadline() <= now.monotonic) step(raft::Tick{});
   if (link_is_full_) session_.link_is_busy(now);
   session_.tick(now);
@@ -110,9 +112,8 @@ void Replica::carry_out() {
   log_.flush(now);
   for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
   for (const raft::ReadGrant& grant : effects.reads) {
-    // A new cluster would answer like an old version until its feature level is raised.
-    if (grant.granted && state_.feature_level() >= level_of_next_write()) {
-      reads_.granted(grant.number, grant.index, now);
+    if (grant.granted) {
+      grant_read(grant.number, grant.index, now);
     } else {
       reads_.refused(grant.number, now);
     }

@@ -93,6 +93,11 @@ Ticket Session::ticket_of(uint64_t number) const {
   return position < requests_.size() && requests_[position].wanted ? requests_[position].ticket : 0;
 }
 
+Ticket Session::last_ticket_up_to(uint64_t number) const {
+  if (sent_ == 0 || number < first_number_) return 0;
+  return requests_[std::min<uint64_t>(number - first_number_, sent_ - 1)].ticket;
+}
+
 void Session::release(Request& request) {
   if (std::exchange(request.wanted, false)) pending_bytes_ -= memory_of(request);
 }

@@ -109,6 +109,10 @@ class Session {
   size_t waiting() const;
   // Of a request that is not answered yet. 0: nobody waits for it.
   Ticket ticket_of(uint64_t number) const;
+  // Where a request stands among the tickets, whether or not somebody waits for it: the last one that
+  // was sent with at most this number, and the last of all. 0: there is none without an answer.
+  Ticket last_ticket_up_to(uint64_t number) const;
+  Ticket last_pending_ticket() const { return requests_.empty() ? 0 : requests_.back().ticket; }
   // Of requests that somebody waits for. Those whose outcome was given up are not among them: they
   // may stay for as long as there is no majority, but the window bounds them.
   uint64_t pending_bytes() const { return pending_bytes_; }

@@ -60,7 +60,8 @@ Audit::Audit()
                      // As in Redis, SWAPDB invalidates no cache.
                      if (change.cause != workload::model::Change::Cause::swap)
                        changes_[change.key].push_back(position_ - 1);
-                   }}),
+                   },
+               .before_request = [this] { execute_reads(); }}),
       digests_{judged_.state().digest()} {}
 
 void Audit::fail(std::string reason, bool states_differ) {
@@ -100,8 +101,7 @@ void Audit::apply(const Entry& entry) {
     published_.push_back({entry.index, std::move(message)});
   ends_.push_back(position_);
   digests_.push_back(judged_.state().digest());
-  std::erase_if(reads_, [](const std::weak_ptr<Read>& read) { return read.expired(); });
-  for (const std::weak_ptr<Read>& read : reads_) execute(*read.lock());
+  execute_reads();
   if (!judged_.broken()) continue_snapshot();
   if (judged_.broken()) fail(*judged_.broken());
 }
@@ -137,6 +137,11 @@ std::shared_ptr<const Audit::Read> Audit::begin_read(Read read) {
   if (judged_.broken()) fail(*judged_.broken());
   reads_.push_back(held);
   return held;
+}
+
+void Audit::execute_reads() {
+  std::erase_if(reads_, [](const std::weak_ptr<Read>& read) { return read.expired(); });
+  for (const std::weak_ptr<Read>& read : reads_) execute(*read.lock());
 }
 
 void Audit::execute(Read& read) {

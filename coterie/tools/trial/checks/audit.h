@@ -31,7 +31,8 @@ class Audit {
     Position from = 0, to = 0;
     std::string reply;
   };
-  // A read that is under way. It is executed after every entry, for as long as somebody holds it.
+  // A read that is under way. It is executed before every request and after every entry, for as long
+  // as somebody holds it.
   struct Read {
     size_t db = 0;
     std::vector<std::string> words;
@@ -91,6 +92,7 @@ class Audit {
   void apply(const Entry& entry);
   void name_requests(const Entry& entry);
   void execute(Read& read);
+  void execute_reads();
   void continue_snapshot();
   Snapshot begin_snapshot() const;
   std::optional<state::State> load(Snapshot& snapshot);

@@ -147,7 +147,12 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   follow_eviction(entry);
   note_users(entry);
   report_changes();
-  state_.apply(entry, effects_);
+  state_.apply(entry, effects_, [this](uint64_t) {
+    if (!listener_.before_request) return;
+    clear_origin();
+    catch_up();
+    listener_.before_request();
+  });
   clear_origin();
   catch_up();
   activity_.uses.clear();

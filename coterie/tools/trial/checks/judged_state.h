@@ -43,6 +43,7 @@ class JudgedState final : private state::Observer {
   struct Listener {
     std::function<void(const Request&, std::string_view reply)> replied;
     std::function<void(const workload::model::Change&)> changed;
+    std::function<void()> before_request = {};  // may read the state
   };
 
   // Is told each command with its reply and the log time, also those within scripts.
@@ -55,7 +56,7 @@ class JudgedState final : private state::Observer {
   void follow(Follower follower) { followers_.push_back(std::move(follower)); }
   // Gives the messages that the entry has published.
   std::vector<workload::model::Message> apply(const Entry& entry);
-  // A command that was read from state(), between entries.
+  // A command that was read from state(), between entries or requests.
   void judge_read(const Command& command, std::string_view reply);
   // Compares every key with the model.
   void compare_all();

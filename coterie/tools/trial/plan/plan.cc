@@ -269,6 +269,7 @@ Plan draw_plan(const PlanOptions& options) {
   plan.duration = options.duration;
   plan.encryption = options.encryption;
   plan.sites = options.sites;
+  plan.leases = options.leases;
   plan.pause_us = options.pause_mean.ns > 0 ? static_cast<uint64_t>(options.pause_mean.ns / 1'000)
                                             : static_cast<uint64_t>(random.between(3'000, 30'000));
   plan.keys = static_cast<uint32_t>(random.between(2, 8));

@@ -122,6 +122,7 @@ struct Plan {
   // Not 0: the operator shards the cluster into so many groups, and tools/trial/shards runs the plan.
   uint32_t shards = 0;
   std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
+  bool leases = false;                                 // all nodes run with `read-leases all`
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -148,6 +149,7 @@ struct PlanOptions {
   bool members = false;  // `nodes` found the cluster, spares join it, and any may be removed
   uint32_t shards = 0;
   std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
+  bool leases = false;
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

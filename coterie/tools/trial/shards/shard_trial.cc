@@ -73,7 +73,7 @@ class ShardTrial {
     for (uint64_t i = 1; i <= plan.nodes; ++i) {
       simulation_.add_node(NodeId(i), [this, i](world::World& world) {
         return std::make_unique<ServedNode>(world, node_options(plan_, NodeId(i)),
-                                            connection_limits(plan_));
+                                            connection_limits(plan_), plan_.leases);
       });
     }
     nodes_ = simulation_.nodes();

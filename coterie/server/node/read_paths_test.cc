@@ -1,0 +1,92 @@
+// Reads under a lease, and reads between the writes of a pipeline.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/node/reads_test_util.h"
+
+namespace coterie::node::testing {
+namespace {
+
+TEST(ReadLeases, SaveRoundsAtEveryNodeAndOutliveAHandover) {
+  LeaseRun run(1);
+  run.run_for(seconds(1));
+  for (uint64_t id = 1; id <= 3; ++id)
+    EXPECT_GT(run.cluster.replica(id)->leased_rounds(), 100u) << id;
+  const uint64_t leader = run.cluster.leader(), next = 1 + leader % 3;
+  run.cluster.simulation.poke(
+      NodeId(leader), [&] { run.cluster.at(leader)->node()->transfer_leadership(NodeId(next)); });
+  run.run_for(milliseconds(250));
+  EXPECT_EQ(run.cluster.leader(), next);
+  const uint64_t saved = run.cluster.replica(next)->leased_rounds();
+  run.run_for(milliseconds(200));
+  EXPECT_GT(run.cluster.replica(next)->leased_rounds(), saved);
+  EXPECT_EQ(run.wrong, "");
+}
+
+TEST(ReadLeases, AreLinearizableWhileClocksDifferByATenth) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) EXPECT_EQ(leases_under_faults(seed, 10), "") << seed;
+}
+
+TEST(ReadLeases, GiveStaleReadsWhenAClockIsMuchSlower) {
+  std::string found;
+  for (uint64_t seed = 1; seed <= 60 && found.empty(); ++seed)
+    found = leases_under_faults(seed, 40);
+  EXPECT_THAT(found, ::testing::StartsWith("stale read"));
+}
+
+TEST(ReadLeases, AHolderWithAStalledDiskDelaysWritesOnlyOnce) {
+  for (uint64_t seed = 1; seed <= 5; ++seed)
+    EXPECT_EQ(leases_with_a_stalled_disk(seed), "") << seed;
+}
+
+class PipelinedReads : public ::testing::Test {
+ protected:
+  void SetUp() override { cluster.simulation.run_for(seconds(3)); }
+  uint64_t requests_in_log(uint64_t id) {
+    const Replica& replica = *cluster.replica(id);
+    return replica.state().session(replica.session().id())->last_applied;
+  }
+
+  NodeCluster cluster{3};
+};
+
+TEST_F(PipelinedReads, KeepTheirPlacesAndOnlyALastOneEntersTheLog) {
+  for (uint64_t id = 1; id <= 3; ++id) {
+    const uint64_t before = requests_in_log(id);
+    MixedPipeline pipeline(cluster, id,
+                           {{"exists", "n"},
+                            {"incr", "n"},
+                            {"get", "n"},
+                            {"strlen", "n"},
+                            {"del", "n"},
+                            {"exists", "n"},
+                            {"strlen", "n"}});
+    EXPECT_THAT(pipeline.replies(), ::testing::ElementsAre(":0\r\n", ":1\r\n", "$1\r\n1\r\n",
+                                                           ":1\r\n", ":1\r\n", ":0\r\n", ":0\r\n"));
+    EXPECT_EQ(requests_in_log(id) - before, 3u);
+  }
+}
+
+TEST_F(PipelinedReads, GoThroughTheLogWhenTheirRepliesMayBeLarge) {
+  ASSERT_EQ(cluster.ask(1, "setrange", {"large", "3999999", "x"}), ":4000000\r\n");
+  const uint64_t before = requests_in_log(1);
+  MixedPipeline pipeline(cluster, 1,
+                         std::vector<std::vector<std::string_view>>(200, {"strlen", "large"}));
+  EXPECT_THAT(pipeline.replies(), ::testing::Each(":4000000\r\n"));
+  EXPECT_GT(requests_in_log(1) - before, 100u);
+}
+
+TEST_F(PipelinedReads, EndWithoutAMajority) {
+  cluster.simulation.partition({NodeId(1)});
+  MixedPipeline pipeline(cluster, 1, {{"get", "n"}, {"incr", "n"}});
+  EXPECT_THAT(pipeline.replies()[0], ::testing::StartsWith("-CLUSTERDOWN not executed"));
+  EXPECT_EQ(cluster.replica(1)->pending_bytes(), 0u);
+}
+
+TEST_F(PipelinedReads, AreRefusedWhenASnapshotSkipsTheirPlace) {
+  EXPECT_EQ(read_between_writes(false), "$1\r\n1\r\n");
+  EXPECT_THAT(read_between_writes(true), ::testing::HasSubstr("fell too far behind"));
+}
+
+}  // namespace
+}  // namespace coterie::node::testing

@@ -1,0 +1,43 @@
+// The planted bugs of read leases and of pipelined reads. Without them the same runs pass in
+// read_paths_test.cc.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/reads_test_util.h"
+#include "tests/mutants/hunt.h"
+
+namespace coterie::node::testing {
+namespace {
+
+TEST(ReadMutants, OfLeasesGiveStaleReads) {
+  for (const char* name : {"lease-without-margin", "lease-promise-forgotten-in-restart",
+                           "lease-holder-ignores-new-entries", "lease-of-a-minority",
+                           "lease-promise-not-kept", "lease-holder-not-awaited"}) {
+    ASSERT_TRUE(choose_mutant(name));
+    std::string found;
+    for (uint64_t seed = 1; seed <= 60 && found.empty(); ++seed)
+      found = leases_under_faults(seed, 10);
+    EXPECT_THAT(found, ::testing::StartsWith("stale read")) << name;
+  }
+  choose_mutant("");
+}
+
+TEST(ReadMutants, ALeaseForAStalledHolderStopsWrites) {
+  ASSERT_TRUE(choose_mutant("lease-renewed-for-stalled-holder"));
+  EXPECT_EQ(leases_with_a_stalled_disk(1), "writes have stopped");
+  choose_mutant("");
+}
+
+TEST(ReadMutants, APipelinedReadSeesALaterWriteAfterASnapshot) {
+  ASSERT_TRUE(choose_mutant("pipelined-read-outlives-snapshot"));
+  EXPECT_EQ(read_between_writes(true), "$1\r\n2\r\n");
+  choose_mutant("");
+}
+
+TEST(ReadMutants, APipelinedReadOutOfPlaceIsFoundByDrawnRuns) {
+  EXPECT_TRUE(trial::hunt_in_test_run("pipelined-read-served-early"));
+}
+
+}  // namespace
+}  // namespace coterie::node::testing
