@@ -1,0 +1,108 @@
+"""Every version opens what earlier ones have stored from feature level 9 on: a sharded node that was killed in the middle of a move, and its
+backup. They are in the files sharded.tar.xz in the folders beside this one.
+`test_shards.py --make FOLDER` writes such a file with the program that COTERIE_BINARY names."""
+
+import contextlib
+import pathlib
+import subprocess
+import sys
+import tarfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "e2e"))
+
+import harness  # noqa: E402
+
+KEYS = {f"key:{i}": f"value {i} " * 20 for i in range(1000)}
+LIBRARY = "#!lua name=stored\nredis.register_function('answer', function() return 42 end)"
+
+
+def run(*words):
+    done = subprocess.run([harness.BINARY, *map(str, words)], capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def write_across_groups(client, name):
+    """With two groups, the tags a and b are in different ones."""
+    client.rpush(f"{{a}}{name}", "first", "second")
+    client.pipeline().lmove(f"{{a}}{name}", f"{{b}}{name}").set(f"fed:{name}", 1).execute()
+    client.execute_command("ONCE", name, 1, "INCR", "{a}once")
+
+
+def fill(cluster):
+    node = cluster.start()[1]
+    client = node.client()
+    client.mset(KEYS)
+    client.execute_command("ACL SETUSER clerk on >secret ~* +@all")
+    client.execute_command("FUNCTION", "LOAD", LIBRARY)
+    client.execute_command("FEED CREATE changes PREFIX fed:")
+    client.execute_command("COTERIE SHARD PIN b 2")
+    write_across_groups(client, "in_snapshot")
+    client.save()
+    write_across_groups(client, "in_log")
+    run("backup", "--url", node.url(), "--to", cluster.directory / "backup")
+    client.execute_command("COTERIE SHARD ADD 1 RATE 4000")
+    harness.wait_until(lambda: node.shard_list()["groups"][-1]["slot_count"] > 0, "the first slots to move")
+    client.save()
+    assert node.shard_list()["moves"], "the move has ended too early"
+    node.kill()
+
+
+def make(folder):
+    folder.mkdir(exist_ok=True)
+    with tarfile.open(folder / "sharded.tar.xz", "w:xz") as archive, contextlib.closing(harness.Cluster(1, shards=2)) as cluster:
+        fill(cluster)
+        archive.add(cluster[1].data, "stored/data")
+        archive.add(cluster.directory / "backup", "stored/backup")
+
+
+class Shards(harness.ClusterTest):
+    def each(self, check):
+        archives = sorted(HERE.glob("*/sharded.tar.xz"))
+        self.assertTrue(archives)
+        for path in archives:
+            with self.subTest(path.parent.name):
+                cluster = self.cluster(1, start=False)
+                with tarfile.open(path) as archive:
+                    archive.extractall(cluster.directory)
+                check(cluster)
+
+    def check_data(self, node):
+        client = node.client(username="clerk", password="secret")
+        self.assertEqual(client.mget(KEYS), list(KEYS.values()))
+        for name in ("in_snapshot", "in_log"):
+            self.assertEqual([client.lrange(f"{{{tag}}}{name}", 0, -1) for tag in "ab"], [["second"], ["first"]])
+        self.assertEqual(client.get("{a}once"), "2")
+        self.assertEqual(client.execute_command("FCALL answer 0"), 42)
+        self.assertEqual(client.dbsize(), len(KEYS) + 8)
+
+    def check_directory(self, cluster):
+        (cluster.directory / "stored" / "data").rename(cluster[1].data)
+        node = cluster.start()[1]
+        self.check_data(node)
+        node.client().execute_command("COTERIE SHARD SET RATE 0")
+        listed = cluster.wait_settled()
+        self.assertEqual(sorted(group["slot_count"] for group in listed["groups"]), [5461, 5461, 5462])
+        self.assertEqual([pin["group"] for pin in listed["pins"]], [2])
+        self.check_data(node)
+        self.assertEqual([fields["key"] for _, fields in node.client().xrange("changes")], ["fed:in_snapshot", "fed:in_log"])
+
+    def check_backup(self, cluster):
+        backup = cluster.directory / "stored" / "backup"
+        run("backup", "verify", "--from", backup)
+        run("restore", "--from", backup, "--data", cluster[1].data)
+        self.check_data(cluster.start()[1])
+
+    def test_the_directory_opens_and_its_move_ends(self):
+        self.each(self.check_directory)
+
+    def test_the_backup_is_verified_and_restored(self):
+        self.each(self.check_backup)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--make"]:
+        make(pathlib.Path(sys.argv[2]))
+    else:
+        unittest.main()
