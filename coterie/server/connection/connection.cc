@@ -61,7 +61,7 @@ bool Connection::output_waits_for_exec() const {
 
 std::vector<Payload>& Connection::output() {
   if (output_waits_for_exec()) {
-    thread_local std::vector<Payload> nothing;
+    static std::vector<Payload> nothing;  // callers only take from it
     return nothing;
   }
   RdbTransfer* transfer = info_.rdb_transfer.get();

@@ -47,6 +47,7 @@ class FileStoreTest : public testing::Test {
     task->offset = offset;
     task->sync = sync;
     for (const std::string& part : parts) task->parts.push_back(Payload::copy_of(part));
+    for (const std::string& part : parts) task->size_bytes += part.size();
     return task;
   }
   Result<void> write(const std::string& name, uint64_t offset, std::vector<std::string> parts,

@@ -28,4 +28,7 @@ class Sha1 {
   std::array<char, digits> text_;
 };
 
+// The same, but faster for a text that was hashed lately: applications send few with EVAL, very often.
+Sha1 sha1_of_source(std::string_view source);
+
 }  // namespace coterie::script

@@ -88,6 +88,11 @@ bool read_further_clients(std::string_view value, Scenario& scenario) {
   return read_number_to(value, 0, 50, scenario.plan.*count);
 }
 
+template <bool Plan::*member>
+bool read_plan_switch(std::string_view value, Scenario& scenario) {
+  return read_switch(value, scenario.plan.*member);
+}
+
 const std::vector<Setting>& scenario_settings() {
   static const std::vector<Setting> all = {
       {"mutant", "the name of a planted bug",
@@ -137,26 +142,11 @@ const std::vector<Setting>& scenario_settings() {
        [](std::string_view value, Scenario& scenario) {
          return read_number_to(value, 0, 1 << 20, scenario.plan.value_bytes);
        }},
-      {"early", "yes or no",
-       [](std::string_view value, Scenario& scenario) {
-         return read_switch(value, scenario.plan.early);
-       }},
-      {"encryption", "yes or no",
-       [](std::string_view value, Scenario& scenario) {
-         return read_switch(value, scenario.plan.encryption);
-       }},
-      {"leases", "yes or no",
-       [](std::string_view value, Scenario& scenario) {
-         return read_switch(value, scenario.plan.leases);
-       }},
-      {"sites", "yes or no",
-       [](std::string_view value, Scenario& scenario) {
-         return read_switch(value, scenario.plan.sites);
-       }},
-      {"freeze", "yes or no",
-       [](std::string_view value, Scenario& scenario) {
-         return read_switch(value, scenario.plan.freeze);
-       }},
+      {"early", "yes or no", read_plan_switch<&Plan::early>},
+      {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
+      {"leases", "yes or no", read_plan_switch<&Plan::leases>},
+      {"sites", "yes or no", read_plan_switch<&Plan::sites>},
+      {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };
   return all;
 }

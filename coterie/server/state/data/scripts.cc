@@ -1,8 +1,6 @@
 // See scripts.h.
 #include "coterie/server/state/data/scripts.h"
 
-#include <array>
-
 #include <fmt/format.h>
 
 #include "coterie/server/script/characters.h"
@@ -11,32 +9,13 @@
 
 namespace coterie::state {
 
-namespace {
-
-// Applications send the same few texts with EVAL again and again, and comparing one is much faster
-// than hashing it.
-script::Sha1 sha1_of_source(std::string_view source) {
-  constexpr size_t remembered_bytes_max = 16u << 10;
-  struct Remembered {
-    std::string source;
-    script::Sha1 sha1{""};
-  };
-  thread_local std::array<Remembered, 31> by_length;
-  if (source.size() > remembered_bytes_max) return script::Sha1(source);
-  Remembered& last = by_length[source.size() % by_length.size()];
-  if (last.source != source) last = {std::string(source), script::Sha1(source)};
-  return last.sha1;
-}
-
-}  // namespace
-
 bool ScriptCache::has_source(std::string_view source) const {
-  return find(sha1_of_source(source).text()) != nullptr;
+  return find(script::sha1_of_source(source).text()) != nullptr;
 }
 
 Result<const Script*> ScriptCache::add(std::string_view source, From from, const Rules& rules,
                                        uint64_t& steps_left) {
-  const script::Sha1 sha1 = sha1_of_source(source);
+  const script::Sha1 sha1 = script::sha1_of_source(source);
   const bool loaded = from == From::script_load;
   const Script* known = find(sha1.text());
   if (known != nullptr && (!loaded || known->is_loaded())) return use(*known, rules);

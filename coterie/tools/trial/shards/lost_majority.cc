@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/replica/read_leases.h"
+
 namespace coterie::trial {
 
 namespace {
@@ -52,6 +54,8 @@ bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Ta
     for (Talk::Words* write : {&write_all, &write_living}) write->insert(write->end(), {key, "x"});
   }
   for (NodeId node : stopped) simulation.crash(node);
+  // Until its lease ends, a leader without a majority is right to answer reads.
+  if (talk.plan().leases) simulation.run_for(node::ReadLeases::promise_length);
   const auto serve_living = [&talk, write_living](const Talk::Then& then) {
     talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PUBLISH", "probe", "x"}}, {},
                 then);
