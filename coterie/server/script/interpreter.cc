@@ -9,6 +9,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/script/library.h"
 #include "coterie/server/script/replies.h"
+#include "coterie/server/script/sha1.h"
 #include "coterie/server/script/shebang.h"
 
 namespace coterie::script {
@@ -340,6 +341,19 @@ Result<void> reserve_memory(uint64_t bytes) {
                           "this process's limits (ulimit -v and -d; LimitAS= and LimitDATA= under "
                           "systemd), or free memory if vm.overcommit_memory is 2",
                           bytes >> 20));
+}
+
+Sha1 sha1_of_source(std::string_view source) {
+  constexpr size_t remembered_bytes_max = 16u << 10;
+  struct Remembered {
+    std::string source;
+    Sha1 sha1{""};
+  };
+  thread_local std::array<Remembered, 31> by_length;
+  if (source.size() > remembered_bytes_max) return Sha1(source);
+  Remembered& last = by_length[source.size() % by_length.size()];
+  if (last.source != source) last = {std::string(source), Sha1(source)};
+  return last.sha1;
 }
 
 MemoryUse memory_use() { return Interpreter::memory; }
