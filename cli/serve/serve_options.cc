@@ -129,6 +129,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"allow-peers", &ServeSettings::allow_peers, "NETWORKS", "the same for the other nodes"},
     {"io-threads", &ServeSettings::io_threads, "N",
      "the number of threads that read from and write to clients, including the main thread"},
+    {"io-uring", &ServeSettings::io_uring, "auto|off",
+     "serve many clients with one system call, where the kernel allows io_uring"},
     {"memory-limit", &ServeSettings::memory_limit, "SIZE",
      "the memory that this process may use, such as 8gb, if it shares its machine; otherwise the "
      "limit comes from its cgroup, its ulimit or the machine"},
@@ -258,14 +260,14 @@ ServeSettings without_slips(ServeSettings settings) {
   for (std::string ServeSettings::*value :
        {&ServeSettings::node, &ServeSettings::listen, &ServeSettings::http, &ServeSettings::fsync,
         &ServeSettings::request_timeout, &ServeSettings::election_timeout,
-        &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::disk_io,
-        &ServeSettings::log_level, &ServeSettings::log_format, &ServeSettings::enable_debug_command,
-        &ServeSettings::insecure_network})
+        &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
+        &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
+        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
-        &ServeSettings::log_level, &ServeSettings::log_format, &ServeSettings::enable_debug_command,
-        &ServeSettings::insecure_network})
+        &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
+        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network})
     settings.*word = in_lower_case(settings.*word);
   return settings;
 }
@@ -524,6 +526,9 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   options.clients_max = clients_max;
   COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));
   options.io_threads = io_threads;
+  COTERIE_TRY(io_uring,
+              one_of<bool>("--io-uring", settings.io_uring, {{"auto", true}, {"off", false}}));
+  options.io_uring = io_uring;
   COTERIE_TRY(memory_limit, parse_memory_limit(settings.memory_limit));
   options.memory_limit_bytes = memory_limit;
   COTERIE_TRY(direct_io,

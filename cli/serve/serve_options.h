@@ -71,6 +71,7 @@ struct ServeSettings {
   std::string allow_http;
   std::string allow_peers;
   std::string io_threads = "1";
+  std::string io_uring = "auto";
   std::string memory_limit;
   std::string maxmemory;
   std::string maxmemory_policy;

@@ -330,6 +330,8 @@ TEST(Config, NumbersAreReadAsTheyAreWritten) {
             "--maxclients '5.000' may be 5.000 or 5000: write it without the point");
   EXPECT_TRUE(options_of("disk-io = 'direct'")->direct_io);
   EXPECT_FALSE(options_of("disk-io = 'Buffered'")->direct_io);
+  EXPECT_TRUE(options_of("io-uring = 'auto'")->io_uring);
+  EXPECT_FALSE(options_of("io-uring = 'Off'")->io_uring);
   EXPECT_EQ(options_of("io-threads = 16")->io_threads, 16u);
   EXPECT_EQ(options_of("io-threads = 17").error().message,
             "--io-threads '17' is not a number from 1 to 16");

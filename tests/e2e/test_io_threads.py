@@ -1,6 +1,7 @@
-"""With --io-threads every client still gets its own replies in order, and a node ends cleanly."""
+"""With --io-threads, and with or without io_uring, every client still gets its own replies in order, and a node ends cleanly."""
 
 import os
+import pathlib
 import unittest
 
 from harness import ClusterTest
@@ -10,6 +11,16 @@ class IoThreads(ClusterTest):
     def test_many_clients_at_once(self):
         node = self.cluster(1, flags=["--io-threads", "8"])[1]
         self.assertGreaterEqual(len(os.listdir(f"/proc/{node.process.pid}/task")), 8)
+        self.expect_own_replies(node)
+
+    def test_io_uring_is_used_unless_it_is_off_or_forbidden(self):
+        for setting in ("auto", "off"):
+            node = self.cluster(1, flags=["--io-uring", setting])[1]
+            has_ring = "io_uring" in pathlib.Path(f"/proc/{node.process.pid}/maps").read_text()
+            self.expect_own_replies(node)
+            self.assertEqual(has_ring, setting == "auto" and "io_uring is not available" not in node.log_text())
+
+    def expect_own_replies(self, node):
         pool = node.client().connection_pool
         self.addCleanup(pool.disconnect)
         clients = [pool.get_connection("APPEND") for _ in range(100)]

@@ -95,9 +95,18 @@ SendQueue::Attempt SendQueue::send_once(int fd, size_t bytes_max, tls::Session* 
     return {.sent_bytes = written.bytes, .full = written.full, .broken = written.error != 0};
   }
   const ssize_t sent = gathering.send(fd);
-  if (sent < 0) return {.full = true, .broken = errno != EAGAIN};
-  const auto sent_bytes = static_cast<size_t>(sent);
-  return {.sent_bytes = sent_bytes, .full = sent_bytes < gathering.bytes()};
+  return Attempt::of(sent < 0 ? -errno : sent, gathering.bytes());
+}
+
+SendQueue::Attempt SendQueue::Attempt::of(ssize_t result, size_t offered_bytes) {
+  if (result < 0) return {.full = true, .broken = result != -EAGAIN};
+  const auto count = static_cast<size_t>(result);
+  return {.sent_bytes = count, .full = count < offered_bytes};
+}
+
+void SendQueue::copy_to(std::span<char> room) const {
+  for (size_t i = head_; i < parts_.size(); ++i)
+    room = room.subspan(parts_[i].view().copy(room.data(), room.size(), i == head_ ? offset_ : 0));
 }
 
 SendQueue::Sent SendQueue::send(int fd, tls::Session* session) {

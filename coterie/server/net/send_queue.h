@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <vector>
+
+#include <sys/types.h>
 
 #include "coterie/base/payload.h"
 
@@ -27,6 +30,9 @@ class SendQueue {
     size_t sent_bytes = 0;
     bool full = false;    // the socket took less than it was offered
     bool broken = false;  // as Sent::broken
+
+    // `result`: of send(), a count or the negated errno.
+    static Attempt of(ssize_t result, size_t offered_bytes);
   };
 
   void push(Payload part);
@@ -39,6 +45,8 @@ class SendQueue {
   // One system call, for at most `bytes_max` from the front. The queue stays as it is, so another
   // thread may make it; drop() follows in the queue's own. REQUIRES: !empty(), bytes_max > 0
   Attempt send_once(int fd, size_t bytes_max, tls::Session* session = nullptr) const;
+  // For a caller that makes the system call itself. REQUIRES: room.size() == bytes()
+  void copy_to(std::span<char> room) const;
   void drop(size_t sent_bytes);
   void clear();
 

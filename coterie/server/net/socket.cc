@@ -59,12 +59,15 @@ std::string Received::reason() const {
   return error == 0 ? "closed by the peer" : std::strerror(error);
 }
 
-Received receive_some(int socket, std::span<char> buffer) {
-  const ssize_t result =
-      system_call([&] { return ::recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT); });
+Received Received::of(ssize_t result) {
   if (result > 0) return {.bytes = static_cast<size_t>(result)};
   if (result == -EAGAIN) return {};
   return {.ended = true, .error = static_cast<int>(-result)};
+}
+
+Received receive_some(int socket, std::span<char> buffer) {
+  return Received::of(
+      system_call([&] { return ::recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT); }));
 }
 
 Received receive_some(int socket, tls::Session* session, std::span<char> buffer) {

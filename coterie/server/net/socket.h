@@ -76,7 +76,8 @@ struct Received {
   int error = 0;                 // the errno that ended it; 0: the other side has closed
   std::string tls_failure = {};  // with an error of a TLS session: its reason
 
-  std::string reason() const;  // of the end
+  std::string reason() const;          // of the end
+  static Received of(ssize_t result);  // of recv(): a count, or the negated errno
 };
 
 // One system call. REQUIRES: !buffer.empty()

@@ -39,6 +39,20 @@ void ClientConnection::receive(std::span<char> buffer) {
   received_ = world::receive_some(socket_.fd(), session_.get(), buffer);
 }
 
+void ClientConnection::note_received(const Call& call) {
+  buffer_ = call.bytes.data();
+  received_ = world::Received::of(call.result);
+}
+
+ClientConnection::Call ClientConnection::send_call(std::span<char> room) const {
+  queue_.copy_to(room);
+  return {socket_.fd(), room};
+}
+
+void ClientConnection::note_sent(const Call& call) {
+  sent_ = world::SendQueue::Attempt::of(call.result, call.bytes.size());
+}
+
 ClientConnection::Fate ClientConnection::hand_over() {
   input_awaited_ = false;
   counts_.bytes_in += received_.bytes;

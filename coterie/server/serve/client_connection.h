@@ -11,6 +11,7 @@
 #include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/net/poller.h"
 #include "coterie/server/net/send_queue.h"
+#include "coterie/server/net/socket_batch.h"
 #include "coterie/server/net/tls_acceptor.h"
 #include "coterie/server/serve/client_listener.h"
 
@@ -56,6 +57,13 @@ class ClientConnection final : public StreamHost {
   // Takes the stream's output, unless `bytes_enough` wait already. True: send() is due.
   bool collect(size_t bytes_enough);
   void send(size_t bytes_max) { sent_ = queue_.send_once(socket_.fd(), bytes_max, session_.get()); }
+  // receive() and send() as calls of a batch, with their results. REQUIRES: may_join_batch()
+  using Call = world::SocketBatch::Call;
+  bool may_join_batch() const { return open() && session_ == nullptr; }
+  Call receive_call(std::span<char> buffer) const { return {socket_.fd(), buffer}; }
+  void note_received(const Call& call);
+  Call send_call(std::span<char> room) const;  // REQUIRES: room.size() == unsent_bytes()
+  void note_sent(const Call& call);
   // For a connection without a stream: as much as its socket takes now.
   void send_at_once(std::string_view bytes);
   // Drops what was sent; awaits room for the rest, and input if the stream wants it.

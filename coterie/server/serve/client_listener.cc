@@ -11,10 +11,10 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/server/net/io_threads.h"
 #include "coterie/server/net/socket_options.h"
 #include "coterie/server/net/tcp_listener.h"
 #include "coterie/server/serve/client_connection.h"
+#include "coterie/server/serve/client_io.h"
 
 namespace coterie::server {
 
@@ -23,17 +23,9 @@ namespace {
 using world::LogLevel;
 
 constexpr int keep_alive_s = 300;
-constexpr size_t receives_per_thread = 32;  // before what they bring is handed over
 constexpr std::string_view too_many = "-ERR max number of clients reached\r\n";
 constexpr const char* tls_only =
     "-ERR this port requires TLS: connect with rediss:// or redis-cli --tls\r\n";
-
-// More may be published in a turn than a subscriber's share of it. One that reads all it is sent
-// must not reach its output limit for that: who is far behind gets more.
-size_t catch_up_bytes(const ClientConnection& connection) {
-  constexpr size_t far_behind_bytes = 2u << 20;
-  return connection.unsent_bytes() > far_behind_bytes ? far_behind_bytes : 0;
-}
 
 }  // namespace
 
@@ -64,7 +56,6 @@ class ClientListener::Impl final : public ConnectionEvents {
   void on_accepted(world::Descriptor socket, const world::Endpoint& remote);
   void add_client(world::Accepted accepted);
   void refuse(ClientConnection& connection);
-  void receive_group(std::span<ClientConnection*> due);
   void hand_over_all();
   void send_all();
   void settle_all();
@@ -91,10 +82,7 @@ class ClientListener::Impl final : public ConnectionEvents {
   std::vector<ClientConnection*> settling_;         // those that settle_all() is at
   std::vector<ClientConnection*> sending_;          // those of them that send
   std::vector<std::unique_ptr<ByteStream>> ended_;  // destroyed after the turn
-  // A group of connections receives at once, each into its part of the buffer.
-  const size_t group_max_ = limits_.io_threads > 1 ? limits_.io_threads* receives_per_thread : 1;
-  const std::unique_ptr<char[]> buffer_{new char[group_max_ * limits_.read_bytes_max]};
-  world::IoThreads threads_;
+  ClientIo io_{limits_};
   ClientCounts counts_;
 };
 
@@ -111,7 +99,7 @@ Result<void> ClientListener::Impl::start(const std::string& address, world::TlsP
     cluster_port_ = second.port();
     COTERIE_CHECK(listener_.adopt(second.release()));
   }
-  COTERIE_CHECK(threads_.start(limits_.io_threads));
+  COTERIE_CHECK(io_.start(world_));
   hooks_ = world_.add_hooks(
       {.before_process = [this] { hand_over_all(); }, .after_process = [this] { settle_all(); }});
   if (tls != nullptr) {
@@ -183,19 +171,12 @@ void ClientListener::Impl::changed(ClientConnection& connection) {
   if (!std::exchange(connection.listed_changed, true)) changed_.push_back(&connection);
 }
 
-void ClientListener::Impl::receive_group(std::span<ClientConnection*> due) {
-  received_ = std::min(due.size(), group_max_);
-  threads_.for_each(received_, [this, &due](size_t i) {
-    due[i]->receive({&buffer_[i * limits_.read_bytes_max], limits_.read_bytes_max});
-  });
-}
-
 void ClientListener::Impl::hand_over_all() {
   if (readable_.empty()) return;
   const Instant until = world::monotonic_now() + limits_.hand_over_time_max;
   auto next = readable_.begin();
   do {
-    if (received_ == 0) receive_group({next, readable_.end()});
+    if (received_ == 0) received_ = io_.receive({next, readable_.end()});
     --received_;
     ClientConnection& connection = **next++;
     connection.listed_readable = false;
@@ -208,17 +189,10 @@ void ClientListener::Impl::hand_over_all() {
 }
 
 void ClientListener::Impl::send_all() {
-  size_t large = 0;
   for (ClientConnection* connection : settling_) {
-    if (!connection->collect(limits_.send_bytes_shared)) continue;
-    sending_.push_back(connection);
-    if (connection->unsent_bytes() > limits_.send_bytes_each) ++large;
+    if (connection->collect(limits_.send_bytes_shared)) sending_.push_back(connection);
   }
-  const size_t bytes_max =
-      std::max(limits_.send_bytes_each, limits_.send_bytes_shared / std::max<size_t>(large, 1));
-  threads_.for_each(sending_.size(), [this, bytes_max](size_t i) {
-    sending_[i]->send(std::max(bytes_max, catch_up_bytes(*sending_[i])));
-  });
+  io_.send(sending_);
   sending_.clear();
 }
 

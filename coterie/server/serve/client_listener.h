@@ -38,6 +38,7 @@ struct ClientLimits {
   Duration drain = seconds(1);  // for a client to read our last words and close
   size_t draining_max = 256;    // beyond: closed at once
   size_t io_threads = 1;        // that receive and send, the loop's included
+  bool io_uring = true;  // with one thread: batch the system calls where the kernel allows it
 };
 
 struct ClientCounts {

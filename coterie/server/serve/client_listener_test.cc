@@ -402,12 +402,13 @@ TEST_F(ClientListenerTest, InputThatIsNotWantedDoesNotKeepTheLoopBusy) {
 }
 
 // More clients than receive at once; some are cut off while their bytes wait in the buffer.
-TEST_F(ClientListenerTest, WithThreadsEveryClientGetsItsOwnBytes) {
-  limits_.io_threads = 3;
+TEST_F(ClientListenerTest, WithThreadsOrBatchesEveryClientGetsItsOwnBytes) {
   limits_.read_bytes_max = limits_.send_bytes_each = limits_.send_bytes_shared = 100;
   const auto text_of = [](size_t i) { return std::string(250 + i, static_cast<char>(i)); };
-  for (const Duration slice : {nanoseconds(0), seconds(10)}) {
-    limits_.hand_over_time_max = slice;
+  for (const int variant : {0, 1, 2, 3, 4, 5}) {
+    limits_.hand_over_time_max = variant % 2 == 0 ? nanoseconds(0) : seconds(10);
+    limits_.io_threads = variant < 2 ? 3 : 1;
+    limits_.io_uring = variant < 4;
     std::vector<EchoStream*> streams;
     on_new_ = [&](EchoStream& stream) { streams.push_back(&stream); };
     listen();
@@ -424,6 +425,17 @@ TEST_F(ClientListenerTest, WithThreadsEveryClientGetsItsOwnBytes) {
           [&] { return i % 7 == 0 ? clients[i]->ended() : clients[i]->received() == text_of(i); }));
     }
   }
+}
+
+TEST_F(ClientListenerTest, ABatchSendsTheRestOfALongReply) {
+  limits_.send_bytes_each = limits_.send_bytes_shared = 10;
+  listen();
+  const auto client = connect();
+  for (const char* part : {"abc", "defghijklm", "nop"})
+    newest_->out.push_back(Payload::copy_of(part));
+  newest_->host.touch();
+  until([&] { return client->received().size() >= 16; });
+  EXPECT_EQ(client->received(), "abcdefghijklmnop");
 }
 
 TEST_F(ClientListenerTest, TheEndTellsEveryStream) {

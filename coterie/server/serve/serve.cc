@@ -34,6 +34,7 @@
 #include "coterie/server/serve/process_memory.h"
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/sharded_node.h"
 #include "coterie/server/state/fingerprint.h"
 #include "coterie/server/turn/turn_runner.h"
@@ -159,7 +160,8 @@ class Server {
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
                                                {.clients_max = shares_.clients,
                                                 .draining_max = shares_.clients_leaving,
-                                                .io_threads = options_.io_threads},
+                                                .io_threads = options_.io_threads,
+                                                .io_uring = options_.io_uring},
                                                std::bind_front(&Hub::accept, hub_.get()),
                                                tls_->clients(), options_.cluster_port));
     listener_ = std::move(listener);
@@ -283,10 +285,20 @@ class Server {
          .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_)});
   }
 
+  // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.
+  uint64_t read_activity() {
+    const auto of = [](const node::Node* node) {
+      return node != nullptr && node->replica() != nullptr ? node->replica()->read_activity() : 0;
+    };
+    const auto& replicas = node_->groups().replicas().all();
+    uint64_t sum = of(&node_->control());
+    for (const auto& [group, replica] : replicas) sum += of(replica->node());
+    return sum / (replicas.size() + 1);
+  }
+
   void after_replies() {
     turns_->after_replies();
-    if (const node::Replica* replica = node_->control().replica())
-      world_->count_reads(replica->read_activity());
+    world_->count_reads(read_activity());
     count_refused();
     if (monitor_) monitor_->after_turn();
     if (audit_) audit_->watch_members(node_->control());
