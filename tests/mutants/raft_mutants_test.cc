@@ -36,6 +36,7 @@ bool caught(const char* mutant) {
       // Most bugs in changes of members do harm only rarely, so their rules are checked as well.
       options.changes_members = std::string_view(mutant).starts_with("member-");
       options.promises |= options.changes_members && !harms_often(mutant);
+      options.changes_members |= std::string_view(mutant) == "asker-counts-without-a-vote";
       const Result<ChaosReport> report = run_chaos(options);
       if (!report) {
         std::fprintf(stderr, "%s: seed %llu: %s\n", mutant, static_cast<unsigned long long>(seed),
@@ -79,6 +80,12 @@ INSTANTIATE_TEST_SUITE_P(
                     "member-removed-is-taken-in-again", "member-two-changes-at-once",
                     "member-wiped-read-replica-votes"),
     name_of);
+
+// A follower that asks for a read index counts towards the majority that confirms it.
+INSTANTIATE_TEST_SUITE_P(FollowerReads, RaftMutants,
+                         testing::Values("asker-counts-without-a-vote", "asker-is-always-enough",
+                                         "asker-served-before-own-commit"),
+                         name_of);
 
 // Ongaro's example (raft-dev, 2015): two leaders of four nodes each remove one voter. Returns the
 // property of Raft that breaks, if any.

@@ -77,6 +77,8 @@ std::vector<std::string> within_reach() {
        {"removed-node-goes-on", "removal-is-not-recorded", "old-data-take-the-new-seat",
         "old-removal-bars-new-node", "uncommitted-roster-is-believed", "late-member-request"})
     std::erase(names, name);
+  // These are found among bare Raft machines: raft_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("asker-"); });
   // No drawn plan takes a backup: backup_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("backup-"); });
   // Nor is a feed restored: feed_mutants_test.cc.

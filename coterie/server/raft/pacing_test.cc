@@ -100,7 +100,6 @@ TEST(RaftPacing, AFollowerThatReadsGetsWhatItMustApply) {
   machine.sync();
   machine.accept(3, 3);
   machine.hear(2, 1, ReadIndexRequest{1});
-  machine.accept(3, 3, 2);
   ASSERT_EQ(appended_to(machine), Nodes{2});
   EXPECT_EQ(machine.sent<Append>()[0].second.commit, Index(3));
 }

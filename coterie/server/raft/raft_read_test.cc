@@ -171,14 +171,37 @@ TEST(RaftDissertationSection64, WithoutALeaderAReadIsRefused) {
 }
 
 TEST(RaftDissertationSection64, TheLeaderAnswersFollowersAndTellsThemTheCommit) {
-  LoneMachine machine = ready_leader();
+  LoneOptions five;
+  five.voters = 5;
+  LoneMachine machine = ready_leader(five);
   machine.hear(3, 1, ReadIndexRequest{77});
   const uint64_t round = round_sent(machine);
   machine.hear(2, 1, HeartbeatReply{round, false, 0});
+  machine.hear(4, 1, HeartbeatReply{round, false, 0});
   ASSERT_EQ(machine.sent<ReadIndexReply>().size(), 1U);
   EXPECT_EQ(machine.sent<ReadIndexReply>()[0].first, 3U);
   EXPECT_EQ(machine.sent<ReadIndexReply>()[0].second.number, 77U);
   EXPECT_TRUE(machine.sent<ReadIndexReply>()[0].second.granted);
+}
+
+TEST(RaftFollowerReads, NeedNoRoundAmongThreeVoters) {
+  LoneMachine machine = ready_leader();
+  machine.hear(3, 1, ReadIndexRequest{77});
+  EXPECT_EQ(round_sent(machine), 0U);
+  ASSERT_EQ(machine.sent<ReadIndexReply>().size(), 1U);
+  EXPECT_TRUE(machine.sent<ReadIndexReply>()[0].second.granted);
+  EXPECT_EQ(machine.sent<ReadIndexReply>()[0].second.index, Index(1));
+}
+
+TEST(RaftFollowerReads, NeedARoundWhenALearnerAsks) {
+  LoneOptions options;
+  options.membership = voters(4);
+  options.membership->members.back().voter = false;
+  LoneMachine machine = ready_leader(options);
+  machine.hear(4, 1, ReadIndexRequest{77});
+  EXPECT_TRUE(machine.sent<ReadIndexReply>().empty());
+  machine.hear(2, 1, HeartbeatReply{round_sent(machine), false, 0});
+  EXPECT_EQ(machine.sent<ReadIndexReply>().size(), 1U);
 }
 
 TEST(RaftDissertationSection64, WhoDoesNotLeadSaysSo) {

@@ -1,7 +1,8 @@
 // Linearizable reads by ReadIndex: a leader notes its commit index, makes sure by a round of
 // messages that it still led after the read came, and serves when that index is applied
 // (dissertation, section 6.4). One round serves all reads of a turn. A follower asks the leader,
-// once a turn.
+// once a turn. Its question shows that it was still in the leader's term after its reads came, so no
+// round is needed where these two are a majority.
 #include <algorithm>
 #include <array>
 
@@ -12,6 +13,19 @@
 #include "coterie/server/raft/raft.h"
 
 namespace coterie::raft {
+
+namespace {
+
+bool are_a_majority(const Membership& membership, ReplicaId leader, ReplicaId follower) {
+  const auto votes = std::ranges::count_if(membership.members, [&](const Member& member) {
+    return (member.voter || COTERIE_MUTANT("asker-counts-without-a-vote")) &&
+           (member.replica == leader || member.replica == follower);
+  });
+  return static_cast<size_t>(votes) >= quorum_size(membership.voters()) ||
+         COTERIE_MUTANT("asker-is-always-enough");
+}
+
+}  // namespace
 
 void Raft::grant(const Read& read, Index index, bool granted, Turn& turn) {
   if (!read.node) {
@@ -74,7 +88,12 @@ void Raft::confirm_rounds(Turn& turn) {
 
 void Raft::handle(const Message& message, ReadIndexRequest& request, Turn& turn) {
   if (leads()) {
-    reads_waiting_.push_back({message.from_node, request.number});
+    const Read read{message.from_node, request.number};
+    const bool knows_commit =
+        committed_in_term() || COTERIE_MUTANT("asker-served-before-own-commit");
+    if (knows_commit && are_a_majority(membership(), options_.replica, message.from))
+      return grant(read, commit_, true, turn);
+    reads_waiting_.push_back(read);
     return;
   }
   send({message.from_node, message.from}, term(), ReadIndexReply{request.number, false, Index()},

@@ -25,6 +25,18 @@ constexpr size_t long_reads_at_once = 4;    // each builds its reply in memory; 
 constexpr size_t reply_bytes_a_turn = 2u << 20;
 constexpr size_t arguments_kept = 1'024;  // a read of a million keys leaves no room behind
 constexpr std::string_view read_timed_out = "CLUSTERDOWN not executed: no majority";
+
+// Under load, reads wait briefly for the round that is under way, and then share the next one. Rounds
+// are small while there are few clients, and then no read waits.
+template <class Rounds>
+Instant next_round_at(const Rounds& rounds, Instant retry_at) {
+  constexpr size_t large_round_reads = 4;
+  constexpr Duration wait_max = microseconds(300);
+  if (rounds.empty()) return retry_at;
+  const auto& last = rounds.rbegin()->second;
+  if (last.index || last.reads.size() < large_round_reads) return retry_at;
+  return std::max(retry_at, last.asked + wait_max);
+}
 }  // namespace
 
 Reads::Read Reads::make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
@@ -73,7 +85,7 @@ bool Reads::cancel(Ticket ticket) {
 }
 
 std::optional<uint64_t> Reads::begin_round(Now now) {
-  if (waiting_.empty() || now.monotonic < retry_at_) return {};
+  if (waiting_.empty() || now.monotonic < next_round_at(rounds_, retry_at_)) return {};
   const uint64_t number = next_round_++;
   last_round_size_ = waiting_.size();
   rounds_[number] = {std::exchange(waiting_, {}), 0, {}, now.monotonic, false, now};
@@ -331,7 +343,8 @@ void Reads::excuse(Duration time, Now now) {
 Instant Reads::next_deadline() const {
   Instant next = Instant::never();
   if (!pipelined_.empty()) next = pipelined_.front().deadline;
-  if (!waiting_.empty()) next = std::min({next, retry_at_, waiting_.front().deadline});
+  if (!waiting_.empty())
+    next = std::min({next, next_round_at(rounds_, retry_at_), waiting_.front().deadline});
   for (const auto& [number, round] : rounds_) {
     if (!round.index) next = std::min(next, round.asked + round_patience_);
     if (!round.reads.empty()) next = std::min(next, round.reads.front().deadline);

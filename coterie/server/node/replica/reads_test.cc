@@ -31,6 +31,24 @@ TEST(Reads, OneRoundServesAllOfATurn) {
   EXPECT_EQ(reads.pending_bytes(), 0u);
 }
 
+TEST(Reads, WaitBrieflyBehindALargeRoundOnly) {
+  Reads reads(seconds(10));
+  Ticket ticket = 0;
+  const auto round_with = [&](int count, int64_t ms) {
+    for (int i = 0; i < count; ++i) ask(reads, ++ticket, ms);
+    return reads.begin_round(at(ms));
+  };
+  EXPECT_TRUE(round_with(3, 0));
+  EXPECT_TRUE(round_with(4, 0));
+  EXPECT_FALSE(round_with(4, 0));
+  EXPECT_EQ(reads.next_deadline(), at(0).monotonic + microseconds(300));
+  const uint64_t after_the_wait = round_with(0, 1).value_or(0);
+  EXPECT_NE(after_the_wait, 0u);
+  EXPECT_FALSE(round_with(1, 1));
+  reads.granted(after_the_wait, Index(0), at(1));
+  EXPECT_TRUE(round_with(0, 1));
+}
+
 TEST(Reads, ServedOnlyWhenAppliedThatFar) {
   Reads reads(seconds(10));
   ask(reads, 1);
