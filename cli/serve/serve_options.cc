@@ -227,6 +227,15 @@ Result<Password> read_password(const ServeSettings& settings) {
   return password;
 }
 
+Result<void> parse_client_io(const ServeSettings& settings, server::ServeOptions& options) {
+  COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));
+  options.io_threads = io_threads;
+  COTERIE_TRY(io_uring,
+              one_of<bool>("--io-uring", settings.io_uring, {{"auto", true}, {"off", false}}));
+  options.io_uring = io_uring;
+  return {};
+}
+
 Result<void> parse_timeouts(const ServeSettings& settings, server::ServeOptions& options) {
   const Result<Duration> request = parse_duration(settings.request_timeout);
   if (!request) return fail(Fault::invalid, "--request-timeout: " + request.error().message);
@@ -524,11 +533,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_CHECK(parse_timeouts(settings, options));
   COTERIE_TRY(clients_max, parse_number(settings.maxclients, "--maxclients", clients_most));
   options.clients_max = clients_max;
-  COTERIE_TRY(io_threads, parse_number(settings.io_threads, "--io-threads", io_threads_max));
-  options.io_threads = io_threads;
-  COTERIE_TRY(io_uring,
-              one_of<bool>("--io-uring", settings.io_uring, {{"auto", true}, {"off", false}}));
-  options.io_uring = io_uring;
+  COTERIE_CHECK(parse_client_io(settings, options));
   COTERIE_TRY(memory_limit, parse_memory_limit(settings.memory_limit));
   options.memory_limit_bytes = memory_limit;
   COTERIE_TRY(direct_io,

@@ -36,7 +36,6 @@ bool caught(const char* mutant) {
       // Most bugs in changes of members do harm only rarely, so their rules are checked as well.
       options.changes_members = std::string_view(mutant).starts_with("member-");
       options.promises |= options.changes_members && !harms_often(mutant);
-      options.changes_members |= std::string_view(mutant) == "asker-counts-without-a-vote";
       const Result<ChaosReport> report = run_chaos(options);
       if (!report) {
         std::fprintf(stderr, "%s: seed %llu: %s\n", mutant, static_cast<unsigned long long>(seed),
@@ -68,7 +67,8 @@ INSTANTIATE_TEST_SUITE_P(Planted, RaftMutants,
                                          "read-without-round", "quorum-one-short", "damaged-votes",
                                          "append-during-install", "read-before-own-commit",
                                          "cut-entries-stay-durable", "commit-beyond-match",
-                                         "commit-when-appended", "conflict-cut-one-late"),
+                                         "commit-when-appended", "conflict-cut-one-late",
+                                         "asker-served-before-own-commit"),
                          name_of);
 
 INSTANTIATE_TEST_SUITE_P(
@@ -81,11 +81,39 @@ INSTANTIATE_TEST_SUITE_P(
                     "member-wiped-read-replica-votes"),
     name_of);
 
-// A follower that asks for a read index counts towards the majority that confirms it.
-INSTANTIATE_TEST_SUITE_P(FollowerReads, RaftMutants,
-                         testing::Values("asker-counts-without-a-vote", "asker-is-always-enough",
-                                         "asker-served-before-own-commit"),
-                         name_of);
+// A deposed leader is cut off together with a read replica, which then reads. Returns what breaks.
+std::string read_beside_a_deposed_leader() {
+  ClusterOptions options;
+  options.nodes = 4;
+  options.spares = 1;
+  options.ticks = false;
+  options.hello_interval = Duration();
+  RaftCluster cluster(options);
+  const NodeId a(1), b(2), c(3), reader(4);
+  const auto tick = [&](NodeId node) {
+    cluster.tick(node);
+    cluster.run_until_idle();
+  };
+  tick(a);
+  cluster.change(a, {MembershipChange::Kind::add_read_replica, reader, cluster.replica(reader)});
+  for (int heartbeats = 0; heartbeats < 3; ++heartbeats) tick(a);
+  EXPECT_EQ(cluster.machine(reader).leader(), a);
+  cluster.partition({{a, reader}, {b, c}});
+  tick(b);
+  EXPECT_EQ(cluster.leader(), b);
+  cluster.read(reader);
+  cluster.run_until_idle();
+  return cluster.failure() ? cluster.failure()->message : "";
+}
+
+TEST(FollowerReads, AreStaleIfTheAskerIsMiscounted) {
+  EXPECT_EQ(read_beside_a_deposed_leader(), "");
+  for (const char* name : {"asker-counts-without-a-vote", "asker-is-always-enough"}) {
+    ASSERT_TRUE(choose_mutant(name));
+    EXPECT_TRUE(read_beside_a_deposed_leader().ends_with("was committed before it came")) << name;
+  }
+  choose_mutant("");
+}
 
 // Ongaro's example (raft-dev, 2015): two leaders of four nodes each remove one voter. Returns the
 // property of Raft that breaks, if any.

@@ -58,6 +58,12 @@ class Pipelines : public Conversation {
     return all.begin()[random().below(all.size())];
   }
 
+  static Words undone_script(Words words) {
+    words.insert(words.begin(), {"EVAL", "redis.pcall(unpack(ARGV, 2)) string.rep('x', 2^30)", "0",
+                                 std::string(script_exceeds)});
+    return words;
+  }
+
  private:
   Words send(Pipeline pipeline) {
     last_ = std::move(pipeline.back());
@@ -84,6 +90,7 @@ class Commands final : public Pipelines {
     if (chosen < 3) return {{"HELLO", number(2, 3)}};
     if (chosen < 4) return {setting()};
     if (chosen < 5 && writes_long_strings()) return long_string();
+    if (chosen == 5) return undone_member();
     if (chosen < 20) return transaction();
     Pipeline pipeline(chosen < 45 ? 2 + random().below(5) : 1);
     for (Words& words : pipeline) words = command(Use::any);
@@ -114,6 +121,16 @@ class Commands final : public Pipelines {
             {"GETRANGE", "long", std::to_string(offset - 8), "-1"},
             {"DEL", "long"},
             {"EXEC"}};
+  }
+
+  // A long member keeps a sorted set from being packed. Its undo record then holds single members.
+  Pipeline undone_member() {
+    const std::string member = one_of({"old", "new"});
+    const Words change = random().chance(0.5) ? Words{"ZREM", "ranked", member}
+                                              : Words{"ZINCRBY", "ranked", "5", member};
+    return {{"ZADD", "ranked", "1", "old", "2", std::string(80, 'm')},
+            undone_script(change),
+            {"ZRANGE", "ranked", "0", "-1", "WITHSCORES"}};
   }
 
   Pipeline transaction() {
@@ -286,7 +303,7 @@ class Documents final : public Pipelines {
   Pipeline draw() override {
     const uint64_t chosen = random().below(100);
     if (chosen < 2) return {{"HELLO", number(2, 3)}};
-    if (chosen < 7) return {undone_script()};
+    if (chosen < 7) return {undone_script(draw_document_command(random()))};
     Pipeline pipeline(chosen < 50 ? 2 + random().below(4) : 1);
     for (Words& words : pipeline) words = draw_document_command(random());
     if (chosen >= 25) return pipeline;
@@ -296,14 +313,6 @@ class Documents final : public Pipelines {
       pipeline.insert(pipeline.begin(), {"WATCH", draw_document_key(random())});
     pipeline.push_back({"EXEC"});
     return pipeline;
-  }
-
- private:
-  Words undone_script() {
-    Words words = draw_document_command(random());
-    words.insert(words.begin(), {"EVAL", "redis.pcall(unpack(ARGV, 2)) string.rep('x', 2^30)", "0",
-                                 std::string(script_exceeds)});
-    return words;
   }
 };
 

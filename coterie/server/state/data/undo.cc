@@ -125,7 +125,7 @@ void Undo::restore_members() {
     record.revision = saved->revision;
     if (saved->score) {
       record.value.sorted_set().set(saved->member.view(), *saved->score);
-    } else {
+    } else if (!COTERIE_MUTANT("undo-keeps-added-member")) {
       record.value.sorted_set().erase(saved->member.view());
     }
     state_.keyspace.update_size(saved->db, record, bytes_before);

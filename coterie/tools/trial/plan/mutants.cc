@@ -126,6 +126,8 @@ constexpr MutantDescription descriptions[] = {
      "a stream forgets its highest deleted id in a snapshot"},
     {"undo-keeps-messages", "server/state", "the messages of an undone script are delivered"},
     {"undo-keeps-appended-bytes", "server/state", "an undone APPEND to a long string stays"},
+    {"undo-keeps-added-member", "server/state",
+     "a member that an undone script has added to a large sorted set stays"},
     {"flush-invalidates-nothing", "server/state", "FLUSHDB leaves clients' caches as they are"},
     {"expiry-invalidates-nothing", "server/state",
      "a key that expires or is evicted stays in clients' caches"},
