@@ -18,6 +18,7 @@ SYSTEM_CALLS = {
     "log": r"pwrite\w*|f(data)?sync|sync_file_range|fallocate|io_submit|io_getevents",
     "loop, waiting": r"epoll_\w+|futex\w*|timerfd_\w+|sched_yield|pthread_(cond|mutex)_\w+",
 }
+RING_OPERATIONS = {"io_recv": "receive", "io_send": "send"}
 OUR_CODE = [
     ("reply", r"resp::.*convert|server::(Reply|PendingReply|Output)|(server::(Hub|Pipeline|Client)|node::(Node|Session))::\w*(repl[iy]|answer|output)"),
     ("reply", r"server::((Client|Pipeline)::flush|Outbox)"),
@@ -27,8 +28,8 @@ OUR_CODE = [
     ("apply", r"script::|lua[A-Z_]|state::(State|StateHost|Executor|Execution|Apply\w*)::|state::\w*[Rr]eclaim|node::Replica::\w*apply"),
     ("batch", r"node::(Session|Proposal|Replica|Reads|GroupCommit)"),
     ("receive", r"server::Client\w+::.*(receive|read|hand_over)"),
-    ("send", r"server::Client(Connection|Listener)|world::SendQueue"),
-    ("route", r"server::(Connection|Hub|Recorder|Client|Pipeline|Requests|Scheduler|Services|Traffic|admit|dispatch)"),
+    ("send", r"server::Client(Connection|Listener|Io::send)|world::SendQueue"),
+    ("route", r"server::(Connection|Hub|Recorder|Client(?!Io)|Pipeline|Requests|Scheduler|Services|Traffic|admit|dispatch)"),
     ("loop, waiting", r"world::(Poller|Timers|IoThreads)|boost::asio::"),
 ]
 # These call everything else. Only their own time is the loop's: code of ours that no rule knows shall show as unattributed.
@@ -41,6 +42,7 @@ class Frame(NamedTuple):
     name: str  # without the arguments of templates and functions
     in_kernel: bool
     in_allocator: bool
+    compresses: bool
 
 
 @functools.cache
@@ -48,13 +50,15 @@ def parse_frame(line: str) -> Frame:
     """From a line of `perf script -F ip,sym,dso`."""
     address, rest = line.split(None, 1)
     symbol, _, file = rest.replace("(anonymous namespace)::", "").rpartition(" (")
-    return Frame(re.split(r"[<(@]", symbol)[0], int(address, 16) >= 1 << 63, "jemalloc" in file)
+    return Frame(re.split(r"[<(@]", symbol)[0], int(address, 16) >= 1 << 63, "jemalloc" in file, "libzstd" in file)
 
 
 @functools.cache
 def layer_of_frame(frame: Frame) -> str | None:
     if frame.in_allocator:
         return "allocator"
+    if frame.name in RING_OPERATIONS:
+        return RING_OPERATIONS[frame.name]
     prefix = r"\w*_sys_" if frame.in_kernel else r"_*(GI_+)?(libc_)?"
     rules = [*((layer, f"{prefix}({calls})$") for layer, calls in SYSTEM_CALLS.items()), *OUR_CODE]
     return next((layer for layer, rule in rules if re.match(rule, frame.name.removeprefix("coterie::"))), None)
@@ -62,7 +66,7 @@ def layer_of_frame(frame: Frame) -> str | None:
 
 def layer_of(stack: list[Frame]) -> str:
     """The innermost frame is the first."""
-    if any(SNAPSHOT.match(frame.name) for frame in stack):
+    if any(frame.compresses or SNAPSHOT.match(frame.name) for frame in stack):
         return "snapshot"
     if layer := next(filter(None, map(layer_of_frame, stack)), None):
         return layer

@@ -57,6 +57,10 @@ def of_cluster(cluster: Cluster) -> Server:
     return Server(lambda: int(cluster.leader().resp_port), {node.resp_port: node.process.pid for node in cluster.nodes})
 
 
+def of_tls_cluster(cluster: Cluster, certificates: pathlib.Path) -> Server:
+    return dataclasses.replace(of_cluster(cluster), scheme="rediss", flags=["--cacert", str(certificates / "ca.crt")])
+
+
 def redis_alone(stack: ExitStack, *flags: str, program: str = "redis-server") -> Server:
     server = RedisServer(*flags, program=program)
     stack.callback(server.close)
@@ -74,7 +78,7 @@ def coterie_with_tls(stack: ExitStack, binary: str = BINARY) -> tuple[Server, pa
     stack.callback(cluster.close)
     certificates = use_tls(cluster)
     cluster.binary = binary
-    return dataclasses.replace(of_cluster(cluster.start()), scheme="rediss", flags=["--cacert", str(certificates / "ca.crt")]), certificates
+    return of_tls_cluster(cluster.start(), certificates), certificates
 
 
 def redis_with_tls(stack: ExitStack, certificates: pathlib.Path, *flags: str, program: str = "redis-server") -> tuple[Server, Server]:

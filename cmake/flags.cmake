@@ -37,7 +37,9 @@ include_directories(${PROJECT_SOURCE_DIR})
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.)
 
 include(${CMAKE_CURRENT_LIST_DIR}/ccache.cmake)
-coterie_use_ccache(${PROJECT_SOURCE_DIR})
+if(NOT COTERIE_PROFILE)  # ccache would change the sources' paths in only one of the two builds, and the profile would not fit
+  coterie_use_ccache(${PROJECT_SOURCE_DIR})
+endif()
 
 set(COTERIE_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize takes them")
 if(COTERIE_SANITIZE)
@@ -46,4 +48,19 @@ if(COTERIE_SANITIZE)
 endif()
 if(COTERIE_MUTANTS)
   add_compile_definitions(COTERIE_MUTANTS=1)
+endif()
+
+# The two builds of `./dev optimize`. Both use the same folder, because g++ keeps each object's profile beside it.
+set(COTERIE_PROFILE "" CACHE STRING "generate: the programs count what they execute; use: optimize by those counts, and at link time")
+if(COTERIE_PROFILE AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  message(FATAL_ERROR "COTERIE_PROFILE needs g++")
+elseif(COTERIE_PROFILE STREQUAL "generate")
+  add_compile_options(-fprofile-generate)
+  add_link_options(-fprofile-generate)
+elseif(COTERIE_PROFILE STREQUAL "use")
+  # Code that the training did not reach is optimized as usual, not for size. The correction is for counts that threads have raced on.
+  add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+elseif(COTERIE_PROFILE)
+  message(FATAL_ERROR "COTERIE_PROFILE takes generate or use")
 endif()

@@ -1,5 +1,5 @@
-# What dist/tarball and dist/image share. The caller passes its own arguments, BUILD-FOLDER and OUT, and gets `build`, `out`, `source`,
-# `version`, `epoch` and an empty folder `work`.
+# What dist/tarball and dist/image share. The caller passes its own arguments, and gets `build`, `out`, `server`, `source`, `version`,
+# `epoch` and an empty folder `work`. SERVER takes the place of the build folder's program `coterie`.
 # shellcheck shell=bash disable=SC2034
 set -euo pipefail
 shopt -s inherit_errexit
@@ -8,6 +8,7 @@ umask 022
 build=$(realpath "$1")
 mkdir -p "$2"
 out=$(realpath "$2")
+server=$(realpath "${3:-$build/coterie}")
 source=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 version=$("$build/coterie" --version | awk 'NR == 1 { print $2 }')
 # All files get this time, so that the same programs give the same archive.

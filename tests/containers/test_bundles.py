@@ -47,6 +47,13 @@ class TheImage(ImageTest):
         self.assertLessEqual({"libc6", "libjemalloc2", "liblua5.1-0-dev", "ca-certificates", "SOURCES"}, set(os.listdir(licences)))
         self.assertIn("libc6 glibc=", (licences / "SOURCES").read_text())
 
+    def test_another_server_can_take_the_place_of_the_built_one(self):
+        archive = run(SOURCE / "dist/image", BUILD, f"{self.folder}/other", "/bin/echo").strip()
+        layer = json.loads(run("tar", "-xOf", archive, "manifest.json"))[0]["Layers"][1]
+        run("tar", "-xf", archive, "-C", f"{self.folder}/other", layer)
+        run("tar", "-xf", f"{self.folder}/other/{layer}", "-C", f"{self.folder}/other")
+        self.assertEqual(run(f"{self.folder}/other/usr/bin/coterie", "hello"), "hello\n")
+
     def test_the_same_programs_give_the_same_archive(self):
         again = run(SOURCE / "dist/image", BUILD, self.folder, umask=0o077, env={**os.environ, "TZ": "Asia/Tokyo"}).strip()
         self.assertTrue(filecmp.cmp(again, self.image.archive, shallow=False))

@@ -68,6 +68,11 @@ class Record(unittest.TestCase):
         self.assertIn("--io-threads", self.bench(*words, "io-threads=17").stderr)
         self.assertIn("max number of clients", self.bench(*words, "maxclients=20").stderr)
 
+    def test_the_training_for_packages_runs_to_its_end(self):
+        said = self.bench("training", "--seconds", "0.02")
+        self.assertEqual(said.returncode, 0, said.stderr)
+        self.assertFalse((self.folder / "results.jsonl").exists())
+
     def test_a_file_that_cannot_be_written_is_told_before_the_work(self):
         said = self.bench("failover", "--rounds", "1", "--record", str(self.folder / "nowhere" / "history.jsonl"))
         self.assertNotEqual(said.returncode, 0)
