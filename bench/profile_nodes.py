@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import servers
-from applications import ROWS, Row
+from applications import ROWS
 from harness import BINARY
 from loads import Figures, Load, fill, measure, output_of
 from profile_layers import LAYERS, Frame, innermost_function, layer_of, parse_frame
@@ -25,7 +25,7 @@ from tables import print_table, program
 # A timer, since virtual machines often lack counters. With :uk perf fails where it may not see the kernel, instead of leaving it out.
 PERF_RECORD = ["perf", "record", "--event", "cpu-clock:uk", "--freq", "1999", "--call-graph", "fp", "--no-buildid", "--no-bpf-event"]
 SHAPES = {"50 clients": 1, "50 clients, pipelines of 16": 16}
-PLAIN_ROWS = {name: (row.title, row.load) for name, row in ROWS.items() if row.load and row == Row(row.title, row.load)}
+PLAIN_ROWS = {name: (row.title, row.load, row.generator) for name, row in ROWS.items() if row.load and not row.leases and not row.tls}
 
 
 @dataclasses.dataclass
@@ -68,12 +68,12 @@ def stacks(path: str) -> Iterator[tuple[int, list[Frame]]]:
             yield int(lines[0]), [parse_frame(line) for line in lines[1:]]
 
 
-def profile(server: servers.Server, load: Load, seconds: float, path: str) -> dict[str, Profile]:
+def profile(server: servers.Server, load: Load, generator: str, seconds: float, path: str) -> dict[str, Profile]:
     port = server.leader_port()
-    figures = measure(server, load, seconds)
+    figures = measure(server, load, seconds, generator)
     with ThreadPoolExecutor() as pool:
         perf = pool.submit(output_of, *PERF_RECORD, "--output", path, "--pid", ",".join(map(str, server.pids.values())), "sleep", seconds)
-        measure(server, load, seconds)
+        measure(server, load, seconds, generator)
         perf.result()
     if server.leader_port() != port:
         sys.exit("the leader changed during the run: repeat it on an idle machine")
@@ -108,9 +108,9 @@ def main() -> None:
         clusters = {suffix: servers.coterie(stack, binary) for suffix, binary in binaries.items()}
         for cluster in clusters.values():
             fill(cluster)
-        shapes = [(f"{arguments.command}, {shape}", Load(arguments.command, 50, pipeline)) for shape, pipeline in SHAPES.items()]
-        for title, load in [PLAIN_ROWS[row] for row in arguments.rows] if arguments.rows else shapes:
-            profiles = {suffix: profile(cluster, load, arguments.seconds, path) for suffix, cluster in clusters.items()}
+        shapes = [(f"{arguments.command}, {shape}", Load(arguments.command, 50, pipeline), "coterie") for shape, pipeline in SHAPES.items()]
+        for title, load, generator in [PLAIN_ROWS[row] for row in arguments.rows] if arguments.rows else shapes:
+            profiles = {suffix: profile(cluster, load, generator, arguments.seconds, path) for suffix, cluster in clusters.items()}
             columns = {role + suffix: roles[role] for role in ("leader", "follower") for suffix, roles in profiles.items()}
             print_profiles(title, columns, arguments.functions)
             results[title] = {name: one.figures() for name, one in columns.items()}
