@@ -61,6 +61,7 @@ elseif(COTERIE_PROFILE STREQUAL "use")
   # Code that the training did not reach is optimized as usual, not for size. The correction is for counts that threads have raced on.
   add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+  add_link_options(-Wno-stringop-overread -Wno-stringop-overflow)  # the false alarms above, which the linker would repeat
 elseif(COTERIE_PROFILE)
   message(FATAL_ERROR "COTERIE_PROFILE takes generate or use")
 endif()
