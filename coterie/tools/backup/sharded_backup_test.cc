@@ -70,8 +70,9 @@ class Bank {
   Random random_{1};
 };
 
-TEST(ShardedBackup, IsOneMomentWhileCoinsAndSlotsMove) {
-  ShardedSource source(4, 1);
+void back_up_while_coins_and_slots_move(uint64_t seed) {
+  SCOPED_TRACE(seed);
+  ShardedSource source(4, seed);
   Bank bank(source);
   source.change({.count = 3});
   bank.open();
@@ -108,6 +109,11 @@ TEST(ShardedBackup, IsOneMomentWhileCoinsAndSlotsMove) {
   EXPECT_GT(bank.transfers, 60u);
   source.wait(milliseconds(100));
   for (uint64_t node = 1; node <= 4; ++node) EXPECT_EQ(source.at(node).node->frozen_copies(), 0u);
+}
+
+// Not every seed has a backup between the two halves of a ONCE.
+TEST(ShardedBackup, IsOneMomentWhileCoinsAndSlotsMove) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) back_up_while_coins_and_slots_move(seed);
 }
 
 class ShardedBackupFails : public ::testing::Test {
