@@ -209,7 +209,7 @@ class Pages(DrawnPages):
         page = self.open("failure", fragment="#t=0-5000000000")
         for sign, least in ((".down", 2), (".paused", 1), (".wall", 2), (".cross", 3), (".mark.started", 1), (".mark.crashed", 1),
                             (".message.copy", 2), (".clocks line", 10), (".disk.lasting", 10), (".standing.leader", 2),
-                            (".mark.clock_stepped", 1), (".commit", 5)):
+                            (".mark.clock_stepped", 1)):
             self.assertGreaterEqual(page.run(f"document.querySelectorAll('.picture {sign}').length"), least, sign)
         # Nothing is drawn of a node's own standing while it is down.
         overlap = page.run("""(() => {
@@ -220,6 +220,9 @@ class Pages(DrawnPages):
           }).length;
         })()""")
         self.assertEqual(overlap, 0)
+        # Commits are drawn only while few enough are in view.
+        page = self.open("failure", fragment="#t=0-2500000000")
+        self.assertGreaterEqual(page.run("document.querySelectorAll('.picture .commit').length"), 5)
 
     def test_hostile_texts_stay_texts(self):
         page = self.open("hostile")
