@@ -47,7 +47,6 @@ class FileStoreTest : public testing::Test {
     task->offset = offset;
     task->sync = sync;
     for (const std::string& part : parts) task->parts.push_back(Payload::copy_of(part));
-    for (const std::string& part : parts) task->size_bytes += part.size();
     return task;
   }
   Result<void> write(const std::string& name, uint64_t offset, std::vector<std::string> parts,
@@ -243,25 +242,6 @@ TEST_F(FileStoreTest, CreatedFilesAreZerosAndSyncedWithTheirDirectory) {
   EXPECT_EQ(calls_.full_syncs, 2) << "the file, the directory";
   EXPECT_EQ(fault(create("segment", 1)), Fault::refused);
   EXPECT_EQ(content("segment").size(), (3u << 20) + 5);
-}
-
-TEST_F(FileStoreTest, ZerosAreWrittenOnlyWhereTheyHelp) {
-  ASSERT_TRUE(create("first", 1u << 20));
-  const auto is_filled = [&](const std::string& name, size_t synced_bytes) {
-    EXPECT_TRUE(write("first", 0, {std::string(synced_bytes, 'x')}));
-    DiskTask task;
-    task.kind = DiskTask::Kind::create;
-    task.name = name;
-    task.size_bytes = 1u << 20;
-    bool filled = false;
-    store_->carry_out(task, [&] { return filled = true; });
-    EXPECT_EQ(content(name), std::string(1u << 20, '\0'));
-    return filled;
-  };
-  EXPECT_FALSE(is_filled("after large syncs", 200'000));
-  EXPECT_TRUE(is_filled("after small ones", 4'096));
-  calls_.allocate_error = EOPNOTSUPP;
-  EXPECT_TRUE(is_filled("without allocation", 200'000));
 }
 
 TEST_F(FileStoreTest, AFileThatCannotBeMadeLeavesNothing) {

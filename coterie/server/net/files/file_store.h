@@ -91,8 +91,6 @@ class FileStore {
   FileCalls& calls_;
   std::atomic<bool> write_synced_works_;
   std::atomic<bool> direct_works_ = false;
-  // Since a file was last filled.
-  std::atomic<uint64_t> syncs_ = 0, synced_bytes_ = 0;
   int directory_ = -1;
   int lock_ = -1;
   std::mutex mutex_;  // guards files_ and use_count_; a file itself is used by one thread at a time

@@ -27,9 +27,6 @@ namespace {
 // A sync of the log may wait for one slice. And the page cache keeps a slice as one folio, all of
 // whose blocks each later write looks at.
 constexpr size_t fill_slice_bytes = 256u << 10;
-// Allocated blocks read as zeros. Writing zeros to them only spares each later sync an update of the
-// file system's journal, which costs less than writing so much twice.
-constexpr uint64_t large_sync_bytes = 64u << 10;
 constexpr uint64_t write_out_slice_bytes = 4u << 20;
 // Freeing the blocks of a removed file can keep the device busy for a second a gigabyte, and a sync
 // of the log may wait for one slice. The next segment must not wait for all of a large file: that is
@@ -88,16 +85,13 @@ Result<void> FileStore::create(const DiskTask& task, const Breathe& breathe) {
 Result<void> FileStore::fill(OpenFile& target, const DiskTask& task, const Breathe& breathe) {
   const int fd = target.fd;
   target.set_direct(direct_works_ && task.size_bytes % direct_sector_bytes == 0);
-  uint64_t zeros_bytes = task.size_bytes;
   if (task.size_bytes > 0) {
     // Without it the filling makes room, piece by piece.
     const int error = calls_.allocate(fd, task.size_bytes);
     if (error < 0 && !no_such_call(error) && error != -EINTR)
       return tl::unexpected(failure(-error, "make room for", task.name));
-    const bool large_syncs = synced_bytes_.exchange(0) > syncs_.exchange(0) * large_sync_bytes;
-    if (error == 0 && large_syncs) zeros_bytes = 0;
   }
-  for (uint64_t offset = 0; offset < zeros_bytes;) {
+  for (uint64_t offset = 0; offset < task.size_bytes;) {
     const size_t length = std::min<uint64_t>(fill_slice_bytes, task.size_bytes - offset);
     const iovec part{std::memset(direct_buffer().data(), 0, length), length};
     ssize_t written = calls_.write_at(fd, &part, 1, offset);
@@ -131,10 +125,6 @@ void FileStore::write(std::span<DiskTask* const> group) {
     const Error error = failure(EIO, "write (an earlier sync failed) to", target.name);
     for (DiskTask* task : group) task->result = tl::unexpected(error);
     return;
-  }
-  if (sync_wanted) {
-    ++syncs_;
-    for (const DiskTask* task : group) synced_bytes_ += task->size_bytes;
   }
   const bool at_once = sync_wanted && group.size() == 1 && write_synced_works_ &&
                        group.front()->parts.size() <= vector_elements && target.dirty_to == 0;
