@@ -162,10 +162,12 @@ class Application {
           {session_->node, number, session_id_ == observer->own_session, command.caller().user});
     }
     if (effects_.current_command != nullptr) *effects_.current_command = command.command();
+    executor_.set_sender(session_id_);
     const Reply& reply = session_->applied(executor_.execute(session_id_, number, command));
     if (!reply.empty() && effects_.wants_replies_of(session_id_))
       effects_.replies.push_back({session_id_, number, reply});
     executor_.serve_waiters();
+    executor_.set_sender({});
   }
 
   // Both for planted bugs only.
@@ -237,7 +239,7 @@ class Application {
 
   void session_closed(SessionId id) {
     if (!COTERIE_MUTANT("closed-session-still-waits")) {
-      for (uint64_t waiter : state_.waiters.of_session(id)) state_.waiters.remove(waiter);
+      for (uint64_t waiter : state_.waiters.of_session(id)) executor_.remove_waiter(waiter);
     }
     if (!COTERIE_MUTANT("closed-session-still-subscribes")) state_.subscribers.drop(id);
     effects_.closed.push_back(id);

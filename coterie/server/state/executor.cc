@@ -25,6 +25,7 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
@@ -53,23 +54,8 @@ inline void fill_for_reading(Execution::Context& context, const StateData& state
   context.activity = state.activity;
 }
 
-// The keys of a blocking command, each once: a waiter stands once in the line of a key.
-std::vector<Bytes> distinct_keys(const std::vector<std::string_view>& keys) {
-  std::vector<std::string_view> sorted(keys);
-  std::sort(sorted.begin(), sorted.end());
-  sorted.erase(std::unique(sorted.begin(), sorted.end()), sorted.end());
-  return {sorted.begin(), sorted.end()};
-}
-
 void reply_done(const Result<void>& done, ReplyBuilder& reply) {
   done ? reply.simple("OK") : reply.error(done.error().message);
-}
-
-Payload with_args(const CommandView& command, const std::vector<std::string>& args) {
-  PayloadBuilder out;
-  encode_command(out, command.command(), command.db(),
-                 std::vector<std::string_view>(args.begin(), args.end()), command.caller());
-  return out.take();
 }
 
 // Whether the keys of a command hold so much that its reply might not take it all.
@@ -95,16 +81,6 @@ bool may_take_too_much(const StateData& state, Execution& x) {
   return bytes > safe_bytes;
 }
 
-// One write can wake thousands of readers, and the state keeps a reply for each of them.
-uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
-  constexpr uint64_t bytes_least = 1'024;
-  const uint64_t most = working_bytes(state);
-  if (state.feature_level < feature_level_of_memory_limits) return most;
-  const uint64_t kept = state.sessions.find(session)->kept_bytes;
-  const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
-  return std::max(most - std::min(most, beyond_window), bytes_least);
-}
-
 // A client has one waiting request at most, so the small ones are bounded by the number of clients.
 bool has_room_to_wait(const StateData& state, const CommandView& request, size_t keys) {
   constexpr uint64_t small_bytes_max = 4'096, bytes_of_any_key = 128;
@@ -126,15 +102,6 @@ bool answers_with_data(const CommandDefinition& command) {
 }
 
 }  // namespace
-
-bool waits_to_claim(const Waiter& waiter) {
-  if (!waiter.needs_streams) return false;
-  std::vector<std::string_view> args;
-  const auto command = CommandView::check(waiter.command.view());
-  if (command->command() == feed_read_number) return false;
-  command->args(args);
-  return streams::waits_to_claim(args);
-}
 
 Execution::Context reading_context(const StateData& state) {
   Execution::Context context = blank_context;
@@ -267,6 +234,8 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
     reply.error(fmt::format("ERR unknown command number {}", request.command()));
   } else if (command->number == number::cancel_request) {
     cancel(session, request.db(), args_, reply);
+  } else if (command->number == accept_offer_number) {
+    accept_offer(session, args_, reply);
   } else if (command->number == number::count_subscribers) {
     count_subscribers(state_, session, args_, reply);
   } else if (command->number == number::drop_subscribers) {
@@ -394,152 +363,6 @@ bool Executor::has_published_too_much() {
     published_sums_.push_back(bytes);
   }
   return bytes > working_bytes(state_);
-}
-
-void Executor::wait(SessionId session, uint64_t number, const CommandView& command,
-                    const Execution::BlockRequest& request) {
-  Waiter waiter;
-  waiter.session = session;
-  waiter.number = number;
-  waiter.deadline_ms = request.deadline_ms;
-  waiter.command =
-      request.args.empty() ? Payload::copy_of(command.bytes()) : with_args(command, request.args);
-  waiter.keys = distinct_keys(request.keys);
-  waiter.db = command.db();
-  waiter.needs_streams = (known(command.command())->flags & flag_needs_streams) != 0;
-  state_.waiters.add(std::move(waiter));
-}
-
-void Executor::answer(const Waiter& waiter, Reply reply) {
-  deliver(waiter, std::move(reply));
-  state_.waiters.remove(waiter.id);
-}
-
-void Executor::deliver(const Waiter& waiter, Reply reply) {
-  Session* session = state_.sessions.find(waiter.session);
-  COTERIE_ASSERT(session != nullptr);  // a session takes its waiters with it
-  session->answered(waiter.number, reply);
-  effects_.unblocked.push_back(session->node);
-  if (effects_.wants_replies_of(waiter.session))
-    effects_.replies.push_back({waiter.session, waiter.number, std::move(reply)});
-}
-
-void Executor::time_out(uint64_t waiter_id) {
-  const Waiter waiter = *state_.waiters.find(waiter_id);
-  if (waits_to_claim(waiter)) {
-    ask_again(waiter, "");
-    const Waiter* still = state_.waiters.find(waiter_id);
-    if (still == nullptr || still->deadline_ms > state_.now_ms) return;
-  }
-  ReplyBuilder reply(8);
-  reply.null_array();
-  answer(waiter, reply.take());
-}
-
-// Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
-void Executor::push_swapped_keys() {
-  state_.waiters.visit(0, [&](const Waiter& waiter) {
-    if (state_.creations.last_swap(waiter.db) <= swap_served_) return true;
-    for (const Bytes& key : waiter.keys) {
-      const bool first_in_line = state_.waiters.next(waiter.db, key.view(), 0)->id == waiter.id;
-      if (first_in_line) pushed_.emplace_back(waiter.db, key);
-    }
-    return true;
-  });
-  swap_served_ = state_.creations.last_swap();
-}
-
-// Before any waiter is served, so that one whose user has lost its key takes nothing.
-void Executor::refuse_revoked_waiters() {
-  std::vector<std::pair<Waiter, Reply>> refused;
-  std::vector<std::string_view> args;
-  state_.waiters.visit(0, [&](const Waiter& waiter) {
-    const auto command = CommandView::trusted(waiter.command.view());
-    command.args(args);
-    if (Observer* observer = state_.observer) {
-      observer->set_origin({state_.sessions.find(waiter.session)->node, waiter.number,
-                            waiter.session == observer->own_session});
-    }
-    ReplyBuilder reply(0);
-    if (refuse_command(state_, command.caller().user, *command_by_number(command.command()), args,
-                       DeniedRequest::Context::toplevel, reply))
-      refused.emplace_back(waiter, reply.take());
-    return true;
-  });
-  if (state_.observer != nullptr) state_.observer->clear_origin();
-  for (auto& [waiter, reply] : refused) answer(waiter, std::move(reply));
-}
-
-void Executor::serve_concerned_waiters() {
-  if (std::exchange(users_changed_, false) && state_.users != nullptr &&
-      !COTERIE_MUTANT("acl-revoked-waiter-served"))
-    refuse_revoked_waiters();
-  if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
-  // Serving may push in turn, as a command that moves between lists does.
-  for (size_t i = 0; i < pushed_.size(); ++i) {
-    const auto [db, key] = pushed_[i];
-    if (state_.observer != nullptr) state_.observer->clear_origin();
-    serve_key(db, key.view());
-  }
-  pushed_.clear();
-  if (!state_.keyspace.has_removed_streams()) return;
-  for (const auto& removed : state_.keyspace.take_removed_streams()) serve_removed(removed);
-}
-
-void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
-  std::vector<Waiter> concerned;
-  const auto consider = [&](const Waiter& waiter) {
-    if (waiter.db == removed.db && waiter.needs_streams) concerned.push_back(waiter);
-    return true;
-  };
-  const std::string_view key = removed.key ? removed.key->view() : "";
-  if (removed.key) {
-    for (uint64_t id = 0; const Waiter* next = state_.waiters.next(removed.db, key, id);
-         id = next->id) {
-      consider(*next);
-    }
-  } else {
-    state_.waiters.visit(0, consider);
-  }
-  for (Waiter& waiter : concerned) ask_again(std::move(waiter), key);
-}
-
-void Executor::serve_key(uint8_t db, std::string_view key) {
-  const KeyPlace place(key);
-  uint64_t last_asked = 0;
-  awaiters_woken_ = 0;
-  while (const Waiter* next = state_.waiters.next(db, key, last_asked)) {
-    if (state_.keyspace.find(db, place, state_.now_ms) == nullptr) return;
-    last_asked = next->id;
-    ask_again(*next, key);
-    if (COTERIE_MUTANT("push-wakes-one-waiter")) return;
-  }
-}
-
-void Executor::ask_again(Waiter waiter, std::string_view key) {
-  if (state_.shard != nullptr && GroupExecutor(*this).intercept_waiter(waiter, key)) return;
-  const auto command = CommandView::check(waiter.command.view());
-  COTERIE_ASSERT(command.has_value());
-  const CommandDefinition* definition = command_by_number(command->command());
-  COTERIE_ASSERT(definition != nullptr);
-  std::vector<std::string_view> args;
-  command->args(args);
-  ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
-  if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
-  Execution::Context serving = context(*definition);
-  serving.serving_key = key;
-  Execution execution(serving, *definition, waiter.db, args, reply);
-  run_write(execution);
-  feeds_.end_transaction();
-  if (execution.would_block()) {
-    COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
-    if (waits_to_claim(waiter))
-      state_.waiters.set_deadline(waiter.id, streams::next_claim_ms(execution));
-    return;
-  }
-  const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
-  if (own && reply.view().starts_with('-')) state_.observer->failed_late(*definition);
-  answer(waiter, reply.take());
 }
 
 }  // namespace coterie::state

@@ -1,6 +1,6 @@
 // The Executor carries out the commands of one entry, one after the other, on the state: data
 // commands by their handlers, and itself those that wrap others (EXEC, ONCE, FENCE) or are about
-// requests (cancel_request).
+// requests (cancellations and accepted offers).
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,8 @@
 
 namespace coterie::state {
 
+struct Supply;
+
 class Executor {
  public:
   // REQUIRES: `state` has the index and the time of the entry
@@ -30,6 +32,9 @@ class Executor {
 
   // Executes a request of a session. Empty: it waits, its reply comes later.
   Reply execute(SessionId session, uint64_t number, const CommandView& request);
+  // The waiters of this session take data at once, and all others get offers (offers.h). To be set
+  // before each request, and to 0 before changes that no node has sent.
+  void set_sender(SessionId session) { sender_ = session; }
   // Serves who waits for keys that have been pushed to, or for streams that were removed, since the
   // last call. To be called after each request, and after whatever else removes keys. For feeds it
   // ends a transaction.
@@ -43,7 +48,10 @@ class Executor {
   ChangeJournal* journal() { return state_.feeds == nullptr ? nullptr : &feeds_.journal(); }
   // Answers a waiter and takes it out of its lines.
   void answer(const Waiter& waiter, Reply reply);
-  // For a waiter whose deadline has come. It is answered, or gets a later one (stream_claims.h).
+  // The same without an answer.
+  void remove_waiter(uint64_t waiter_id);
+  // For a waiter that is due. It is answered, gets a later deadline (stream_claims.h) or an offer, or its
+  // offer lapses.
   void time_out(uint64_t waiter_id);
 
   // For scripts, which execute commands in turn.
@@ -95,6 +103,9 @@ class Executor {
                                           ReplyBuilder& reply) const;
   bool guards_hold(std::string_view encoded, ReplyBuilder& reply) const;
   void run_eventual(std::span<const std::string_view> args, ReplyBuilder& reply);
+  std::optional<uint64_t> next_chance();
+  // From here on in executor_waiters.cc.
+  void accept_offer(SessionId session, std::span<const std::string_view> args, ReplyBuilder& reply);
   void cancel(SessionId session, uint8_t db, std::span<const std::string_view> args,
               ReplyBuilder& reply);
   void wait(SessionId session, uint64_t number, const CommandView& command,
@@ -104,8 +115,13 @@ class Executor {
   void push_swapped_keys();
   void serve_key(uint8_t db, std::string_view key);
   void serve_removed(const Keyspace::RemovedStream& removed);
+  void serve_accepted(uint64_t waiter_id);
+  bool is_intercepted(const Waiter& waiter, std::string_view key);
+  // Serves the waiter if it may be served now, or makes it an offer.
   void ask_again(Waiter waiter, std::string_view key);
-  std::optional<uint64_t> next_chance();
+  void run_waiter(const Waiter& waiter, std::string_view key);
+  void offer(const Waiter& waiter, const Supply& supply);
+  void tell_node(const Waiter& waiter, Reply reply);
 
   StateData& state_;
   Revision swap_served_ = state_.creations.last_swap();
@@ -121,6 +137,8 @@ class Executor {
   bool in_import_ = false;       // likewise a command of an import
   uint32_t user_ = 0;            // of the request that is being executed
   bool users_changed_ = false;   // since the waiters were last checked
+  SessionId sender_;
+  uint64_t accepted_ = 0;  // the waiter whose offer this request has accepted
   // In a sharded cluster (group_executor.h).
   std::optional<uint64_t> fixed_chance_;  // of the step that is being executed
   uint64_t awaiters_woken_ = 0;           // for the key that is being served

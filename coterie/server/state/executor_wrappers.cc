@@ -1,5 +1,5 @@
-// The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others,
-// and cancel_request.
+// The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others.
+// Also the definitions of the internal commands.
 #include <algorithm>
 #include <charconv>
 
@@ -19,7 +19,7 @@
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/format/cancellation.h"
+#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
@@ -368,20 +368,6 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   run(*command, db, words.subspan(command->name_words), reply);
 }
 
-void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string_view> args,
-                      ReplyBuilder& reply) {
-  const auto number = args.size() == 1 ? parse_number(args[0]) : std::nullopt;
-  if (!number) return reply.error("ERR malformed cancellation");
-  const auto id = state_.waiters.of_request(session, *number);
-  if (id) {
-    const Waiter waiter = *state_.waiters.find(*id);
-    answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
-  }
-  if (db != db_of_unblocking || state_.feature_level < feature_level_of_unblocking)
-    state_.sessions.find(session)->drop_late(*number);
-  reply.integer(id ? 1 : 0);
-}
-
 namespace {
 
 constexpr CommandDefinition core_definitions[] = {
@@ -408,6 +394,15 @@ constexpr CommandDefinition core_definitions[] = {
      .kind = CommandClass::internal,
      .group = "internal",
      .summary = "Takes a waiting request of the same session out of the line.",
+     .arguments = "number"},
+    {.number = accept_offer_number,
+     .name = "accept-offer",
+     .arity = 2,
+     .flags = flag_write,
+     .kind = CommandClass::internal,
+     .feature_level = feature_level_of_offers,
+     .group = "internal",
+     .summary = "Lets a waiting request of the same session take what was offered to it.",
      .arguments = "number"},
     {.number = 4,
      .name = "revisions",

@@ -9,6 +9,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/format/cancellation.h"
+#include "coterie/server/state/offers.h"
+#include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::node {
 
@@ -24,13 +26,24 @@ constexpr size_t block_bytes_max = 1u << 20;
 constexpr unsigned resends_slower_max = 3;  // resend_interval is doubled so often
 constexpr Duration replies_full_interval = milliseconds(20);
 
-void submit_cancel_request(Session& session, uint64_t number, uint8_t db, Now now) {
+// A command of the session's own about the request with this number.
+void submit_about(Session& session, uint16_t command, uint64_t number, uint8_t db, Now now) {
   const std::string text = std::to_string(number);
   const std::string_view argument = text;
-  const state::CommandDefinition* definition =
-      state::command_by_number(state::number::cancel_request);
+  const state::CommandDefinition* definition = state::command_by_number(command);
   COTERIE_ASSERT(definition != nullptr);
   session.submit(0, *definition, db, {&argument, 1}, now);
+}
+
+// Whether it is a client's blocking command, which is alone if it is routed to a group.
+bool is_blocking_command(std::string_view encoded) {
+  const auto request = state::CommandView::check(encoded);
+  if (!request) return false;
+  if (request->command() == state::number::routed) return is_blocking_command(request->arg(1));
+  const state::CommandDefinition* command = state::command_by_number(request->command());
+  std::vector<std::string_view> args;
+  request->args(args);
+  return command != nullptr && class_of_request(*command, args) == state::CommandClass::blocking;
 }
 }  // namespace
 
@@ -62,20 +75,20 @@ void Session::cancel(Ticket ticket, Now now) {
     const auto position = static_cast<size_t>(found - requests_.begin());
     if (position >= sent_) return forget_unsent(position);
     release(*found);
-    if (found->blocking) submit_cancellation(first_number_ + position, now);
+    if (found->blocking) withdraw(first_number_ + position, now);
     return;
   }
   for (auto& [number, waiting] : waiting_) {
     if (waiting != ticket) continue;
     waiting = 0;
-    return submit_cancellation(number, now);
+    return withdraw(number, now);
   }
 }
 
 bool Session::unblock(Ticket ticket, Now now) {
   const auto found = std::ranges::find_if(waiting_, [&](auto one) { return one.second == ticket; });
   if (ticket == 0 || found == waiting_.end()) return false;
-  submit_cancel_request(*this, found->first, state::db_of_unblocking, now);
+  submit_about(*this, state::number::cancel_request, found->first, state::db_of_unblocking, now);
   return true;
 }
 
@@ -108,8 +121,35 @@ void Session::forget_unsent(size_t position) {
   requests_.erase(requests_.begin() + static_cast<std::ptrdiff_t>(position));
 }
 
-void Session::submit_cancellation(uint64_t number, Now now) {
-  submit_cancel_request(*this, number, 0, now);
+// The request, or its acceptance of an offer, may have been lost on the way. Then it must not be sent
+// again, since it would take an element for nobody. So the cancellation takes its place too.
+void Session::withdraw(uint64_t number, Now now) {
+  submit_about(*this, state::number::cancel_request, number, 0, now);
+  if (requests_.size() > sent_ + 1 && !COTERIE_MUTANT("offer-cancellation-comes-last")) {
+    seal_turn();
+    Request cancellation = std::move(requests_.back());
+    requests_.pop_back();
+    cancellation.ticket = sent_ > 0 ? requests_[sent_ - 1].ticket : 0;
+    requests_.insert(requests_.begin() + static_cast<std::ptrdiff_t>(sent_),
+                     std::move(cancellation));
+  }
+  for (size_t i = 0; i < sent_ && !COTERIE_MUTANT("offer-withdrawn-request-resent"); ++i) {
+    Request& request = requests_[i];
+    const bool takes = request.accepts_for == number ||
+                       (first_number_ + i == number && is_blocking_command(request.bytes.view()));
+    if (!takes) continue;
+    seal_turn();
+    const Request& cancellation = requests_[sent_];
+    sent_bytes_ = sent_bytes_ - request.size_bytes + cancellation.size_bytes;
+    request.bytes = cancellation.bytes;
+    request.size_bytes = cancellation.size_bytes;
+  }
+}
+
+void Session::accept_offer(uint64_t number, Now now) {
+  if (ticket_of(number) == 0) return;  // its cancellation is on the way
+  submit_about(*this, state::accept_offer_number, number, 0, now);
+  requests_.back().accepts_for = number;
 }
 
 Session::Request* Session::find(uint64_t number) {
@@ -336,6 +376,7 @@ std::vector<uint64_t> Session::awaited() const {
 
 void Session::replied(const state::SessionReply& reply, Now now) {
   if (reply.session != id_ || !id_) return;
+  if (reply.reply.view() == state::offer_notice) return accept_offer(reply.number, now);
   progress_ = now.monotonic;
   resends_ = 0;
   if (auto waiting = waiting_.find(reply.number); waiting != waiting_.end()) {
@@ -379,10 +420,7 @@ void Session::advanced(uint64_t last_applied, bool replies_full, Now now) {
 
 void Session::reconcile(const state::State& state, Now now) {
   const auto view = state.session(id_);
-  const auto kept = [&](uint64_t number) {
-    std::optional<Reply> reply = state.kept_reply(id_, number);
-    return reply || !state.waiting(id_, number) ? reply : Reply();
-  };
+  const auto kept = [&](uint64_t number) { return state::outcome_so_far(state, id_, number); };
   reconcile(view ? std::optional(view->last_applied) : std::nullopt, kept, now);
 }
 
@@ -410,14 +448,18 @@ void Session::reconcile(std::optional<uint64_t> last_applied,
     if (!requests_[i].answered) set_aside(i);
   }
   drop_answered();
+  std::vector<uint64_t> offered;
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [number, ticket] = one;
     std::optional<Reply> reply = kept(number);
-    if (reply && reply->empty()) return false;
+    const bool has_offer = reply && reply->view() == state::offer_notice;
+    if (has_offer) offered.push_back(number);
+    if (has_offer || (reply && reply->empty())) return false;
     if (ticket != 0)
       answers_.emplace_back(ticket, reply ? *std::move(reply) : reply_error(not_known));
     return true;
   });
+  for (const uint64_t number : offered) accept_offer(number, now);
 }
 
 // How long to wait for progress. Apply passes over what is sent while the state keeps too many
@@ -433,11 +475,11 @@ void Session::tick(Now now) {
     resends_ = std::min(resends_ + 1, resends_slower_max);
     send_again();
   }
-  // Deadlines rise with the position; what waits in the state has none.
+  // The deadlines of clients rise with the position; what waits in the state has none.
   for (size_t i = 0; i < requests_.size(); ++i) {
     Request& request = requests_[i];
-    if (request.deadline > now.monotonic) break;
     if (!request.wanted) continue;
+    if (request.deadline > now.monotonic) break;
     answer(request,
            i < sent_ && !COTERIE_MUTANT("unknown-told-as-failed") ? not_known : not_executed);
     if (i >= sent_) {
@@ -445,7 +487,7 @@ void Session::tick(Now now) {
       continue;
     }
     COTERIE_COVERAGE_MARK("session: outcome given up as unknown");
-    if (request.blocking) submit_cancellation(first_number_ + i, now);
+    if (request.blocking) withdraw(first_number_ + i, now);
   }
 }
 
@@ -457,10 +499,11 @@ void Session::excuse(Duration time, Now now) {
 
 void Session::answer_unsent(std::string_view error) {
   seal_turn();
-  while (requests_.size() > sent_) {
-    answer(requests_.back(), error);
-    requests_.pop_back();
-  }
+  const auto unsent = requests_.begin() + static_cast<std::ptrdiff_t>(sent_);
+  for (auto request = unsent; request != requests_.end(); ++request) answer(*request, error);
+  // Waiters depend on the session's own requests.
+  const auto is_of_client = [](const Request& request) { return !request.own; };
+  requests_.erase(std::remove_if(unsent, requests_.end(), is_of_client), requests_.end());
 }
 
 Instant Session::next_deadline(bool leader_known) const {

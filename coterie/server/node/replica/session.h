@@ -16,6 +16,9 @@
 // (longer each time, so that a slow link is not filled with the same again).
 // Requests have a time limit: one that was never sent is answered "not executed", one that was is
 // answered "unknown" (and still sent until its outcome is known).
+//
+// The session also speaks for the clients that wait in the state: it accepts an offer (state/offers.h)
+// only for a client that is still there.
 #pragma once
 
 #include <cstdint>
@@ -56,7 +59,7 @@ class Session {
   void submit(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
               std::span<const std::string_view> args, Now now, state::Caller caller = {});
   // No reply is wanted any more: what was not sent is forgotten, a waiting request is taken out of
-  // its line.
+  // its line. The cancellation overtakes all unsent requests, which could serve the waiting one.
   void cancel(Ticket ticket, Now now);
   // See Gateway::unblock.
   bool unblock(Ticket ticket, Now now);
@@ -86,7 +89,7 @@ class Session {
   void reconcile(const state::State& state, Now now);
   // The same two for a node that hears of them from the group's leader. `last_applied` is none if the
   // session is closed. `kept` returns the reply to a number that was applied: an empty one if the
-  // request waits, and none if the state knows nothing of it.
+  // request waits, and none if the state knows nothing of it (state::outcome_so_far).
   void advanced(uint64_t last_applied, bool replies_full, Now now);
   void reconcile(std::optional<uint64_t> last_applied,
                  const std::function<std::optional<Reply>(uint64_t)>& kept, Now now);
@@ -99,7 +102,7 @@ class Session {
 
   // Replies for tickets, gathered since the last call.
   std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
-  // All unanswered requests get this error: the cluster's disks are full, the node stops.
+  // The unsent requests of clients get this error: the cluster's disks are full, the node stops.
   void answer_unsent(std::string_view error);
 
   SessionId id() const { return id_; }
@@ -107,6 +110,7 @@ class Session {
   std::vector<uint64_t> awaited() const;
   // How many of them wait in the state.
   size_t waiting() const;
+  uint64_t last_sent() const { return next_number() - 1; }
   // Of a request that is not answered yet. 0: nobody waits for it.
   Ticket ticket_of(uint64_t number) const;
   // Where a request stands among the tickets, whether or not somebody waits for it: the last one that
@@ -127,8 +131,9 @@ class Session {
     Payload bytes;  // the encoded command; filled in by seal_turn()
     uint32_t size_bytes = 0;
     bool blocking = false;
-    bool wanted = true;     // somebody waits for the reply
-    bool answered = false;  // the reply is known, or it waits in the state: see waiting_
+    uint64_t accepts_for = 0;  // the number of the waiting request, if this one accepts its offer
+    bool wanted = true;        // somebody waits for the reply
+    bool answered = false;     // the reply is known, or it waits in the state: see waiting_
     Instant deadline;
   };
 
@@ -143,7 +148,8 @@ class Session {
   void answer(Request& request, std::string_view error);
   void drop_answered();
   void forget_unsent(size_t position);
-  void submit_cancellation(uint64_t number, Now now);
+  void withdraw(uint64_t number, Now now);
+  void accept_offer(uint64_t number, Now now);
   void set_aside(size_t position);
   void start_session_anew();
   void begin_turn();

@@ -6,6 +6,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -157,9 +158,8 @@ void GroupService::attach_link(Stream& stream, const Attach& attach) {
     attached.last_applied = view->last_applied;
     stream.told = {attach.session, view->last_applied, false};
     for (const uint64_t number : attach.awaited) {
-      std::optional<Reply> reply = state().kept_reply(attach.session, number);
-      if (reply || state().waiting(attach.session, number))
-        add_event(stream, KeptReply{number, std::move(reply).value_or(Reply())});
+      if (auto outcome = state::outcome_so_far(state(), attach.session, number))
+        add_event(stream, KeptReply{number, *std::move(outcome)});
     }
   }
   add_event(stream, attached);

@@ -5,6 +5,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -73,9 +74,27 @@ void take_from(Execution& x, Edit& edit, std::string_view key, const Taking& tak
   edit.notify(scores ? (first ? "zpopmin" : "zpopmax") : (first ? "lpop" : "rpop"));
 }
 
+// Whether there are elements, and all are reserved for earlier waiters (offers.h). A client that is
+// willing to wait must not overtake those.
+bool is_all_reserved(Execution& x, std::span<const std::string_view> keys, ValueType type) {
+  if (!x.context().may_block || x.state().waiters.empty()) return false;
+  bool any = false;
+  for (const std::string_view key : keys) {
+    const Record* record = x.keyspace().find(x.db(), KeyPlace(key), x.now_ms());
+    if (record == nullptr) continue;
+    if (!record->value.is(type) ||
+        record->value.elements() > x.state().waiters.reserved(x.db(), key))
+      return false;
+    any = true;
+  }
+  return any;
+}
+
 // From the first key that has something, in the order of the arguments, or a complaint about the
 // first that holds another type. With a deadline it waits when there is nothing.
 void take_now_or_wait(Execution& x, const Taking& taking, std::optional<int64_t> deadline) {
+  if (deadline && is_all_reserved(x, taking.keys, taking.type) && x.block(taking.keys, *deadline))
+    return;
   for (std::string_view key : taking.keys) {
     Edit edit = x.edit(key);
     if (refuse_other_type(x, edit, taking.type)) return;
@@ -191,7 +210,8 @@ void move_element(Execution& x, const Moving& moving) {
 void move_now_or_wait(Execution& x, const Moving& moving, std::optional<int64_t> deadline) {
   const auto record = find_typed(x, x.arg(0), ValueType::list);
   if (!record) return;
-  if (*record != nullptr) return move_element(x, moving);
+  const bool gives_way = deadline && is_all_reserved(x, x.args().first(1), ValueType::list);
+  if (*record != nullptr && !gives_way) return move_element(x, moving);
   if (!deadline || !x.block(x.args().first(1), *deadline)) x.reply().null();
 }
 

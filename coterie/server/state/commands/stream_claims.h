@@ -11,6 +11,7 @@
 namespace coterie::state {
 
 class Execution;
+struct Stream;
 
 namespace streams {
 
@@ -19,6 +20,12 @@ bool waits_to_claim(std::span<const std::string_view> args);
 // The new deadline. It is after now, unless the timeout is over.
 // REQUIRES: the execution has asked such a waiter again, and would_block()
 int64_t next_claim_ms(const Execution& execution);
+
+// The group of a waiting XREADGROUP with these arguments.
+std::string_view group_of_reader(std::span<const std::string_view> args);
+// How many entries of the stream, new or claimed, consumers like it could get. Counts up to `most`.
+uint64_t deliverable(const Stream& stream, std::span<const std::string_view> args, int64_t now_ms,
+                     uint64_t most);
 
 // By how much the reply of an XREADGROUP can exceed the size of its keys. A block stores its field
 // names once, and the reply repeats them for each entry; and a key can be named twice.

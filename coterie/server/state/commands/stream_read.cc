@@ -30,15 +30,20 @@ struct ReadRequest {
   std::span<const std::string_view> keys, ids;
 };
 
-bool has_option(std::span<const std::string_view> args, std::string_view option) {
+// The word after an option, where it was given last.
+std::optional<std::string_view> option_value(std::span<const std::string_view> args,
+                                             std::string_view option) {
+  std::optional<std::string_view> value;
   for (size_t i = 0; i + 1 < args.size() && !same_word(args[i], "STREAMS"); ++i) {
-    if (same_word(args[i], option)) return true;
+    if (same_word(args[i], option)) value = args[i + 1];
     if (same_word(args[i], "GROUP")) i += 2;
   }
-  return false;
+  return value;
 }
 
-bool has_block_option(std::span<const std::string_view> args) { return has_option(args, "BLOCK"); }
+bool has_block_option(std::span<const std::string_view> args) {
+  return option_value(args, "BLOCK").has_value();
+}
 
 Result<int64_t> parse_block(const Execution& x, std::string_view text) {
   // A waiter with CLAIM has its deadline in this argument; any other does not need it here.
@@ -431,7 +436,32 @@ constexpr CommandDefinition stream_read_definitions[] = {
 
 }  // namespace
 
-bool waits_to_claim(std::span<const std::string_view> args) { return has_option(args, "CLAIM"); }
+bool waits_to_claim(std::span<const std::string_view> args) {
+  return option_value(args, "CLAIM").has_value();
+}
+
+std::string_view group_of_reader(std::span<const std::string_view> args) {
+  return option_value(args, "GROUP").value_or("");
+}
+
+uint64_t deliverable(const Stream& stream, std::span<const std::string_view> args, int64_t now_ms,
+                     uint64_t most) {
+  const StreamGroup* group = stream.groups.find(group_of_reader(args));
+  if (group == nullptr) return 0;
+  uint64_t count = stream.entries.count(StreamRange::after(group->last_delivered), most);
+  const auto idle_ms = parse_integer(option_value(args, "CLAIM").value_or(""));
+  if (!idle_ms || count == most) return count;
+  // Replicas differ in whether the group has its index yet. A copy shares everything else.
+  StreamGroup indexed = *group;
+  indexed.index_deliveries();
+  const auto count_if_idle = [&](const StreamGroup::Delivery& delivery) {
+    if (!group->pending().find(delivery.id)->is_idle_for(*idle_ms, now_ms)) return false;
+    if (stream.entries.find(delivery.id)) ++count;
+    return count < most;
+  };
+  indexed.by_delivery().visit(0, count_if_idle);
+  return count;
+}
 
 uint64_t repeated_bytes_max(const Execution& x) {
   const auto request = parse_read(x, true);

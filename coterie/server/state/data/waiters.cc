@@ -2,6 +2,7 @@
 #include "coterie/server/state/data/waiters.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "coterie/base/assert.h"
@@ -10,8 +11,13 @@ namespace coterie::state {
 
 namespace {
 // Deadlines are not negative: log time begins at 0.
-uint64_t deadline_place(int64_t deadline_ms) {
-  return static_cast<uint64_t>(std::max<int64_t>(deadline_ms, 0));
+uint64_t deadline_place(const Waiter& waiter) {
+  const int64_t due_ms = waiter.offer ? waiter.offer->until_ms : waiter.deadline_ms;
+  return static_cast<uint64_t>(std::max<int64_t>(due_ms, 0));
+}
+
+std::string reservation_name(std::string_view key, std::string_view group) {
+  return std::to_string(key.size()).append(":").append(key).append(group);
 }
 }  // namespace
 
@@ -24,6 +30,10 @@ uint64_t WaiterTraits::digest(const Waiter& waiter) {
   digest.add(waiter.command.view());
   digest.add(waiter.db);
   for (const Bytes& key : waiter.keys) digest.add(key.view());
+  if (waiter.offer) {
+    digest.add(reservation_name(waiter.offer->key.view(), waiter.offer->group.view()));
+    digest.add(static_cast<uint64_t>(waiter.offer->until_ms));
+  }
   return digest.value();
 }
 
@@ -33,11 +43,49 @@ void Waiters::add(Waiter waiter) {
 }
 
 void Waiters::insert(Waiter waiter) {
-  for (const Bytes& key : waiter.keys) by_key_.insert({key, waiter.id, waiter.db});
-  by_deadline_.insert({deadline_place(waiter.deadline_ms), waiter.id, waiter.id});
+  line_up(waiter);
   by_request_.insert({waiter.session.value, waiter.number, waiter.id});
   count(waiter);
   waiters_.insert(std::move(waiter));
+}
+
+void Waiters::line_up(const Waiter& waiter) {
+  by_deadline_.insert({deadline_place(waiter), waiter.id, waiter.id});
+  if (!waiter.offer) {
+    for (const Bytes& key : waiter.keys) by_key_.insert({key, waiter.id, waiter.db});
+  } else if (waiter.offer->reserves()) {
+    const std::string name = reservation_name(waiter.offer->key.view(), waiter.offer->group.view());
+    by_reservation_.insert({Bytes(name), waiter.id, waiter.db});
+  } else {
+    ++lapsed_offers_[waiter.session];
+  }
+}
+
+void Waiters::leave_lines(const Waiter& waiter) {
+  by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter), waiter.id});
+  if (!waiter.offer) {
+    for (const Bytes& key : waiter.keys)
+      by_key_.erase(WaiterOfKeyTraits::Probe{waiter.db, key.view(), waiter.id});
+  } else if (waiter.offer->reserves()) {
+    const std::string name = reservation_name(waiter.offer->key.view(), waiter.offer->group.view());
+    by_reservation_.erase(WaiterOfKeyTraits::Probe{waiter.db, name, waiter.id});
+  } else if (--lapsed_offers_[waiter.session] == 0) {
+    lapsed_offers_.erase(waiter.session);
+  }
+}
+
+void Waiters::set_offer(uint64_t id, std::optional<Offer> offer) {
+  Waiter& waiter = *waiters_.find_for_write(id);
+  leave_lines(waiter);
+  waiter.offer = std::move(offer);
+  line_up(waiter);
+}
+
+uint64_t Waiters::reserved(uint8_t db, std::string_view key, std::string_view group) const {
+  if (by_reservation_.empty()) return 0;
+  const std::string name = reservation_name(key, group);
+  return by_reservation_.rank_of(WaiterOfKeyTraits::Probe{db, name, UINT64_MAX}) -
+         by_reservation_.rank_of(WaiterOfKeyTraits::Probe{db, name, 0});
 }
 
 void Waiters::count(const Waiter& waiter) {
@@ -75,9 +123,7 @@ void Waiters::remove(uint64_t id) {
   const Waiter* found = waiters_.find(id);
   COTERIE_ASSERT(found != nullptr);
   const Waiter waiter = *found;
-  for (const Bytes& key : waiter.keys)
-    by_key_.erase(WaiterOfKeyTraits::Probe{waiter.db, key.view(), id});
-  by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter.deadline_ms), id});
+  leave_lines(waiter);
   by_request_.erase(WaiterPairTraits::Probe{waiter.session.value, waiter.number});
   discount(waiter);
   waiters_.erase(id);
@@ -85,12 +131,12 @@ void Waiters::remove(uint64_t id) {
 
 void Waiters::set_deadline(uint64_t id, int64_t deadline_ms) {
   Waiter& waiter = *waiters_.find_for_write(id);
-  by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter.deadline_ms), id});
-  by_deadline_.insert({deadline_place(deadline_ms), id, id});
+  by_deadline_.erase(WaiterPairTraits::Probe{deadline_place(waiter), id});
   uint64_t& with_timeout = counts_[waiter.session].with_timeout;
   if (waiter.deadline_ms != INT64_MAX) --with_timeout;
   if (deadline_ms != INT64_MAX) ++with_timeout;
   waiter.deadline_ms = deadline_ms;
+  by_deadline_.insert({deadline_place(waiter), id, id});
 }
 
 const Waiter* Waiters::next(uint8_t db, std::string_view key, uint64_t after) const {

@@ -2,7 +2,8 @@
 // by their place in the log, on every replica the same; a change of leader leaves them waiting.
 //
 // A waiter holds its whole command: when one of its keys is pushed to, the command's handler is
-// asked again.
+// asked again. One that has an offer (state/offers.h) stands in no line and does not time out, until
+// its node has answered. Then it has its old place again.
 #pragma once
 
 #include <compare>
@@ -20,6 +21,16 @@
 
 namespace coterie::state {
 
+struct Offer {
+  static constexpr int64_t lapsed = INT64_MAX;
+
+  Bytes key;
+  Bytes group;                // of consumers, if the key is a stream
+  int64_t until_ms = lapsed;  // it reserves one element of the key so long
+
+  bool reserves() const { return until_ms != lapsed; }
+};
+
 struct Waiter {
   uint64_t id = 0;  // from 1, in log order
   SessionId session;
@@ -29,6 +40,7 @@ struct Waiter {
   std::vector<Bytes> keys;  // without repetitions, in the command's database
   uint8_t db = 0;
   bool needs_streams = false;  // follows from the command: it has flag_needs_streams
+  std::optional<Offer> offer = {};
 };
 
 struct WaiterTraits {
@@ -118,13 +130,18 @@ class Waiters {
   void add(Waiter waiter);
   void remove(uint64_t id);
   void set_deadline(uint64_t id, int64_t deadline_ms);  // it keeps its place in the lines
+  void set_offer(uint64_t id, std::optional<Offer> offer);
+  // How many elements offers reserve.
+  uint64_t reserved(uint8_t db, std::string_view key, std::string_view group = {}) const;
+  bool has_lapsed_offer(SessionId session) const { return lapsed_offers_.contains(session); }
   // The first in the line of a key whose id is above `after`. nullptr: none. Valid until the next
   // change.
   const Waiter* next(uint8_t db, std::string_view key, uint64_t after) const;
   std::optional<uint64_t> of_request(SessionId session, uint64_t number) const;
   std::vector<uint64_t> of_session(SessionId session) const;
   const Waiter* find(uint64_t id) const { return waiters_.find(id); }
-  std::optional<uint64_t> due(int64_t now_ms) const;  // the first whose deadline has passed
+  // The first whose deadline has passed, or the time of whose offer.
+  std::optional<uint64_t> due(int64_t now_ms) const;
   int64_t next_deadline_ms() const;
   BlockingCounts counts(SessionId session) const;
   void add_to(Digest& digest) const;
@@ -141,15 +158,19 @@ class Waiters {
 
  private:
   void insert(Waiter waiter);
+  void line_up(const Waiter& waiter);
+  void leave_lines(const Waiter& waiter);
   void count(const Waiter& waiter);
   void discount(const Waiter& waiter);
 
   CowTree<WaiterTraits> waiters_;
   CowTree<WaiterOfKeyTraits> by_key_;
+  CowTree<WaiterOfKeyTraits> by_reservation_;  // its keys are names of a key and a group
   CowTree<WaiterPairTraits> by_deadline_;
   CowTree<WaiterPairTraits> by_request_;
   CowTree<AwaitedKeyTraits> awaited_keys_;
   std::map<SessionId, BlockingCounts> counts_;
+  std::map<SessionId, uint64_t> lapsed_offers_;
   uint64_t last_id_ = 0;
 };
 

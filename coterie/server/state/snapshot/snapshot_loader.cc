@@ -14,6 +14,7 @@
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
@@ -61,6 +62,7 @@ struct SnapshotLoader::Impl {
   OnceClient client;
   uint64_t replies_missing = 0;
   uint64_t last_session = 0, last_waiter = 0, once_uses = 0;
+  std::optional<Offer> offer;  // for the next waiter
 
   Result<void> frames(std::string_view& bytes);
   Result<void> frame(std::string_view whole);
@@ -77,6 +79,7 @@ struct SnapshotLoader::Impl {
   Result<void> take_session(FrameReader& in);
   Result<void> take_kept_replies(FrameReader& in);
   Result<void> take_late_reply(FrameReader& in);
+  Result<void> take_offer(FrameReader& in);
   Result<void> take_waiter(FrameReader& in);
   Result<void> take_once_client(FrameReader& in);
   Result<void> take_once_reply(FrameReader& in);
@@ -152,6 +155,7 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
     return tl::unexpected(malformed("a key cut short"));
   if (replies_missing > 0 && kind != FrameKind::once_reply)
     return tl::unexpected(malformed("a ONCE client cut short"));
+  if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
   COTERIE_CHECK(take(kind, in));
@@ -182,6 +186,8 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       return take_kept_replies(in);
     case FrameKind::late_reply:
       return take_late_reply(in);
+    case FrameKind::offer:
+      return take_offer(in);
     case FrameKind::waiter:
       return take_waiter(in);
     case FrameKind::once_client:
@@ -396,8 +402,18 @@ Result<void> SnapshotLoader::Impl::complete_session() {
   return {};
 }
 
+Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
+  if (state.feature_level < feature_level_of_offers)
+    return tl::unexpected(malformed("an offer below its feature level"));
+  const auto until_ms = in.get<int64_t>();
+  const std::string_view key = in.get_bytes();
+  offer = Offer{Bytes(key), Bytes(in.get_bytes()), until_ms};
+  return {};
+}
+
 Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
   Waiter waiter;
+  waiter.offer = std::exchange(offer, std::nullopt);
   waiter.id = in.get<uint64_t>();
   waiter.session = SessionId(in.get<uint64_t>());
   waiter.number = in.get<uint64_t>();
@@ -413,6 +429,7 @@ Result<void> SnapshotLoader::Impl::take_waiter(FrameReader& in) {
       definition != nullptr && definition->has(flag_blocking) && state.shard != nullptr;
   if (of == nullptr || waiter.number > of->last_applied || definition == nullptr ||
       (definition->kind != CommandClass::blocking && !waits_in_group) ||
+      (waiter.offer && definition->kind != CommandClass::blocking) ||
       command->size_bytes() != waiter.command.size() ||
       !arity_fits(*definition, size_t{command->argc()} + 1)) {
     return tl::unexpected(malformed("a malformed waiting request"));

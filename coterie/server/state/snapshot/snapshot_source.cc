@@ -329,6 +329,13 @@ void SnapshotSource::Impl::put_waiter(FrameWriter& frame) {
       COTERIE_MUTANT("snapshot-without-sessions"))
     return go_on(Stage::once);
   state.waiters.visit(rank++, [&](const Waiter& waiter) {
+    if (waiter.offer) {
+      frame.begin(FrameKind::offer);
+      frame.put(waiter.offer->until_ms);
+      frame.put_bytes(waiter.offer->key.view());
+      frame.put_bytes(waiter.offer->group.view());
+      frame.end();
+    }
     frame.begin(FrameKind::waiter);
     frame.put(waiter.id);
     frame.put(waiter.session.value);

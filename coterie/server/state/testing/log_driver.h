@@ -15,6 +15,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/testing/checked_keys.h"
@@ -77,7 +78,8 @@ class LogDriver {
 
   void apply(std::string_view body, EntryKind kind = EntryKind::commands) {
     effects.clear();
-    state.apply(entry_of(state.applied().value + 1, now_ms, body, kind, feature_level), effects);
+    append(body, kind);
+    if (accepts_offers) accept_offers();
   }
   // An entry without commands at that log time.
   void stamp(int64_t at_ms) {
@@ -117,6 +119,32 @@ class LogDriver {
     return found;
   }
   bool acknowledge_all = false;
+  // As nodes do whose clients are there, in further entries. Their effects count as those of the last
+  // entry, without the offers and the replies to the acceptances.
+  bool accepts_offers = true;
+
+ private:
+  void append(std::string_view body, EntryKind kind = EntryKind::commands) {
+    state.apply(entry_of(state.applied().value + 1, now_ms, body, kind, feature_level), effects);
+  }
+  void accept_offers() {
+    std::vector<SessionReply>& replies = effects.replies;
+    const auto is_offer = [](const SessionReply& one) { return one.reply.view() == offer_notice; };
+    while (true) {
+      const auto found = std::ranges::find_if(replies, is_offer);
+      if (found == replies.end()) return;
+      const SessionReply offer = *found;
+      replies.erase(found);
+      if (!state.session(offer.session)) continue;
+      const uint64_t number = last(offer.session) + 1;
+      append(block_of(
+          {.session = offer.session, .first_number = number},
+          {encoded({"#" + std::to_string(accept_offer_number), std::to_string(offer.number)})}));
+      std::erase_if(replies, [&](const SessionReply& one) {
+        return one.session == offer.session && one.number == number;
+      });
+    }
+  }
 };
 
 // The bytes of an example in a file of docs/formats: the indented lines below its heading are

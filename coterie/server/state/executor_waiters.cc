@@ -1,0 +1,316 @@
+// See executor.h: requests that wait (data/waiters.h), and the offers that are made to them (offers.h).
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/access.h"
+#include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/feed_commands.h"
+#include "coterie/server/state/format/cancellation.h"
+#include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/offers.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+// The keys of a blocking command, each once: a waiter stands once in the line of a key.
+std::vector<Bytes> distinct_keys(const std::vector<std::string_view>& keys) {
+  std::vector<std::string_view> sorted(keys);
+  std::sort(sorted.begin(), sorted.end());
+  sorted.erase(std::unique(sorted.begin(), sorted.end()), sorted.end());
+  return {sorted.begin(), sorted.end()};
+}
+
+Payload with_args(const CommandView& command, const std::vector<std::string>& args) {
+  PayloadBuilder out;
+  encode_command(out, command.command(), command.db(),
+                 std::vector<std::string_view>(args.begin(), args.end()), command.caller());
+  return out.take();
+}
+
+// The number that a cancellation or an acceptance names.
+std::optional<uint64_t> named_request(std::span<const std::string_view> args) {
+  const auto number = args.size() == 1 ? parse_integer(args[0]) : std::nullopt;
+  return number && *number >= 0 ? std::optional(static_cast<uint64_t>(*number)) : std::nullopt;
+}
+
+Reply reply_of_timeout() {
+  ReplyBuilder reply(8);
+  reply.null_array();
+  return reply.take();
+}
+
+// One write can wake thousands of readers, and the state keeps a reply for each of them.
+uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
+  constexpr uint64_t bytes_least = 1'024;
+  const uint64_t most = working_bytes(state);
+  if (state.feature_level < feature_level_of_memory_limits) return most;
+  const uint64_t kept = state.sessions.find(session)->kept_bytes;
+  const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
+  return std::max(most - std::min(most, beyond_window), bytes_least);
+}
+
+}  // namespace
+
+bool waits_to_claim(const Waiter& waiter) {
+  if (!waiter.needs_streams) return false;
+  std::vector<std::string_view> args;
+  const auto command = CommandView::check(waiter.command.view());
+  if (command->command() == feed_read_number) return false;
+  command->args(args);
+  return streams::waits_to_claim(args);
+}
+
+void Executor::wait(SessionId session, uint64_t number, const CommandView& command,
+                    const Execution::BlockRequest& request) {
+  Waiter waiter;
+  waiter.session = session;
+  waiter.number = number;
+  waiter.deadline_ms = request.deadline_ms;
+  waiter.command =
+      request.args.empty() ? Payload::copy_of(command.bytes()) : with_args(command, request.args);
+  waiter.keys = distinct_keys(request.keys);
+  waiter.db = command.db();
+  waiter.needs_streams = (known(command.command())->flags & flag_needs_streams) != 0;
+  state_.waiters.add(std::move(waiter));
+}
+
+void Executor::answer(const Waiter& waiter, Reply reply) {
+  deliver(waiter, std::move(reply));
+  remove_waiter(waiter.id);
+}
+
+void Executor::remove_waiter(uint64_t waiter_id) {
+  const Waiter& waiter = *state_.waiters.find(waiter_id);
+  if (waiter.offer && !COTERIE_MUTANT("offer-not-passed-on"))
+    pushed_.emplace_back(waiter.db, waiter.offer->key);
+  state_.waiters.remove(waiter_id);
+}
+
+void Executor::deliver(const Waiter& waiter, Reply reply) {
+  Session* session = state_.sessions.find(waiter.session);
+  COTERIE_ASSERT(session != nullptr);  // a session takes its waiters with it
+  session->answered(waiter.number, reply);
+  tell_node(waiter, std::move(reply));
+}
+
+void Executor::tell_node(const Waiter& waiter, Reply reply) {
+  effects_.unblocked.push_back(state_.sessions.find(waiter.session)->node);
+  if (effects_.wants_replies_of(waiter.session))
+    effects_.replies.push_back({waiter.session, waiter.number, std::move(reply)});
+}
+
+void Executor::time_out(uint64_t waiter_id) {
+  const Waiter waiter = *state_.waiters.find(waiter_id);
+  if (waiter.offer) {
+    COTERIE_COVERAGE_MARK("waiter: an offer lapses");
+    state_.waiters.set_offer(waiter_id, Offer{waiter.offer->key, waiter.offer->group});
+    if (!COTERIE_MUTANT("offer-lapses-unnoticed"))
+      pushed_.emplace_back(waiter.db, waiter.offer->key);
+    return;
+  }
+  // It must not be told that there was nothing while its keys hold reserved elements.
+  if (state_.feature_level >= feature_level_of_offers) {
+    if (const auto supply = supply_for(state_, waiter, waiter.keys)) return offer(waiter, *supply);
+  }
+  if (waits_to_claim(waiter)) {
+    ask_again(waiter, "");
+    const Waiter* still = state_.waiters.find(waiter_id);
+    if (still == nullptr || still->deadline_ms > state_.now_ms) return;
+  }
+  answer(waiter, reply_of_timeout());
+}
+
+void Executor::offer(const Waiter& waiter, const Supply& supply) {
+  const bool is_silent = state_.waiters.has_lapsed_offer(waiter.session);
+  const int64_t until_ms = is_silent ? Offer::lapsed : state_.now_ms + offer_reserves_ms;
+  state_.waiters.set_offer(waiter.id, Offer{supply.key, supply.group, until_ms});
+  tell_node(waiter, Payload::copy_of(offer_notice));
+}
+
+void Executor::accept_offer(SessionId session, std::span<const std::string_view> args,
+                            ReplyBuilder& reply) {
+  const auto number = named_request(args);
+  if (!number) return reply.error("ERR malformed acceptance of an offer");
+  const auto id = state_.waiters.of_request(session, *number);
+  const Waiter* waiter = id ? state_.waiters.find(*id) : nullptr;
+  if (waiter == nullptr || !waiter->offer) return reply.integer(0);
+  accepted_ = waiter->id;
+  pushed_.emplace_back(waiter->db, waiter->offer->key);
+  reply.integer(1);
+}
+
+// What was offered may be gone, and its other keys may have been filled while it stood in no line.
+void Executor::serve_accepted(uint64_t waiter_id) {
+  const Bytes offered = state_.waiters.find(waiter_id)->offer->key;
+  state_.waiters.set_offer(waiter_id, std::nullopt);
+  const Waiter waiter = *state_.waiters.find(waiter_id);
+  const auto still_waits_after = [&](const Bytes& key) {
+    if (!is_intercepted(waiter, key.view())) run_waiter(waiter, key.view());
+    return state_.waiters.find(waiter_id) != nullptr;
+  };
+  if (!still_waits_after(offered)) return;
+  COTERIE_COVERAGE_MARK("waiter: what was offered is gone");
+  if (!waiter.needs_streams && !std::ranges::all_of(waiter.keys, still_waits_after)) return;
+  if (state_.waiters.find(waiter_id)->deadline_ms <= state_.now_ms)
+    answer(waiter, reply_of_timeout());
+}
+
+// Waiters stay with the number of their database, so SWAPDB may have brought any of their keys.
+void Executor::push_swapped_keys() {
+  state_.waiters.visit(0, [&](const Waiter& waiter) {
+    if (waiter.offer || state_.creations.last_swap(waiter.db) <= swap_served_) return true;
+    for (const Bytes& key : waiter.keys) {
+      const bool first_in_line = state_.waiters.next(waiter.db, key.view(), 0)->id == waiter.id;
+      if (first_in_line) pushed_.emplace_back(waiter.db, key);
+    }
+    return true;
+  });
+  swap_served_ = state_.creations.last_swap();
+}
+
+// Before any waiter is served, so that one whose user has lost its key takes nothing.
+void Executor::refuse_revoked_waiters() {
+  std::vector<std::pair<Waiter, Reply>> refused;
+  std::vector<std::string_view> args;
+  state_.waiters.visit(0, [&](const Waiter& waiter) {
+    const auto command = CommandView::trusted(waiter.command.view());
+    command.args(args);
+    if (Observer* observer = state_.observer) {
+      observer->set_origin({state_.sessions.find(waiter.session)->node, waiter.number,
+                            waiter.session == observer->own_session});
+    }
+    ReplyBuilder reply(0);
+    if (refuse_command(state_, command.caller().user, *command_by_number(command.command()), args,
+                       DeniedRequest::Context::toplevel, reply))
+      refused.emplace_back(waiter, reply.take());
+    return true;
+  });
+  if (state_.observer != nullptr) state_.observer->clear_origin();
+  for (auto& [waiter, reply] : refused) answer(waiter, std::move(reply));
+}
+
+void Executor::serve_concerned_waiters() {
+  if (std::exchange(users_changed_, false) && state_.users != nullptr &&
+      !COTERIE_MUTANT("acl-revoked-waiter-served"))
+    refuse_revoked_waiters();
+  if (state_.creations.last_swap() > swap_served_) push_swapped_keys();
+  if (accepted_ != 0) {
+    if (state_.observer != nullptr) state_.observer->clear_origin();
+    serve_accepted(std::exchange(accepted_, 0));
+  }
+  // Serving may push in turn, as a command that moves between lists does.
+  for (size_t i = 0; i < pushed_.size(); ++i) {
+    const auto [db, key] = pushed_[i];
+    if (state_.observer != nullptr) state_.observer->clear_origin();
+    serve_key(db, key.view());
+  }
+  pushed_.clear();
+  if (!state_.keyspace.has_removed_streams()) return;
+  for (const auto& removed : state_.keyspace.take_removed_streams()) serve_removed(removed);
+}
+
+void Executor::serve_removed(const Keyspace::RemovedStream& removed) {
+  std::vector<Waiter> concerned;
+  const auto consider = [&](const Waiter& waiter) {
+    if (waiter.db == removed.db && waiter.needs_streams && !waiter.offer)
+      concerned.push_back(waiter);
+    return true;
+  };
+  const std::string_view key = removed.key ? removed.key->view() : "";
+  if (removed.key) {
+    for (uint64_t id = 0; const Waiter* next = state_.waiters.next(removed.db, key, id);
+         id = next->id) {
+      consider(*next);
+    }
+  } else {
+    state_.waiters.visit(0, consider);
+  }
+  for (Waiter& waiter : concerned) ask_again(std::move(waiter), key);
+}
+
+void Executor::serve_key(uint8_t db, std::string_view key) {
+  const KeyPlace place(key);
+  uint64_t last_asked = 0;
+  awaiters_woken_ = 0;
+  while (const Waiter* next = state_.waiters.next(db, key, last_asked)) {
+    const Record* record = state_.keyspace.find(db, place, state_.now_ms);
+    if (record == nullptr) return;
+    const bool is_popped =
+        record->value.is(ValueType::list) || record->value.is(ValueType::sorted_set);
+    if (is_popped && record->value.elements() <= state_.waiters.reserved(db, key)) return;
+    last_asked = next->id;
+    ask_again(*next, key);
+    if (COTERIE_MUTANT("push-wakes-one-waiter")) return;
+  }
+}
+
+bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
+  return state_.shard != nullptr && GroupExecutor(*this).intercept_waiter(waiter, key);
+}
+
+void Executor::ask_again(Waiter waiter, std::string_view key) {
+  if (is_intercepted(waiter, key)) return;
+  if (state_.feature_level >= feature_level_of_offers) {
+    // A consumer reads all its streams whenever it is asked.
+    const Bytes pushed(key);
+    const auto supply = supply_for(
+        state_, waiter,
+        waiter.needs_streams ? std::span<const Bytes>(waiter.keys) : std::span(&pushed, 1));
+    if (supply && supply->reserved) return;
+    if (supply && waiter.session != sender_ && !COTERIE_MUTANT("offer-not-made"))
+      return offer(waiter, *supply);
+  }
+  run_waiter(waiter, key);
+}
+
+void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
+  const auto command = CommandView::check(waiter.command.view());
+  COTERIE_ASSERT(command.has_value());
+  const CommandDefinition* definition = command_by_number(command->command());
+  COTERIE_ASSERT(definition != nullptr);
+  std::vector<std::string_view> args;
+  command->args(args);
+  ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
+  if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
+  Execution::Context serving = context(*definition);
+  serving.serving_key = key;
+  Execution execution(serving, *definition, waiter.db, args, reply);
+  run_write(execution);
+  feeds_.end_transaction();
+  if (execution.would_block()) {
+    COTERIE_COVERAGE_MARK("waiter: pushed to, and nothing for it");
+    if (waits_to_claim(waiter))
+      state_.waiters.set_deadline(waiter.id, streams::next_claim_ms(execution));
+    return;
+  }
+  const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
+  if (own && reply.view().starts_with('-')) state_.observer->failed_late(*definition);
+  answer(waiter, reply.take());
+}
+
+void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string_view> args,
+                      ReplyBuilder& reply) {
+  const auto number = named_request(args);
+  if (!number) return reply.error("ERR malformed cancellation");
+  // The next requests may cancel further waiters of the node, so this one vouches for none.
+  if (!COTERIE_MUTANT("offer-taken-on-cancellation")) sender_ = {};
+  const auto id = state_.waiters.of_request(session, *number);
+  if (id) {
+    const Waiter waiter = *state_.waiters.find(*id);
+    answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
+  }
+  if (db != db_of_unblocking || state_.feature_level < feature_level_of_unblocking)
+    state_.sessions.find(session)->drop_late(*number);
+  reply.integer(id ? 1 : 0);
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,21 @@
+// A waiting request takes data only on its node's word that the client is still there
+// (state/offers.h). This is what the state and the nodes say to each other about that.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace coterie::state {
+
+inline constexpr uint16_t feature_level_of_offers = 10;
+
+// A node gets this in place of a reply to a request that goes on waiting. No reply begins like it.
+inline constexpr std::string_view offer_notice = "?";
+
+// The node's answer. Args: number (decimal) of the waiting request, which is of the same session.
+inline constexpr uint16_t accept_offer_number = 1290;
+
+// So long in log time, an offer keeps its element from other waiters. It can still be accepted later.
+inline constexpr int64_t offer_reserves_ms = 300;
+
+}  // namespace coterie::state

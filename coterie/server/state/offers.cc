@@ -1,0 +1,57 @@
+// See offers.h.
+#include "coterie/server/state/offers.h"
+
+#include <vector>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/stream_claims.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::state {
+
+namespace {
+
+// None: the command takes nothing.
+std::optional<ValueType> type_taken_by(const CommandDefinition& command) {
+  if (command.kind != CommandClass::blocking || !command.has(flag_write)) return std::nullopt;
+  if (command.has(flag_needs_streams)) return ValueType::stream;
+  return command.group == "list" ? ValueType::list : ValueType::sorted_set;
+}
+
+}  // namespace
+
+std::optional<Supply> supply_for(const StateData& state, const Waiter& waiter,
+                                 std::span<const Bytes> keys) {
+  const auto command = CommandView::trusted(waiter.command.view());
+  const std::optional<ValueType> type = type_taken_by(*command_by_number(command.command()));
+  if (!type) return std::nullopt;
+  const bool of_streams = *type == ValueType::stream;
+  std::vector<std::string_view> args;
+  if (of_streams) command.args(args);
+  const std::string_view group = of_streams ? streams::group_of_reader(args) : "";
+  std::optional<Supply> found;
+  for (const Bytes& key : keys) {
+    const Record* record = state.keyspace.find(waiter.db, KeyPlace(key.view()), state.now_ms);
+    if (record == nullptr || !record->value.is(*type)) continue;
+    const uint64_t reserved = state.waiters.reserved(waiter.db, key.view(), group);
+    const uint64_t count = of_streams ? streams::deliverable(record->value.stream().get(), args,
+                                                             state.now_ms, reserved + 1)
+                                      : record->value.elements();
+    if (count > reserved) return Supply{key, Bytes(group), false};
+    if (count > 0 && !found) found = Supply{key, Bytes(group), true};
+  }
+  return found;
+}
+
+std::optional<Reply> outcome_so_far(const State& state, SessionId session, uint64_t number) {
+  const Waiters& waiters = state.data().waiters;
+  const std::optional<uint64_t> id = waiters.of_request(session, number);
+  if (!id) return state.kept_reply(session, number);
+  const bool tells = waiters.find(*id)->offer && !COTERIE_MUTANT("offer-missed-in-snapshot");
+  return tells ? Payload::copy_of(offer_notice) : Reply();
+}
+
+}  // namespace coterie::state
