@@ -40,6 +40,7 @@ coterie_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_t
 coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} LABELS slow TIMEOUT 900)
 coterie_test(sites_mutants_test SOURCES sites_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
+coterie_test(offer_mutants_test SOURCES offer_mutants_test.cc USES ${all_bugs})
 coterie_test(read_mutants_test SOURCES read_mutants_test.cc USES ${all_bugs})
 
 library_with_bugs(backup_with_bugs tools/backup)

@@ -97,6 +97,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("lease-") || name.starts_with("pipelined-read-");
   });
+  // Likewise: offer_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("offer-"); });
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",

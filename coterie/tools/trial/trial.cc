@@ -186,7 +186,10 @@ class Trial {
     if (auto held = invariants_.observe(touched_); !held)
       return broken(Failure::invariant, held.error().message);
     promises_.observe(touched_);
-    for (const raft::Raft* raft : touched_) audit_.look(*raft, state_of(raft->node()));
+    for (const raft::Raft* raft : touched_) {
+      audit_.look(*raft, state_of(raft->node()));
+      audit_.look_at_clients(node_of(simulation_, raft->node())->replica()->session());
+    }
     return !promises_.broken() || promise_broken(*promises_.broken());
   }
 

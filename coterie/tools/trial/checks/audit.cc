@@ -89,6 +89,11 @@ void Audit::look(const raft::Raft& machine, const state::State& state) {
        true);
 }
 
+void Audit::look_at_clients(const node::Session& session) {
+  judged_.look_at_clients(session.id(), session.last_sent(),
+                          [&](uint64_t number) { return session.ticket_of(number) != 0; });
+}
+
 void Audit::finish() {
   if (!broken_) judged_.compare_all();
   if (judged_.broken()) fail(*judged_.broken());

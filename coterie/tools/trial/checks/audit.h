@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/node/replica/session.h"
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/judged_state.h"
@@ -53,6 +54,8 @@ class Audit {
   void follow(JudgedState::Follower follower) { judged_.follow(std::move(follower)); }
   // After every event, for each replica that it may have changed.
   void look(const raft::Raft& machine, const state::State& state);
+  // Likewise for the session of its node.
+  void look_at_clients(const node::Session& session);
   // At the end of the run.
   void finish();
   void fail(std::string reason, bool states_differ = false);

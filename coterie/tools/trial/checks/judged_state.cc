@@ -2,7 +2,6 @@
 #include "coterie/tools/trial/checks/judged_state.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdlib>
 
 #include <fmt/format.h>
@@ -22,10 +21,6 @@ namespace model = workload::model;
 
 namespace {
 
-// Keys with a colon are those of generated commands. The others, which can grow long, are compared
-// with the model only now and then.
-bool is_compared_at_once(const std::string& key) { return key.find(':') != std::string::npos; }
-
 bool runs_script(const model::Command& command) {
   return command.name.starts_with("eval") || command.name.starts_with("fcall");
 }
@@ -39,15 +34,6 @@ bool survives_lua(const resp::Value& reply) {
   constexpr int64_t exact = int64_t{1} << 53;
   return reply.integer > -exact && reply.integer < exact && !reply.is_error() &&
          std::ranges::all_of(reply.elements, survives_lua);
-}
-
-// 0: for ever.
-int64_t timeout_ms(const model::Command& command) {
-  const model::Words& args = command.args;
-  const auto block = std::ranges::find(args, "BLOCK");
-  if (block != args.end()) return std::atoll(std::next(block)->c_str());
-  const std::string& seconds = command.name.ends_with("mpop") ? args.front() : args.back();
-  return std::llround(std::strtod(seconds.c_str(), nullptr) * 1'000);
 }
 
 // The keyspace event of a command that changes one key. Most are named as the command is.
@@ -84,27 +70,6 @@ bool is_held_by(const model::Command& outer, const state::ObservedCall& call) {
   return false;
 }
 
-// A waiting XREADGROUP that is tried again makes its consumer anew if that was deleted, even when it
-// finds nothing. No reply tells of that, so the store is asked.
-void follow_consumer(const model::Command& waiting, state::State& state, model::Data& data) {
-  if (waiting.name != "xreadgroup") return;
-  const std::string &name = waiting.args[1], &consumer = waiting.args[2];
-  for (const std::string& key : waiting.keys) {
-    const auto item = data.keys[waiting.db].find(key);
-    if (item == data.keys[waiting.db].end()) continue;
-    const auto group = item->second->stream.groups.find(name);
-    if (group == item->second->stream.groups.end() || group->second.consumers.contains(consumer))
-      continue;
-    state::Observer* const observer = state.observer();
-    state.observe_by(nullptr);
-    const Reply all = read_from(state, waiting.db, {"XINFO", "CONSUMERS", key, name});
-    state.observe_by(observer);
-    for (const resp::Value& one : as_received(all.view()).elements) {
-      if (one.elements.at(1).text == consumer) group->second.consumers.insert(consumer);
-    }
-  }
-}
-
 }  // namespace
 
 Reply read_from(const state::State& state, size_t db, const std::vector<std::string>& words) {
@@ -112,6 +77,12 @@ Reply read_from(const state::State& state, size_t db, const std::vector<std::str
   const state::CommandDefinition& command = *state::command_table().find(views);
   return state.read(command, static_cast<uint8_t>(db),
                     std::span(views).subspan(command.name_words));
+}
+
+// Keys with a colon are those of generated commands. The others, which can grow long, are compared
+// with the model only now and then.
+bool JudgedState::is_compared_at_once(const std::string& key) {
+  return key.find(':') != std::string::npos;
 }
 
 JudgedState::JudgedState(Listener listener)
@@ -143,9 +114,10 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   announces_ = (events_before & classes) == classes;
   effects_.clear();
   replies_seen_ = closed_seen_ = 0;
+  last_request_ = {};
   model_.advance(std::max(state_.now_ms(), entry.stamp_ms));
   follow_eviction(entry);
-  note_users(entry);
+  note_requests(entry);
   report_changes();
   state_.apply(entry, effects_, [this](uint64_t) {
     if (!listener_.before_request) return;
@@ -159,8 +131,11 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   activity_.published.clear();
   for (const model::Key& key : std::exchange(named_, {})) fail(model_.compare(key));
   for (const Waiter& waiter : waiters_) {
-    if (waiter.deadline_ms < state_.now_ms())
+    const state::Offer* offer = offer_to(waiter);
+    if (offer == nullptr && waiter.deadline_ms < state_.now_ms())
       fail(fmt::format("{} waits beyond its timeout", describe(waiter.command)));
+    if (offer != nullptr && offer->until_ms < state_.now_ms())
+      fail(fmt::format("the offer to {} does not lapse", describe(waiter.command)));
   }
   over_limit_ = over_limit_ || state::exceeds_maxmemory(state_);
   fail(miscounted_quota(state_, false));
@@ -173,14 +148,23 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   return messages;
 }
 
-void JudgedState::note_users(const Entry& entry) {
+void JudgedState::note_requests(const Entry& entry) {
   users_.clear();
+  cancellations_.clear();
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
+  std::set<Request> seen;
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& command) {
       if (const uint32_t user = command.caller().user)
         users_[{block.header().session, number}] = user;
+      // What is sent again under a number that was applied is passed over.
+      const auto session = state_.session(block.header().session);
+      const bool is_new = session && number > session->last_applied;
+      const Request request{block.header().session, number};
+      if (is_new && seen.insert(request).second &&
+          command.command() == state::number::cancel_request)
+        cancellations_.insert(request);
     });
   };
   if (!state::each_block(body.view(), visit)) fail("a block is malformed");
@@ -232,7 +216,8 @@ void JudgedState::begin(state::ObservedCall& call) {
 void JudgedState::end(state::ObservedCall& call, std::string_view reply) {
   Frame frame = std::move(frames_.back());
   frames_.pop_back();
-  if (reply.empty()) return begin_waiting(std::move(frame.command));
+  if (reply.empty())
+    return begin_waiting(std::move(frame.command), call.command.has(state::flag_write));
   const resp::Value value = as_received(reply);
   if (call.command.number == state::number::exec) {
     judge_transaction(frame, value);
@@ -354,76 +339,6 @@ void JudgedState::judge_fence(const Frame& frame, const resp::Value& reply) {
   if (frame.inner.empty()) return;
   guards_.fences[resource] = token;
   guard_undo_.emplace_back([this, resource, highest] { guards_.fences[resource] = highest; });
-}
-
-void JudgedState::begin_waiting(Command command) {
-  fail(model_.judge_waiting(command).wrong);
-  const int64_t ms = timeout_ms(command);
-  waiters_.push_back({{activity_.origin.session, activity_.origin.number},
-                      std::move(command),
-                      ms == 0 ? model::never : state_.now_ms() + ms});
-}
-
-// Between requests. The observer is not told of the waiters that are answered; their replies are
-// found among the effects.
-void JudgedState::catch_up() {
-  for (const Waiter& waiter : waiters_) follow_consumer(waiter.command, state_, model_.data());
-  bool known = true;
-  for (; replies_seen_ < effects_.replies.size(); ++replies_seen_) {
-    const state::SessionReply& given = effects_.replies[replies_seen_];
-    const Request request{given.session, given.number};
-    listener_.replied(request, given.reply.view());
-    if (replies_seen_ + 1 == effects_.replies.size())
-      fail(wrongly_refused(state_, given.reply.view()));
-    const auto waiter = std::ranges::find(waiters_, request, &Waiter::request);
-    if (waiter != waiters_.end())
-      end_waiting(static_cast<size_t>(waiter - waiters_.begin()), as_received(given.reply.view()),
-                  known);
-    report_changes();
-  }
-  for (; closed_seen_ < effects_.closed.size(); ++closed_seen_) {
-    std::erase_if(waiters_, [&](const Waiter& waiter) {
-      return waiter.request.first == effects_.closed[closed_seen_];
-    });
-  }
-  report_changes();
-  look_at_waiters();
-}
-
-// Once the model has taken keys from the state, it is ahead of the waiters that were served since.
-void JudgedState::end_waiting(size_t place, const resp::Value& reply, bool& known) {
-  const Waiter waiter = waiters_[place];
-  waiters_.erase(waiters_.begin() + static_cast<std::ptrdiff_t>(place));
-  if (reply.is_null() && waiter.deadline_ms > state_.now_ms() + 1)
-    fail(fmt::format("{} ends before its timeout", describe(waiter.command)));
-  if (reply.is_null() || reply.is_error()) return;
-  for (const std::string& key : waiter.command.keys) {
-    if (is_compared_at_once(key)) named_.insert({waiter.command.db, key});
-  }
-  if (!known) return model_.adopt(waiter.command);
-  const std::string& key =
-      reply.elements.empty() ? waiter.command.keys.at(0) : reply.elements[0].text;
-  for (size_t i = 0; i < place; ++i) {
-    const Command& earlier = waiters_[i].command;
-    if (earlier.db == waiter.command.db && state_.session(waiters_[i].request.first) &&
-        std::ranges::count(earlier.keys, key) > 0 && model_.has_data_for(earlier, key))
-      fail(fmt::format("{} is served before {}, which came first", describe(waiter.command),
-                       describe(earlier)));
-  }
-  const model::Verdict verdict = model_.judge_served(waiter.command, reply);
-  fail(verdict.wrong);
-  count(waiter.command, reply, verdict.judged);
-  known = verdict.judged;
-}
-
-void JudgedState::look_at_waiters() {
-  for (const Waiter& waiter : waiters_) {
-    for (const std::string& key : waiter.command.keys) {
-      if (model_.has_data_for(waiter.command, key))
-        fail(fmt::format("{} keeps waiting although {} has data for it", describe(waiter.command),
-                         key));
-    }
-  }
 }
 
 void JudgedState::report_changes() {

@@ -4,7 +4,9 @@
 //
 // - a transaction or script that is undone leaves nothing, and ONCE and FENCE hold;
 // - nobody waits while there are data for it, or beyond its timeout; the first in line is served
-//   first;
+//   first. Only an offer (server/state/offers.h) excuses either;
+// - an element is delivered or stays in its key: a waiter takes data only through a request that its node
+//   sent while it still had the client;
 // - a key is evicted only if the policy allows it;
 // - memory quotas are counted rightly, and hold;
 // - the messages of an entry are those that were published, and a change has its keyspace event.
@@ -21,6 +23,7 @@
 #include <vector>
 
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/waiters.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/state.h"
 #include "coterie/tools/workload/model.h"
@@ -58,6 +61,9 @@ class JudgedState final : private state::Observer {
   std::vector<workload::model::Message> apply(const Entry& entry);
   // A command that was read from state(), between entries or requests.
   void judge_read(const Command& command, std::string_view reply);
+  // Tells it which clients a node still has. `last_sent` is the highest number that the node has sent.
+  void look_at_clients(SessionId session, uint64_t last_sent,
+                       const std::function<bool(uint64_t number)>& has_client);
   // Compares every key with the model.
   void compare_all();
   // Goes on with this state, which is said to be equal.
@@ -86,6 +92,9 @@ class JudgedState final : private state::Observer {
     Request request;
     Command command;
     int64_t deadline_ms = 0;
+    bool takes = false;                // it removes what it gets, or makes it its own
+    bool offered = false;              // at some time
+    uint64_t left_after = UINT64_MAX;  // the last number that its node sent before the client left
   };
 
   void begin(state::ObservedCall& call) override;
@@ -104,11 +113,15 @@ class JudgedState final : private state::Observer {
                     const resp::Value& reply);
   void judge_fence(const Frame& frame, const resp::Value& reply);
   void undo(Frame& frame);
-  void begin_waiting(Command command);
+  void begin_waiting(Command command, bool takes);
   void catch_up();
   void end_waiting(size_t place, const resp::Value& reply, bool& known);
+  void look_at_taking(const Waiter& waiter);
   void look_at_waiters();
-  void note_users(const Entry& entry);
+  const state::Offer* offer_to(const Waiter& waiter) const;
+  bool is_reserved(size_t db, const std::string& key) const;
+  static bool is_compared_at_once(const std::string& key);
+  void note_requests(const Entry& entry);
   void follow_eviction(const Entry& entry);
   void report_changes();
   void look_at_messages(const std::vector<workload::model::Message>& messages);
@@ -125,6 +138,8 @@ class JudgedState final : private state::Observer {
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
   std::map<Request, uint32_t> users_;               // of this entry
+  std::set<Request> cancellations_;                 // likewise
+  Request last_request_;                            // of this entry, that has a reply
   std::vector<Waiter> waiters_;                     // in the order in which they came
   size_t replies_seen_ = 0, closed_seen_ = 0;       // of effects_
   std::set<workload::model::Key> named_;            // by the writes of this entry
