@@ -62,6 +62,12 @@ void Reads::refuse(Read& read, std::string_view error) {
   answers_.emplace_back(read.ticket, reply_error(error));
 }
 
+void Reads::refuse_waiting(std::string_view error) {
+  for (List* reads : {&waiting_, &stale_}) {
+    for (Read& read : std::exchange(*reads, {})) refuse(read, error);
+  }
+}
+
 template <class Container>
 bool Reads::cancel_in(Container& reads, Ticket ticket) {
   const auto found =

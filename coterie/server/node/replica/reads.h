@@ -42,6 +42,8 @@ class Reads {
               state::Caller caller = {});
   // False: it is not a read that waits.
   bool cancel(Ticket ticket);
+  // Those for which no round has begun get this error.
+  void refuse_waiting(std::string_view error);
 
   // --- Reads between the writes of a pipeline (pipelined_reads.h). They need no round: each is served
   // just before the first request of this node's session that has a higher ticket.

@@ -219,12 +219,12 @@ Payload Session::open_block(Now now) {
 // How many requests may have been sent in all, by the window.
 size_t Session::may_send() const {
   const uint64_t most = std::min<uint64_t>(requests_.size(), options_.window);
-  if (sent_ >= most || sent_bytes_ >= options_.window_bytes) return sent_;
+  if (sent_ >= most || sent_bytes_ >= window_bytes_) return sent_;
   size_t count = sent_;
   uint64_t bytes = sent_bytes_;
   for (auto next = requests_.begin() + static_cast<std::ptrdiff_t>(sent_); count < most; ++next) {
     bytes += next->size_bytes;
-    if (count > sent_ && bytes > options_.window_bytes) break;
+    if (count > sent_ && bytes > window_bytes_) break;
     ++count;
   }
   return count;
@@ -504,6 +504,18 @@ void Session::answer_unsent(std::string_view error) {
   // Waiters depend on the session's own requests.
   const auto is_of_client = [](const Request& request) { return !request.own; };
   requests_.erase(std::remove_if(unsent, requests_.end(), is_of_client), requests_.end());
+}
+
+void Session::refuse_unsent(std::string_view error,
+                            const std::function<bool(std::string_view)>& refuses) {
+  seal_turn();
+  const auto refuse = [&](Request& request) {
+    if (request.own || !refuses(request.bytes.view())) return false;
+    answer(request, error);
+    return true;
+  };
+  const auto unsent = requests_.begin() + static_cast<std::ptrdiff_t>(sent_);
+  requests_.erase(std::remove_if(unsent, requests_.end(), refuse), requests_.end());
 }
 
 Instant Session::next_deadline(bool leader_known) const {

@@ -21,6 +21,7 @@
 // only for a client that is still there.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -104,6 +105,10 @@ class Session {
   std::vector<std::pair<Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
   // The unsent requests of clients get this error: the cluster's disks are full, the node stops.
   void answer_unsent(std::string_view error);
+  // The same for those that `refuses` picks by their encoding. The session's own requests stay.
+  void refuse_unsent(std::string_view error, const std::function<bool(std::string_view)>& refuses);
+  // Lowers SessionOptions::window_bytes until the next call. REQUIRES: bytes > 0
+  void limit_window(uint64_t bytes) { window_bytes_ = std::min(bytes, options_.window_bytes); }
 
   SessionId id() const { return id_; }
   // The numbers of requests that were sent and whose replies somebody still waits for.
@@ -164,6 +169,7 @@ class Session {
   size_t may_send() const;
 
   SessionOptions options_;
+  uint64_t window_bytes_ = options_.window_bytes;
   SessionId id_;                  // 0: not open
   Instant open_again_{0};         // when the request to open is repeated
   std::deque<Request> requests_;  // in order of number; the first has first_number_
