@@ -26,7 +26,7 @@ void Raft::election_timeout(Turn& turn) {
     return expect_leader_until(turn.now.monotonic, options_.election_timeout_min,
                                options_.election_timeout_max);
   }
-  if (disk_hangs(turn.now.monotonic)) {
+  if (disk_hangs(turn.now.monotonic) || (adapts_to_disks() && !hard_state_is_durable())) {
     // It could not even make its own vote durable.
     COTERIE_COVERAGE_MARK("no candidate while the disk hangs");
     return expect_leader_until(turn.now.monotonic, options_.election_timeout_min,
@@ -133,9 +133,7 @@ void Raft::vote(const Message& message, const VoteRequest& request, Turn& turn) 
   const bool free = !hard_state_.vote || hard_state_.vote == message.from;
   const bool granted = free && may_grant() && log_is_up_to_date(request) && !leads();
   if (granted && hard_state_.vote != message.from) {
-    change_hard_state({term(), message.from, hard_state_.damaged});
-    expect_leader_until(turn.now.monotonic, options_.election_timeout_min,
-                        options_.election_timeout_max);
+    cast_vote(message.from, term(), turn.now.monotonic);
   }
   if (!granted && free && may_grant()) COTERIE_COVERAGE_MARK("vote refused to a shorter log");
   const Term answered = COTERIE_MUTANT("course-vote-term") ? message.term : term();
@@ -146,6 +144,7 @@ void Raft::handle(const Message& message, VoteReply& reply, Turn& turn) {
   const Member* member = membership().find(message.from);
   if (COTERIE_MUTANT("wiped-replica-votes")) member = membership().find(message.from_node);
   if (member == nullptr || !member->voter) return;
+  if (!reply.pre_vote && reply.granted && !votes_before_timeout_.empty()) resume_election(turn);
   if (reply.pre_vote) {
     if (role_ != Role::pre_candidate || (reply.granted && message.term != term().next())) return;
   } else if (role_ != Role::candidate) {
@@ -172,7 +171,8 @@ void Raft::on(TransferLeadership&& input, Turn& turn) {
   }
   Transfer transfer;
   transfer.to = best->member.node;
-  transfer.give_up_at = turn.now.monotonic + options_.election_timeout_max;
+  // The successor writes its last entries, and then its vote twice, before anybody hears of it.
+  transfer.give_up_at = turn.now.monotonic + options_.election_timeout_max + slow_write_ * 4;
   transfer_ = transfer;
   note(turn, false, fmt::format("hands leadership over to node {}", best->member.node));
 }

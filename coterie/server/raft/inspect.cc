@@ -145,6 +145,16 @@ uint64_t Raft::digest() const {
     add(digest, granted);
   }
   add(digest, by_transfer_);
+  if (adapts_to_disks()) {
+    digest.add(static_cast<uint64_t>(slow_write_.ns));
+    digest.add(votes_cast_);
+    for (const auto& [node, granted] : votes_before_timeout_) {
+      digest.add(node.value);
+      add(digest, granted);
+    }
+    for (const WriteInFlight& write : writes_)
+      digest.add(static_cast<uint64_t>(write.others_took.ns));
+  }
   add_follower_state(digest);
   if (leads()) add_leader_state(digest);
   return digest.value();

@@ -34,6 +34,8 @@ struct Options {
   // What neither a commit nor a client waits for is sent to a follower so often at most; see
   // pacing.cc. 0: at once.
   Duration pacing_interval;
+  // Timeouts adapt to disks whose syncs take up to this long; see slow_disks.cc. 0: they are fixed.
+  Duration sync_time_max;
 };
 
 // What the machine starts from: what its disk has kept.

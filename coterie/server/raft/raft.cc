@@ -142,6 +142,11 @@ void Raft::on(Tick&&, Turn& turn) {
 
 void Raft::on(Durable&& input, Turn& turn) {
   COTERIE_ASSERT(input.number <= write_number_);
+  if (!writes_.empty() && writes_.front().number <= input.number) {
+    const bool holds_vote =
+        hard_state_.vote && !hard_state_is_durable() && input.number >= hard_write_;
+    adapt_to_write(turn.now.monotonic - writes_.front().since, holds_vote, turn.now.monotonic);
+  }
   durable_number_ = std::max(durable_number_, input.number);
   while (!writes_.empty() && writes_.front().number <= durable_number_) {
     durable_index_ = std::max(durable_index_, writes_.front().last);
@@ -390,6 +395,7 @@ void Raft::become_follower(Term newer, const char* reason, Turn& turn) {
   role_ = Role::follower;
   leader_ = Member();
   votes_.clear();
+  votes_before_timeout_.clear();
   by_transfer_ = false;
   if (newer > term()) {
     change_hard_state({newer, ReplicaId(), hard_state_.damaged});
@@ -418,6 +424,7 @@ void Raft::become_pre_candidate(const char* reason, Turn& turn) {
   if (role_ == Role::follower) {
     note(turn, false, fmt::format("asks for a pre-vote for term {}: {}", term().next(), reason));
   }
+  if (role_ == Role::candidate && adapts_to_disks()) votes_before_timeout_ = votes_;
   role_ = Role::pre_candidate;
   leader_ = Member();
   by_transfer_ = false;
@@ -440,7 +447,8 @@ void Raft::become_candidate(bool transfer, Turn& turn) {
   refuse_reads(turn);
   votes_.clear();
   by_transfer_ = transfer;
-  change_hard_state({term().next(), options_.replica, false});
+  votes_before_timeout_.clear();
+  cast_vote(options_.replica, term().next(), turn.now.monotonic);
   matched_ = Index();
   acknowledged_ = Index();
   answer_wanted_ = false;
@@ -449,8 +457,6 @@ void Raft::become_candidate(bool transfer, Turn& turn) {
   note(turn, false,
        fmt::format("stands for election in term {}{}", term(),
                    transfer ? ": asked by the leader" : ""));
-  expect_leader_until(turn.now.monotonic, options_.election_timeout_min,
-                      options_.election_timeout_max);
   // They leave, and our own vote counts, when term and vote are durable.
   request_votes(false, transfer, turn);
 }

@@ -116,6 +116,7 @@ class Raft {
     uint64_t number = 0;
     Index last;  // of its entries; less when they were cut since
     Instant since;
+    Duration others_took = {};  // until a majority had it without this leader; 0: none has yet
   };
   struct DelayedMessage {
     uint64_t until = 0;  // the write that must be durable first
@@ -237,11 +238,20 @@ class Raft {
   Instant majority_heard_at(Instant now) const;
   uint64_t majority_round() const;
   void advance_commit();
+  Index held_without_leader() const;
   bool wants_notice(Progress& peer, Turn& turn) const;
 
   // long_work.cc
   void on(PeerBusy&& input, Turn& turn);
   void on(WasBusy&& input, Turn& turn);
+
+  // slow_disks.cc
+  bool adapts_to_disks() const { return options_.sync_time_max.ns > 0; }
+  void adapt_to_write(Duration took, bool holds_vote, Instant now);
+  void cast_vote(ReplicaId candidate, Term in_term, Instant now);
+  void await_election(Instant now);
+  void resume_election(Turn& turn);
+  bool disk_falls_behind(Instant now);
 
   // pacing.cc
   bool in_fastest_majority(const Progress& peer) const;
@@ -334,10 +344,13 @@ class Raft {
   bool reluctant_ = false;
   bool lets_others_stand_ = false;  // it was reluctant when it last heard its leader
   bool told_removed_ = false;
+  Duration slow_write_;      // what the last write took; 0 if that was too short to matter
+  unsigned votes_cast_ = 0;  // since the last commit
 
   // A candidate's.
   std::vector<std::pair<NodeId, bool>> votes_;
   bool by_transfer_ = false;
+  std::vector<std::pair<NodeId, bool>> votes_before_timeout_;  // a pre-candidate's, of this term
 
   // A follower's, of the current term.
   Index matched_;       // the log is the leader's up to here

@@ -148,11 +148,11 @@ void Raft::send_heartbeat(Progress& peer, Turn& turn) {
 void Raft::heartbeat(Turn& turn) {
   const Instant now = turn.now.monotonic;
   heartbeat_at_ = now + options_.heartbeat_interval;
-  if (now - majority_heard_at(now) > options_.election_timeout_max) {
+  if (now - majority_heard_at(now) > options_.election_timeout_max + slow_write_) {
     // Dissertation, section 6.2: its clients shall look for another leader.
     return become_follower(term(), "no majority was heard for an election timeout", turn);
   }
-  if (disk_hangs(now)) {
+  if (disk_falls_behind(now)) {
     COTERIE_COVERAGE_MARK("leader's own write hangs");
     return become_follower(term(), "its own write is not durable after an election timeout", turn);
   }
@@ -416,6 +416,15 @@ uint64_t Raft::majority_round() const {
       [](const Progress& peer) { return static_cast<int64_t>(peer.round_acked); }));
 }
 
+// A follower that waits for a snapshot counts as having everything, since it may be waiting for this
+// leader's disk.
+Index Raft::held_without_leader() const {
+  return Index(static_cast<uint64_t>(held_by_majority(0, [](const Progress& peer) {
+    const bool waits = peer.snapshotting && peer.recently_active;
+    return waits ? INT64_MAX : static_cast<int64_t>(peer.match.value);
+  })));
+}
+
 void Raft::advance_commit() {
   Index held(static_cast<uint64_t>(held_by_majority(
       static_cast<int64_t>(durable_index_.value),
@@ -510,6 +519,7 @@ void Raft::send(const Member& to, Term as_of, Body body, Turn& turn) {
 
 void Raft::emit_committed(Turn& turn) {
   while (emitted_ < commit_) {
+    votes_cast_ = 0;
     emitted_ = emitted_.next();
     turn.out.committed.push_back(*log_.at(emitted_));
   }

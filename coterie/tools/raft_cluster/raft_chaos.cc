@@ -35,6 +35,7 @@ ClusterOptions draw_options(const ChaosOptions& chaos, Random& random) {
   options.install_crash = random.chance(0.3) ? 0.2 : 0;
   options.install_max = milliseconds(random.between(1, random.chance(0.3) ? 3000 : 20));
   if (options.seed % 3 == 0) options.raft.pacing_interval = milliseconds(30);
+  if (options.seed % 4 == 0) options.raft.sync_time_max = milliseconds(250);
   if (chaos.changes_members) {
     options.spares = 6 - options.nodes;
     options.nodes = 6;
