@@ -9,6 +9,11 @@
 
 namespace coterie::world {
 
+namespace {
+constexpr Duration crawling_sync = milliseconds(100);
+constexpr size_t syncs_at_once_max = 32;
+}  // namespace
+
 DiskHelper::DiskHelper(FileStore& store, std::function<void()> on_done)
     : store_(store), on_done_(std::move(on_done)) {}
 
@@ -46,25 +51,35 @@ void DiskHelper::run() {
   while (true) {
     wake_.wait(lock, [this] { return ending_ || !queue_.empty(); });
     if (ending_) return;
-    DiskTasks urgent = take_urgent();
-    if (!urgent.empty()) {
+    if (std::vector<DiskTasks> urgent = take_urgent_groups(); !urgent.empty()) {
       lock.unlock();
-      write_group(std::move(urgent));
-    } else {
-      std::unique_ptr<DiskTask> task = std::move(queue_.front());
-      queue_.pop_front();
-      current_ = task.get();
-      lock.unlock();
-      store_.carry_out(*task, breather);
-      DiskTasks one;
-      one.push_back(std::move(task));
+      write_groups(std::move(urgent));
       lock.lock();
-      current_ = nullptr;
-      lock.unlock();
-      hand_back(std::move(one));
+      if (!crawls_ || ending_ || queue_.empty() || queue_.front()->synced_write()) continue;
     }
+    std::unique_ptr<DiskTask> task = std::move(queue_.front());
+    queue_.pop_front();
+    current_ = task.get();
+    lock.unlock();
+    store_.carry_out(*task, breather);
+    DiskTasks one;
+    one.push_back(std::move(task));
+    lock.lock();
+    current_ = nullptr;
+    lock.unlock();
+    hand_back(std::move(one));
     lock.lock();
   }
+}
+
+std::vector<DiskTasks> DiskHelper::take_urgent_groups() {
+  std::vector<DiskTasks> groups;
+  while (groups.size() < (crawls_ ? syncs_at_once_max : 1)) {
+    DiskTasks group = take_urgent();
+    if (group.empty()) break;
+    groups.push_back(std::move(group));
+  }
+  return groups;
 }
 
 DiskTasks DiskHelper::take_urgent() {
@@ -94,22 +109,38 @@ DiskTasks DiskHelper::take_urgent() {
 
 bool DiskHelper::breathe() {
   while (true) {
-    DiskTasks urgent;
+    std::vector<DiskTasks> urgent;
     {
       const std::lock_guard guard(mutex_);
       if (ending_) return false;
-      urgent = take_urgent();
+      urgent = take_urgent_groups();
     }
     if (urgent.empty()) return true;
     COTERIE_COVERAGE_MARK("synced write between the slices of long disk work");
-    write_group(std::move(urgent));
+    write_groups(std::move(urgent));
+    if (crawls_) return true;
   }
+}
+
+void DiskHelper::write_groups(std::vector<DiskTasks> groups) {
+  std::vector<std::thread> threads;
+  for (size_t i = 1; i < groups.size(); ++i) {
+    const auto write = [this, group = &groups[i]] { write_group(std::move(*group)); };
+    if (Result<std::thread> thread = start_thread_without_signals(write)) {
+      threads.push_back(*std::move(thread));
+    } else {
+      write();
+    }
+  }
+  write_group(std::move(groups.front()));
+  for (std::thread& thread : threads) thread.join();
 }
 
 void DiskHelper::write_group(DiskTasks group) {
   std::vector<DiskTask*> tasks;
   for (const std::unique_ptr<DiskTask>& task : group) tasks.push_back(task.get());
   store_.write(tasks);
+  crawls_ = tasks.front()->took >= crawling_sync;
   hand_back(std::move(group));
 }
 

@@ -122,6 +122,15 @@ TEST(SyncPace, WhileSyncsStaySlowTheHelperKeepsTheWork) {
   }
 }
 
+TEST(SyncPace, AfterAVerySlowSyncTheLoopWaitsForAFasterOne) {
+  SyncPace pace(milliseconds(5), milliseconds(250), seconds(8));
+  const Instant much_later{seconds(100).ns};
+  pace.record(milliseconds(800), {0});
+  EXPECT_TRUE(pace.use_helper(much_later));
+  pace.record(microseconds(500), much_later);
+  EXPECT_FALSE(pace.use_helper(much_later));
+}
+
 TEST(SyncPace, ComingBackSlowTheLoopStaysAwayForLonger) {
   SyncPace pace(milliseconds(5), milliseconds(250), seconds(1));
   const auto held_for = [&](Instant from) {

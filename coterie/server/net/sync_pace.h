@@ -2,7 +2,8 @@
 // wake-ups of 25-60 us and lets the next batch form meanwhile; but while it lasts the node hears
 // and says nothing. So the loop does it as long as syncs are fast; after a slow one the helper
 // does, for some time, and longer when slow ones keep coming back. Many in a row that take a fifth
-// of a slow one count as slow too: such is the disk.
+// of a slow one count as slow too: such is the disk. After one that takes twenty times as long, the
+// loop does not try again before the helper has seen a faster one: it would miss its heartbeats.
 //
 // The helper also syncs while reads arrive steadily, since they do not depend on the sync.
 #pragma once
@@ -21,7 +22,7 @@ class SyncPace {
   SyncPace(Duration slow, Duration helper_least, Duration helper_most)
       : slow_(slow), helper_least_(helper_least), helper_most_(helper_most), hold_(helper_least) {}
 
-  bool use_helper(Instant now) const { return now < helper_until_; }
+  bool use_helper(Instant now) const { return crawls_ || now < helper_until_; }
   bool reads_arrive(Instant now) const { return now < reads_until_; }
 
   // `count` rises with each batch of reads, and far more slowly with heartbeats.
@@ -37,6 +38,7 @@ class SyncPace {
 
   // A sync that ended at `now` took so long.
   void record(Duration took, Instant now) {
+    crawls_ = took >= slow_ * 20;
     long_in_a_row_ = took < slow_ / 5 ? 0 : std::min(long_in_a_row_ + 1, long_in_a_row_max);
     if (took < slow_ && long_in_a_row_ < long_in_a_row_max) return;
     const bool again = now < helper_until_ + hold_ * 2;
@@ -49,6 +51,7 @@ class SyncPace {
   Duration helper_least_;
   Duration helper_most_;
   int long_in_a_row_ = 0;
+  bool crawls_ = false;
   Duration hold_;  // how long the helper has the work after a slow sync
   Instant helper_until_{INT64_MIN / 2};
   Instant reads_until_{INT64_MIN / 2};
