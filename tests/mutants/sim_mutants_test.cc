@@ -99,6 +99,8 @@ std::vector<std::string> within_reach() {
   });
   // Likewise: offer_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("offer-"); });
+  // So have these: disk_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("disk-"); });
   // These need an import: import_mutants_test.cc.
   for (const char* name :
        {"import-step-applied-again", "import-step-behind-gap", "import-old-owner-writes",
