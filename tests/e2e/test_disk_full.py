@@ -1,12 +1,15 @@
-"""Full disks, on small tmpfs mounts: one full node stops nothing; a full majority refuses writes, still reads, and heals."""
+"""Full disks, on small tmpfs mounts: one full node stops nothing; a full majority refuses writes, still reads, and heals; deleting leads out."""
 
+import contextlib
 import os
 import subprocess
 import unittest
+import urllib.error
+import urllib.request
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import BINARY, ClusterTest, wait_until
 
 
 class DiskFull(ClusterTest):
@@ -60,6 +63,90 @@ class DiskFull(ClusterTest):
         wait_until(lambda: writer.set("after", b"1"), "writes to be taken again")
         self.assertEqual(writer.get("before"), b"kept")
         cluster.wait_same_state()
+
+    def on_small_disks(self, count, megabytes, flags=(), shards=0):
+        cluster = self.cluster(count, flags, start=False, shards=shards)
+        for node in cluster.nodes:
+            self.mounted(node, megabytes)
+        return cluster
+
+    def grow_until_refused(self, client, *wrapper):
+        with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
+            for i in range(2_000):
+                client.execute_command(*(wrapper and (*wrapper, i + 1)), "SET", f"key-{i}", os.urandom(200_000))
+
+    def take_all_room(self, node):
+        with contextlib.suppress(OSError), open(node.data / "other", "wb", buffering=0) as file:
+            while True:
+                file.write(bytes(1 << 20))
+
+    def crash_and_flush(self, cluster):
+        client = cluster[1].client(decode_responses=False, retry=None)
+        self.grow_until_refused(client)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        client = cluster[1].client(decode_responses=False, retry=None)
+        self.assertEqual(client.exists("key-0", "key-1", "key-2", "key-3"), 4)
+        self.assertEqual(client.delete("key-0", "key-1", "key-2"), 3)
+        self.assertTrue(client.flushall())
+        wait_until(lambda: client.mset({f"after-{i}": os.urandom(200_000) for i in range(20)}), "writes to be taken again")
+
+    def test_data_that_fit_twice_are_overwritten_for_ever(self):
+        client = self.on_small_disks(1, 128).start()[1].client(retry=None)
+        for i in range(1_200):
+            wait_until(lambda: client.set(f"key-{i % 150}", os.urandom(200_000)), "a write", 5)
+
+    def test_deleting_leads_out_after_a_crash_with_encryption(self):
+        cluster = self.on_small_disks(3, 100)
+        key = cluster.directory / "key"
+        key.write_text(os.urandom(32).hex() + "\n")
+        cluster.flags += ["--encryption-key-file", str(key)]
+        self.crash_and_flush(cluster.start())
+
+    def test_deleting_leads_out_in_a_sharded_cluster(self):
+        cluster = self.on_small_disks(3, 128, shards=3).start()
+        self.grow_until_refused(cluster[2].client(retry=None), "ONCE", "client")
+        self.crash_and_flush(cluster)
+
+    def test_full_disks_keep_their_leader_and_serve_all_reads(self):
+        cluster = self.on_small_disks(3, 64).start()
+        client = cluster[1].client(retry=None)
+        client.set("price", 5, ex=3600)
+        for node in cluster.nodes:
+            self.take_all_room(node)
+        self.grow_until_refused(client)
+        wait_until(lambda: all(node.status()["disk_full"] for node in cluster.nodes), "all disks to be full")
+        term = cluster.leader().status()["term"]
+        for node in cluster.nodes * 20:
+            reader = node.client(retry=None)
+            self.assertGreater(reader.time()[0], 0)
+            self.assertEqual(reader.eval_ro("return redis.call('GET', KEYS[1])", 1, "price"), "5")
+            self.assertEqual(reader.pipeline().exists("price").get("price").execute(), [1, "5"])
+            self.assertEqual(reader.publish("news", "text"), 0)
+        with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
+            client.pipeline().get("price").incr("price").execute()
+        self.assertEqual(cluster.leader().status()["term"], term)
+
+    def test_a_crash_on_a_disk_that_others_have_filled_is_explained(self):
+        cluster = self.on_small_disks(1, 64).start()
+        node = cluster[1]
+        node.client().set("before", "kept")
+        node.kill()
+        self.take_all_room(node)
+        node.start()
+        wait_until(lambda: node.status()["disk_full"], "the node to report its disk", 10)
+        for command in (["GET", "before"], ["SET", "a", 1], ["SAVE"]):
+            with self.assertRaisesRegex(redis.ResponseError, "DISKFULL not executed"):
+                node.client(retry=None).execute_command(*command)
+        wait_until(lambda: "the disk is full" in node.log_text(), "a line in the log")
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/readyz", timeout=5)
+        self.assertIn(b"the disk is full", refusal.exception.read())
+        self.assertIn("full disk", subprocess.run([BINARY, "doctor", "--url", node.url()], capture_output=True, text=True, check=False).stdout)
+        (node.data / "other").unlink()
+        cluster.wait_ready()
+        self.assertEqual(node.client().get("before"), "kept")
 
 
 if __name__ == "__main__":

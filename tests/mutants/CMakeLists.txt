@@ -42,6 +42,7 @@ coterie_test(sites_mutants_test SOURCES sites_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 coterie_test(offer_mutants_test SOURCES offer_mutants_test.cc USES ${all_bugs})
 coterie_test(read_mutants_test SOURCES read_mutants_test.cc USES ${all_bugs})
+coterie_test(disk_mutants_test SOURCES disk_mutants_test.cc USES ${all_bugs})
 
 library_with_bugs(backup_with_bugs tools/backup)
 target_link_libraries(backup_with_bugs PUBLIC coterie_backup)

@@ -64,6 +64,11 @@ void Log::reset(Index next) {
 void Log::close(std::function<void()> done) { impl_->close(std::move(done)); }
 
 bool Log::full() const { return impl_->full(); }
+LogSpace Log::space() const { return impl_->space(); }
+void Log::keep_free(uint64_t bytes) {
+  if (reserve_bytes() > 0) impl_->segments.keep_free(reserve_bytes() + bytes);
+}
+uint64_t Log::reserve_bytes() const { return impl_->options.reserve_bytes; }
 Duration Log::recent_sync() const { return impl_->gauge.recent(); }
 
 const DurationHistogram& Log::sync_times() const { return impl_->gauge.all(); }

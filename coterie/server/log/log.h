@@ -50,6 +50,24 @@ struct LogOptions {
   Duration sync_interval = seconds(1);
   std::shared_ptr<const Keyring> keys = {};  // null: nothing is encrypted
   bool restoring = false;  // the directory is opened although it has the unfinished_restore_file
+  // The log stops growing before less than this is free, so that a start after a crash can copy a
+  // segment. It may always have two segments, or none could ever go. 0: it fills the disk.
+  uint64_t reserve_bytes = 0;
+};
+
+// A reserve that is enough for segments of this size, and for the small files.
+constexpr uint64_t reserve_for_segments(uint64_t segment_bytes) {
+  return segment_bytes + segment_bytes / 16;
+}
+
+struct LogSpace {
+  uint64_t segment_bytes = 0;  // of a usual one
+  // The next two were measured together, a moment ago. None: there is no reserve, or it is not known.
+  std::optional<uint64_t> free_bytes = {};
+  uint64_t used_bytes = 0;        // by the segments
+  bool has_old_segments = false;  // which compact() could remove
+  // What the log can still take. None: no limit is known.
+  std::optional<uint64_t> room_bytes = {};
 };
 
 // Who owns a data directory.
@@ -168,6 +186,10 @@ class Log {
   // The disk is full: writes wait, or soon will; or what open() has found waits to be settled. All
   // is tried again by flush().
   bool full() const;
+  LogSpace space() const;
+  // The log leaves so much free beside LogOptions::reserve_bytes, if it has a reserve.
+  void keep_free(uint64_t bytes);
+  uint64_t reserve_bytes() const;
   // How long recent syncs took, the one under way included (a moving maximum over some seconds), as
   // of the last flush().
   Duration recent_sync() const;

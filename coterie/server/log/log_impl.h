@@ -96,6 +96,7 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
     return log_no_space || rewrite_no_space || state.no_space() || segments.no_space();
   }
   bool full() const;
+  LogSpace space() const;
   // Wraps a method so that it does nothing once the Log is gone or has failed.
   template <class Method>
   auto guarded(Method method) {
@@ -132,6 +133,7 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   bool waits_for_segment = false;
   bool log_no_space = false;
   bool rewrite_no_space = false;
+  bool rewrite_has_waited = false;  // stays set while it is tried again
   bool was_blocked = false;
   Instant retry_at;
 

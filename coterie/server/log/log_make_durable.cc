@@ -15,6 +15,7 @@
 #include "coterie/server/log/disk_steps.h"
 #include "coterie/server/log/file_rewrite.h"
 #include "coterie/server/log/log_impl.h"
+#include "coterie/server/log/snapshot_format.h"
 
 namespace coterie::store {
 
@@ -64,6 +65,12 @@ void Log::Impl::make_recovered_durable() {
 void Log::Impl::wait_for_room() {
   COTERIE_COVERAGE_MARK("no space to make the last segment anew");
   rewrite_no_space = true;
+  if (!std::exchange(rewrite_has_waited, true)) {
+    // A snapshot that the crash has cut short may hold the room.
+    for (const std::string& name : found.useless) {
+      if (is_unfinished_snapshot(name)) disk.remove(name, [](Result<void>) {});
+    }
+  }
   if (!segments.live().empty()) {
     disk.remove(unfinished_segment_name(segments.live().back().sequence), [](Result<void>) {});
   }

@@ -36,6 +36,7 @@ Log::Impl::Impl(world::Disk& disk_arg, const LogOptions& options_arg)
           },
           [this](Error error) { fail_with(std::move(error)); }) {
   segments.set_keys(options.keys.get());
+  segments.keep_free(options.reserve_bytes);
 }
 
 void Log::Impl::fail_with(Error error) {
@@ -53,10 +54,22 @@ bool Log::Impl::full() const {
   return segments.no_space() && segments.room() < reserve;
 }
 
+LogSpace Log::Impl::space() const {
+  LogSpace space = segments.space();
+  if (phase != Phase::ready) space.room_bytes.reset();
+  const bool recovery_waits = phase == Phase::making_durable && rewrite_has_waited;
+  if (recovery_waits || log_no_space || state.no_space() ||
+      (waits_for_segment && segments.no_space()))
+    space.room_bytes = 0;
+  return space;
+}
+
 void Log::Impl::flush(Now now) {
   if (phase == Phase::ended) return;
   if (closing) return try_close();
   gauge.observe(now.monotonic);
+  if (phase == Phase::making_durable || phase == Phase::ready)
+    segments.watch_free_space(now.monotonic);
   if (phase == Phase::making_durable) try_again(now.monotonic);
   if (phase == Phase::ready) submit(now.monotonic);
   gauge.begin(now.monotonic);

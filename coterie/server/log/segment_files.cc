@@ -12,9 +12,19 @@
 
 namespace coterie::store {
 
+namespace {
+// The free space is asked for more often when it holds fewer segments than this.
+constexpr uint64_t few_free_segments = 64;
+constexpr Duration free_space_interval = milliseconds(500);
+constexpr Duration little_space_interval = milliseconds(10);
+}  // namespace
+
 struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   Impl(world::Disk& disk_arg, StateFile& state_arg) : disk(disk_arg), state(state_arg) {}
 
+  uint64_t bytes_on_disk() const;
+  void measure();
+  bool needs_segment() const;
   void prepare(uint64_t size_bytes);
   void write_header(const LiveSegment& made);
   void name_in_state(const LiveSegment& made);
@@ -45,7 +55,30 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   bool superseded = false;  // something durable follows what recovery has found
   bool preparing = false;
   uint64_t refused_bytes = 0;  // the size for which there was no space; 0: none
+  bool disk_refused = false;   // not the reserve; set until a segment has been prepared
+  uint64_t kept_free_bytes = 0;
+  // Measured together, and never while a segment is being prepared.
+  std::optional<uint64_t> free_bytes;
+  uint64_t used_bytes = 0;
+  Instant measure_at{INT64_MIN};
 };
+
+uint64_t SegmentFiles::Impl::bytes_on_disk() const {
+  uint64_t bytes = spare ? spare->size_bytes : 0;
+  for (const LiveSegment& segment : live) bytes += segment.size_bytes;
+  return bytes;
+}
+
+void SegmentFiles::Impl::measure() {
+  if (kept_free_bytes == 0) return;
+  free_bytes = disk.free_bytes();
+  used_bytes = bytes_on_disk();
+}
+
+// Without another one nothing can be written, or the only one can never be removed.
+bool SegmentFiles::Impl::needs_segment() const {
+  return !spare && (!is_open || live.size() <= 1 || (is_old(live.back()) && !live.back().key));
+}
 
 world::Disk::Done SegmentFiles::Impl::step(const LiveSegment& made,
                                            void (Impl::*next)(const LiveSegment&)) {
@@ -55,12 +88,20 @@ world::Disk::Done SegmentFiles::Impl::step(const LiveSegment& made,
     if (result) return (self.get()->*next)(made);
     if (result.error().fault != Fault::no_space) return self->on_failure(std::move(result).error());
     self->masters.erase(made.sequence);  // it has no header, so it needs no key
+    self->disk_refused = true;
     self->found_no_space(made.size_bytes);
   };
 }
 
 void SegmentFiles::Impl::prepare(uint64_t size_bytes) {
   if (preparing || spare) return;
+  measure();
+  const bool takes_reserve = free_bytes && *free_bytes < size_bytes + kept_free_bytes;
+  if (takes_reserve && !(needs_segment() && size_bytes == segment_bytes) &&
+      !COTERIE_MUTANT("disk-log-takes-the-reserve")) {
+    disk_refused = false;
+    return found_no_space(size_bytes);
+  }
   preparing = true;
   refused_bytes = 0;
   LiveSegment made{++sequence_max, size_bytes, Index(UINT64_MAX)};
@@ -86,8 +127,9 @@ void SegmentFiles::Impl::name_in_state(const LiveSegment& made) {
 }
 
 void SegmentFiles::Impl::became_ready(const LiveSegment& made) {
-  preparing = false;
+  preparing = disk_refused = false;
   spare = made;
+  measure();
   sweep();
   on_ready();
 }
@@ -249,6 +291,34 @@ void SegmentFiles::retry() {
   if (impl_->refused_bytes > 0) impl_->prepare(impl_->refused_bytes);
 }
 
+void SegmentFiles::keep_free(uint64_t bytes) { impl_->kept_free_bytes = bytes; }
+
+void SegmentFiles::watch_free_space(Instant now) {
+  Impl& files = *impl_;
+  if (files.kept_free_bytes == 0 || files.preparing || now < files.measure_at) return;
+  files.measure();
+  const bool little =
+      files.free_bytes && *files.free_bytes < few_free_segments * files.segment_bytes;
+  files.measure_at = now + (little ? little_space_interval : free_space_interval);
+  if (!files.disk_refused) retry();
+}
+
+LogSpace SegmentFiles::space() const {
+  const Impl& files = *impl_;
+  LogSpace space{files.segment_bytes, files.free_bytes, files.used_bytes, files.live.size() > 1};
+  const uint64_t prepared = room() + (files.spare ? files.spare->size_bytes : 0);
+  if (files.disk_refused) {
+    space.room_bytes = prepared;
+  } else if (files.free_bytes) {
+    const uint64_t free = *files.free_bytes;
+    uint64_t segments = (free - std::min(free, files.kept_free_bytes)) / files.segment_bytes;
+    if (files.preparing || (files.needs_segment() && free >= files.segment_bytes))
+      segments = std::max<uint64_t>(segments, 1);
+    space.room_bytes = prepared + segments * files.segment_bytes;
+  }
+  return space;
+}
+
 void SegmentFiles::compact(Index keep_from) {
   // What a later segment says from an index on replaces what earlier ones say from there on.
   std::vector<LiveSegment>& live = impl_->live;
@@ -265,11 +335,7 @@ void SegmentFiles::compact(Index keep_from) {
   }
 }
 
-uint64_t SegmentFiles::bytes_on_disk() const {
-  uint64_t bytes = impl_->spare ? impl_->spare->size_bytes : 0;
-  for (const LiveSegment& segment : impl_->live) bytes += segment.size_bytes;
-  return bytes;
-}
+uint64_t SegmentFiles::bytes_on_disk() const { return impl_->bytes_on_disk(); }
 
 uint64_t SegmentFiles::segment_bytes() const { return impl_->segment_bytes; }
 

@@ -58,6 +58,12 @@ class SegmentFiles {
   bool preparing() const;
   bool no_space() const;  // the last attempt to prepare one found the disk full
   void retry();           // after no_space()
+  // A segment that would leave less than this free finds no space, unless the log needs it to go on
+  // at all. 0: the free space is never asked for.
+  void keep_free(uint64_t bytes);
+  // In each turn. It asks the disk now and then, and prepares a segment that has become possible.
+  void watch_free_space(Instant now);
+  LogSpace space() const;
 
   // Entries below are not needed: removes the segments that hold nothing else, never the last.
   void compact(Index keep_from);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,7 @@ class NetDisk final : public Disk {
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
+  std::optional<uint64_t> free_bytes() override { return store_.free_bytes(); }
   void compute(const std::function<void()>& work, const std::function<void()>& done) override;
 
  private:

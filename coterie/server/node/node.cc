@@ -216,7 +216,8 @@ Hello Node::own_hello() const {
   hello.http_address = options_.http_address;
   hello.cluster_port = options_.cluster_port;
   hello.wall = world_.now().wall;
-  hello.disk_full = disk_full_;
+  hello.disk_full = room_.full;
+  hello.log_room = room_.told();
   hello.feature_level = options_.replica.feature_level;
   hello.given_up = phase_ == Phase::given_up;
   hello.former = former_;
@@ -254,27 +255,6 @@ void Node::set_addresses(std::string resp, std::string http, uint16_t cluster_po
   hello_at_ = {0};
 }
 
-// Disks that fill up are said to all; when a majority's are full nobody writes.
-void Node::check_disks() {
-  const bool full = log_->full();
-  if (full != disk_full_) {
-    COTERIE_COVERAGE_MARK("node: its disk is full, or has room again");
-    disk_full_ = full;
-    hello_at_ = {0};
-  }
-  if (const auto line = disk_full_log_.observe(full, world_.now().monotonic); !line.empty())
-    world_.log(world::LogLevel::warning, line);
-  const auto counts = [&](NodeId node) {
-    const raft::Member* member = replica_->raft().membership().find(node);
-    return !size_.may_change || (member != nullptr && member->voter);
-  };
-  size_t full_nodes = full && counts(options_.node) ? 1 : 0;
-  for (const auto& [node, peer] : peers_) {
-    if (peer.heard && peer.hello.disk_full && counts(node)) ++full_nodes;
-  }
-  replica_->disks_full(full, full_nodes >= replica_->raft().membership().majority());
-}
-
 void Node::compare_replicas() {
   const Instant now = world_.now().monotonic;
   for (const StateDigest& digest : replica_->state_checks().work(now)) {
@@ -307,16 +287,18 @@ void Node::end_turn() {
   if (was_busy()) excuse_own_work();
   if (phase_ == Phase::empty) try_bootstrap();
   if (!replica_) early_.tick(world_.now());
+  if (replica_) check_own_disk();
   if (awake()) {
     check_disks();
     member_changes_->end_turn();
     replica_->end_turn();
     if (!replica_->state_checks().idle() || !divergence_.refusal().empty()) compare_replicas();
-    const bool unfit = disk_full_ || shut_down_done_ || !divergence_.refusal().empty();
+    const bool unfit = room_.full || shut_down_done_ || !divergence_.refusal().empty();
     // The shard map says who should lead a data group.
     if (!is_data_group() && sites_->end_turn(*replica_, identity_.cluster, unfit)) hello_at_ = {0};
   } else {
     log_->flush(world_.now());
+    if (replica_) replica_->await_recovery(recovery_refusal());
   }
   const Instant now = world_.now().monotonic;
   if (eventual_->has_work()) eventual_->end_turn(replica_.get(), awake());
@@ -446,6 +428,7 @@ bool Node::unblock(Ticket ticket) {
 std::optional<Ticket> Node::save() {
   if (!replica_) return {};
   if (!divergence_.refusal().empty()) return refuse_diverged();
+  if (!recovery_refusal().empty()) return refuse_in_recovery();
   replica_->save(next_ticket_);
   return next_ticket_++;
 }
@@ -454,6 +437,7 @@ Ticket Node::read_backup(uint64_t reader, const BackupRequest& request) {
   if (!replica_) return 0;
   if (!divergence_.refusal().empty()) return refuse_diverged();
   if (removed_) return refuse_removed();
+  if (!recovery_refusal().empty()) return refuse_in_recovery();
   replica_->backup_readers().submit(next_ticket_, reader, request, identity_.cluster,
                                     freshness().next_round);
   return next_ticket_++;

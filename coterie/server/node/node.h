@@ -156,7 +156,7 @@ class Node : public world::Process, public Gateway {
   bool is_drained(NodeId node) const;
   bool changes_members() const;  // a change_members() is not answered yet
   bool has_diverged() const { return !divergence_.refusal().empty(); }
-  bool disk_is_full() const { return disk_full_; }
+  bool disk_is_full() const { return room_.full; }
   void set_memory_ceiling(uint64_t bytes);
   void divide_memory_ceilings(uint64_t divisor);  // those of all nodes, while this one leads
   void set_reluctant(bool reluctant);             // see raft::Raft
@@ -201,7 +201,6 @@ class Node : public world::Process, public Gateway {
   bool same_cluster(NodeId from) const;
   void stop_if_misplaced();
   bool stops_for(const std::optional<std::string>& conflict);
-  void check_disks();
   bool was_busy() const { return replica_ && replica_->was_busy(); }
   void excuse_own_work();
   Duration in_proportion(Duration usual) const;
@@ -213,6 +212,14 @@ class Node : public world::Process, public Gateway {
   void ask_early_requests();
   void set_wake();
   std::string role_text() const;
+
+  // node_disks.cc
+  void check_own_disk();
+  void check_disks();
+  DiskRoom room_of_majority() const;
+  NodeId successor_with_room() const;
+  std::string_view recovery_refusal() const;  // empty unless the recovery waits for room
+  Ticket refuse_in_recovery();
 
   // node_members.cc
   bool welcomes(NodeId from, const Hello& hello);
@@ -263,7 +270,8 @@ class Node : public world::Process, public Gateway {
   Instant hand_over_at_{0};                        // the next attempt of a diverged leader
   Instant hello_at_{0};
   Instant wakes_at_ = Instant::never();
-  bool disk_full_ = false;
+  DiskRoom room_;                                  // of its own disk
+  Instant leave_full_disk_at_ = Instant::never();  // when this leader next tries to hand over
   DiskFullLog disk_full_log_;
   bool misplaced_ = false;
   std::function<void()> shut_down_done_;

@@ -323,11 +323,17 @@ std::string Node::not_ready_reason() const {
   if (removed_) return "this node was removed from the cluster";
   if (!replica_) return waiting_for_cluster();
   if (!divergence_.refusal().empty()) return divergence_.refusal();
-  if (!replica_->raft().leader()) return "no leader is known: a majority may be unreachable";
-  if (world_.now().monotonic - replica_->last_read_granted() > in_proportion(ready_within)) {
-    return "the leader has not confirmed a read lately";
+  if (!recovery_refusal().empty())
+    return "the disk is full, and the log needs room to recover from an unclean stop: make room";
+  std::string reason;
+  if (!replica_->raft().leader()) {
+    reason = "no leader is known: a majority may be unreachable";
+  } else if (world_.now().monotonic - replica_->last_read_granted() > in_proportion(ready_within)) {
+    reason = "the leader has not confirmed a read lately";
   }
-  return {};
+  if (reason.empty()) return reason;
+  if (replica_->majority_room().full) return reason + "; the disks of a majority are full";
+  return room_.full ? reason + "; the disk of this node is full" : reason;
 }
 
 std::optional<uint64_t> Node::state_digest() const {
@@ -370,7 +376,7 @@ NodeStatus Node::status() const {
   status.ready = status.not_ready_reason.empty();
   status.recent_sync_ms = log_->recent_sync().seconds() * 1e3;
   status.sync_times = log_->sync_times();
-  status.disk_full = disk_full_;
+  status.disk_full = room_.full;
   status.eventual = eventual_->status(replica_.get());
   status.feature_level = {replica_ ? replica_->state().feature_level() : uint16_t{0},
                           options_.replica.feature_level,

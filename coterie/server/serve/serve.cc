@@ -110,6 +110,7 @@ node::NodeOptions node_options(const ServeOptions& options) {
   node.fingerprint = state::behaviour_fingerprint();
   node.log.fsync = options.fsync;
   node.log.keys = options.keys;
+  node.log.reserve_bytes = store::reserve_for_segments(node.log.segment_bytes);
   node.replica.codec = &compression::zstd_codec();
   node.replica.may_have_promised_leases = true;
   node.replica.request_timeout = options.request_timeout;

@@ -326,8 +326,11 @@ std::string ShardedNode::not_ready_reason() const {
   std::string reason = control_->not_ready_reason();
   if (!reason.empty() || !parts_ || caught_up_) return reason;
   const GroupId behind = first_replica_behind(*groups_);
-  return fmt::format("its replica of group {} is catching up",
-                     behind ? behind : state::control_group);
+  const GroupReplica* replica = groups_->replicas().find(behind);
+  const bool is_full = replica != nullptr && replica->node()->disk_is_full();
+  return fmt::format("its replica of group {} is catching up{}",
+                     behind ? behind : state::control_group,
+                     is_full ? ", but the disk is full: make room" : "");
 }
 
 node::NodeStatus ShardedNode::status() const {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,10 @@ class Disk {
   virtual void rename(std::string_view from, std::string_view to, Done done) = 0;
   // A loss of power may undo it until a later create or rename has completed.
   virtual void remove(std::string_view name, Done done) = 0;
+
+  // What this process may still use of the file system. Answered at once, at any time. None: it is
+  // not known. A quota may leave less.
+  virtual std::optional<uint64_t> free_bytes() { return std::nullopt; }
 
   // Computation that belongs to a file, such as compressing it. `work` may run on another thread, and
   // must touch only what is its own. Calls complete in their order; a disk without such a thread

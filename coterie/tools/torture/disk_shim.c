@@ -2,6 +2,7 @@
 // what a power cut would: which bytes were synced before something was acknowledged.
 //
 //   COTERIE_SHIM_SYNC_DELAY_MS=n     every sync (fdatasync, fsync, a write with RWF_DSYNC) takes n ms more
+//   COTERIE_SHIM_SLOW_FILE=f         that delay applies only while the file f exists
 //   COTERIE_SHIM_SYNC_FAILS_FILE=f   while the file f exists every sync fails with EIO
 //   COTERIE_SHIM_DROP_FILE=f         un-synced writes are kept back in memory and reach the file only when it is synced; at
 //                                    a kill they are lost (f is where the number of such bytes is written, for the test)
@@ -45,7 +46,8 @@ static int failing(void) {
 
 static void delay(void) {
   const char* text = getenv("COTERIE_SHIM_SYNC_DELAY_MS");
-  if (text == NULL) return;
+  const char* file = getenv("COTERIE_SHIM_SLOW_FILE");
+  if (text == NULL || (file != NULL && access(file, F_OK) != 0)) return;
   const long ms = atol(text);
   struct timespec wait = {ms / 1000, (ms % 1000) * 1000000L};
   while (nanosleep(&wait, &wait) != 0 && errno == EINTR) {

@@ -92,6 +92,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   // A run writes little: of larger segments it would hold, and read at each start, mostly zeros.
   options.log.segment_bytes = usual_segment_bytes;
   set(options.log.segment_bytes, knobs.segment_kib << 10);
+  options.log.reserve_bytes = store::reserve_for_segments(options.log.segment_bytes);
   set(options.replica.snapshot_log_bytes, knobs.snapshot_log_kib << 10);
   // The next snapshot is always due, whatever the size of the data.
   if (knobs.snapshot_log_kib == 1) options.replica.snapshot_log_percent = 0;

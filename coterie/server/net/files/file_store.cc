@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "coterie/base/assert.h"
@@ -116,7 +117,9 @@ Result<void> FileStore::lock() {
   const iovec text{const_cast<char*>(process.data()), process.size()};
   if (const int error = calls_.truncate(lock_, 0); error < 0)
     return tl::unexpected(failure(-error, "write", lock_name));
-  if (const ssize_t written = calls_.write_at(lock_, &text, 1, 0); written < 0)
+  // The number only serves a message, so a full disk need not stop the start.
+  const ssize_t written = calls_.write_at(lock_, &text, 1, 0);
+  if (written < 0 && written != -ENOSPC && written != -EDQUOT)
     return tl::unexpected(failure(static_cast<int>(-written), "write", lock_name));
   return {};
 }
@@ -143,6 +146,13 @@ Result<void> FileStore::remove_leftovers() {
 bool FileStore::name_allowed(std::string_view name) {
   return !name.empty() && name.size() <= 200 && name.front() != '.' &&
          name.find('/') == std::string_view::npos && name.find('\0') == std::string_view::npos;
+}
+
+std::optional<uint64_t> FileStore::free_bytes() const {
+  struct statvfs about {};
+  // A file system without a size, such as ramfs, reports no blocks at all.
+  if (::fstatvfs(directory_, &about) != 0 || about.f_blocks == 0) return std::nullopt;
+  return uint64_t{about.f_bavail} * about.f_frsize;
 }
 
 Result<std::vector<FileInfo>> FileStore::list() {

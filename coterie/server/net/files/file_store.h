@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <thread>
@@ -49,6 +50,7 @@ class FileStore {
   // A line for the log if the file system cannot sync directories (file_system.h); otherwise empty.
   std::string durability_warning();
 
+  std::optional<uint64_t> free_bytes() const;  // as Disk::free_bytes()
   Result<std::vector<FileInfo>> list();
   Result<Payload> load(const std::string& name);
   // Fault::invalid when the range does not lie within the file.

@@ -27,6 +27,8 @@ struct GroupStatus {
   struct LargeSlot {
     uint16_t slot = 0;
     uint64_t bytes = 0;
+
+    bool operator==(const LargeSlot&) const = default;
   };
 
   NodeId leader = {};
@@ -46,7 +48,15 @@ struct GroupStatus {
   uint8_t memory_level = 0;                 // state::MemoryLevel
   uint64_t oldest_lock_ms = 0;              // for how long the oldest holder has had its locks
   std::vector<LargeSlot> large_slots = {};  // in ascending order
+  uint64_t log_room = 0;                    // DiskRoom::told(), of a majority
+  uint64_t segment_bytes = 0;               // only with `log_room`
+
+  static constexpr size_t wire_fields_min = 17;
 };
+
+inline bool operator==(const NodeStatus::Database& one, const NodeStatus::Database& other) {
+  return one.keys == other.keys && one.expiring == other.expiring;
+}
 
 // What is left to do about the groups, each in a sentence for the operator.
 struct ShardWork {

@@ -100,6 +100,7 @@ struct Hello {
   uint64_t new_clients = 0;
   uint64_t ceiling_of_node = 0;  // for all its groups together; 0: `memory_ceiling` is all of it
   uint16_t cluster_port = 0;     // as in MemberStatus
+  uint64_t log_room = 0;         // DiskRoom::told()
 
   static constexpr size_t wire_fields_min = 19;
 

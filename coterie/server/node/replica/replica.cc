@@ -20,6 +20,7 @@ namespace coterie::node {
 
 namespace {
 constexpr Duration pacing_interval = milliseconds(8);
+constexpr Duration sync_time_max = seconds(2);
 // Without entries to apply, large structures that were dropped are freed so often, a part of them.
 constexpr Duration reclaim_interval = milliseconds(1);
 constexpr Duration overdue_interval = milliseconds(1);
@@ -40,6 +41,7 @@ int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
 raft::Options default_raft_options() {
   raft::Options options;
   options.pacing_interval = pacing_interval;
+  options.sync_time_max = sync_time_max;
   return options;
 }
 
@@ -214,17 +216,12 @@ void Replica::on_link(NodeId peer, world::LinkChange change) {
   }
 }
 
-void Replica::on_durable(uint64_t number) { step(raft::Durable{number}); }
+void Replica::on_durable(uint64_t number) {
+  step(raft::Durable{number});
+  if (term_write_) excuse_slow_election(number);
+}
 
 void Replica::transfer_leadership(NodeId to) { step(raft::TransferLeadership{to}); }
-
-void Replica::disks_full(bool own, bool majority) {
-  // A leader that cannot write hands over, if there is another node.
-  if (own && !own_disk_full_ && raft_.role() == raft::Role::leader)
-    step(raft::TransferLeadership{});
-  own_disk_full_ = own;
-  majority_full_ = majority;
-}
 
 // True when this node leads and has applied its first entry: then its state has seen all that
 // earlier leaders have put into the log, and what this one has put there since is known to the
@@ -275,9 +272,7 @@ void Replica::give_writes_to_leader() {
 
 void Replica::gather_writes() {
   if (reads_.has_pipelined()) reads_.end_pipelined_with_request(session_, world_.now());
-  if (majority_full_)
-    session_.answer_unsent(
-        "DISKFULL the disks of a majority are full: make room, then write again");
+  fit_into_room(session_, majority_room_);
   give_writes_to_leader();
   if (leads_ && !proposing()) return;  // what has come waits until this leader is ready
   std::vector<ForwardRefused> refusals;
@@ -355,6 +350,8 @@ void Replica::propose_eviction() {
 Instant Replica::batch_closes_at() const {
   if (proposals_.empty() || evictor_.holds_writes(state_) || catch_up_.room_bytes() == 0)
     return Instant::never();
+  // Keepalives alone would use it up within a day.
+  if (majority_room_.is_last() && proposals_.requests() == 0) return Instant::never();
   return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
 }
 
@@ -483,7 +480,9 @@ Instant Replica::next_deadline() const {
   if (state::reclaim_backlog() > 0)
     next = std::min(next, world_.now().monotonic + reclaim_interval);
   if (proposing() && !successor_needs_own_vote(raft_)) {
-    next = std::min({next, housekeeping_at_, batch_closes_at()});
+    next = std::min(next, batch_closes_at());
+    if (majority_room_.is_last()) return next;
+    next = std::min(next, housekeeping_at_);
     const int64_t due_ms = state_.next_deadline_ms();
     if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
       const Now now = world_.now();

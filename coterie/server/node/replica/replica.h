@@ -23,6 +23,8 @@
 #include "coterie/server/node/replica/catch_up.h"
 #include "coterie/server/node/replica/compaction.h"
 #include "coterie/server/node/replica/copies.h"
+#include "coterie/server/node/replica/disk_budget.h"
+#include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/feature_levels.h"
 #include "coterie/server/node/replica/group_commit.h"
 #include "coterie/server/node/replica/key_reports.h"
@@ -44,7 +46,7 @@
 
 namespace coterie::node {
 
-// Those of the server: with pacing.
+// Those of the server: with pacing, and timeouts that adapt to slow disks.
 raft::Options default_raft_options();
 
 // For a replica of a data group. Its node keeps no session in it: the sessions of all nodes are served
@@ -145,10 +147,15 @@ class Replica {
   void set_copy_rate(uint64_t bytes_per_second) { copy_rate_ = bytes_per_second; }
   // The log is being closed: what its disk completes from now on changes nothing here.
   void retire() { retired_ = true; }
-  // Whether the disk of this node is full, and whether those of a majority are. A leader with a full
-  // disk hands over. While a majority is full, new writes are refused with DISKFULL.
-  void disks_full(bool own, bool majority);
-  bool majority_is_full() const { return majority_full_; }
+  // Of this node's disk. Once in each turn, also before the log is recovered.
+  DiskRoom measure_room();
+  const DiskBudget& disk_budget() const { return disk_budget_; }
+  // Requests that do not fit into it are refused with DISKFULL.
+  void set_majority_room(const DiskRoom& room) { majority_room_ = room; }
+  const DiskRoom& majority_room() const { return majority_room_; }
+  // Takes the place of end_turn() until what the log has found is durable. Requests only time out,
+  // or get `refusal` unless that is empty.
+  void await_recovery(std::string_view refusal);
   CeilingProposer& ceiling() { return ceiling_; }
   // It leads, and has applied all that earlier leaders have committed.
   bool proposing() const;
@@ -218,6 +225,11 @@ class Replica {
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
 
+  // replica_disk.cc
+  DiskBudget::Sizes sizes_of_snapshot() const;
+  Instant old_files_gone_at() const;
+  void excuse_slow_election(uint64_t durable_number);
+
   void give_writes_to_leader();
   void gather_writes();
   void propose_memory_ceiling();
@@ -270,6 +282,7 @@ class Replica {
   GroupCommit group_commit_;
   unsigned turns_deferred_ = 0;  // in a row, without applying
   Snapshots snapshots_;
+  DiskBudget disk_budget_{log_.reserve_bytes(), sizes_of_snapshot()};
   std::optional<Reencryption> reencryption_;  // none: the log has no keyring
   Saves saves_{state_.revision(), world_.now()};
   std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft
@@ -299,8 +312,8 @@ class Replica {
   int64_t newest_stamp_ms_ = 0;  // in the log, as far as this leader has proposed
   Instant housekeeping_at_{0};
   Instant probe_at_{0};
-  bool own_disk_full_ = false;
-  bool majority_full_ = false;
+  DiskRoom majority_room_;
+  std::optional<std::pair<uint64_t, Instant>> term_write_;  // its number, and when it began
   bool retired_ = false;
   bool distrusted_ = false;
   bool compresses_snapshots_ = true;

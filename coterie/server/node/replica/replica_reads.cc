@@ -48,7 +48,8 @@ bool Replica::keeps_read_out_of_log(Ticket ticket, const state::CommandDefinitio
                                     state::Caller caller) {
   // A node that is behind may get a snapshot next, and that has only the replies of the log.
   const std::optional<Now> caught_up = reads_.complete_at();
-  if (!caught_up || now.monotonic - caught_up->monotonic > probe_interval * 2 || majority_full_)
+  if (!caught_up || now.monotonic - caught_up->monotonic > probe_interval * 2 ||
+      majority_room_.full)
     return false;
   const auto bytes =
       estimate_pipelined_reply(state_, definition, db, args, session_.pending_bytes());

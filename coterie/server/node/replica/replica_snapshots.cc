@@ -46,8 +46,12 @@ void Replica::snapshot_if_due(Now now) {
   const auto& last = snapshots_.newest();
   const uint64_t data_bytes = last ? std::min(last->plain_bytes, state_.memory_bytes()) : 0;
   const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
-  if (!compaction_.due(data_bytes, asked, now.monotonic)) return;
+  disk_budget_.observe(log_.space(), state_.memory_bytes(), now.monotonic);
+  const bool makes_room =
+      disk_budget_.wants_snapshot() && state_.applied() > raft_.snapshot().index;
+  if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
   compaction_.begun();
+  disk_budget_.begun();
   snapshot_pace_ = {};
   saves_.begun(state_.revision(), now);
   snapshots_.make(
@@ -60,15 +64,18 @@ void Replica::on_snapshot_made(const raft::SnapshotPoint& point, const Result<vo
   saves_.ended(written, world_.now());
   if (!written && !COTERIE_MUTANT("snapshot-not-written-counts")) {
     COTERIE_COVERAGE_MARK("replica: a snapshot could not be made");
+    disk_budget_.failed(written.error().fault == Fault::no_space, world_.now().monotonic);
     return compaction_.failed(world_.now().monotonic);
   }
   compaction_.made();
+  const bool is_tight = disk_budget_.is_tight();
+  disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());
   const Index keep_from = compaction_.first_kept_behind(point.index);
   callbacks_.note(world::LogLevel::info,
                   "snapshot at " + std::to_string(point.index.value) + " made");
   // Followers are fed from memory, so the disk need not keep what they lack.
   step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
-  log_.compact(backup_readers_.first_kept(keep_from));
+  log_.compact(backup_readers_.first_kept(is_tight ? point.index : keep_from));
 }
 
 void Replica::on_chunk(raft::Message&& message) {
@@ -95,6 +102,7 @@ void Replica::on_snapshot_received(const raft::SnapshotPoint& point,
   key_reports_.follow(state_);
   applied_membership_ = point.membership;
   compaction_.installed(point.index);
+  disk_budget_.installed(sizes_of_snapshot(), old_files_gone_at());
   log_.reset(point.index.next());
   backup_readers_.log_was_replaced();
   refuse_skipped_reads();

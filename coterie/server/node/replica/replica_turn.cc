@@ -64,7 +64,7 @@ void Replica::propose_entries(Now now) {
   group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
   if (!proposing() || successor_needs_own_vote(raft_)) return;
   propose_batches(now);
-  propose_housekeeping(now);
+  if (!majority_room_.is_last()) propose_housekeeping(now);
 }
 
 // Returns false if applying should wait for a later turn.
@@ -107,8 +107,10 @@ void Replica::carry_out() {
       reply->log_time_ms = log_time_.reading_ms(now);
     world_.network().send(message.to_node, encode_frame(message));
   }
-  for (raft::Write& write : effects.writes)
+  for (raft::Write& write : effects.writes) {
+    if (write.hard_state) term_write_ = {write.number, now.monotonic};
     log_.write(write.number, write.hard_state, write.entries);
+  }
   log_.flush(now);
   for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
   for (const raft::ReadGrant& grant : effects.reads) {

@@ -131,6 +131,8 @@ void Snapshots::make(state::State frozen, const raft::Membership& membership, bo
 
 Index Snapshots::making_at() const { return making_ ? making_->point.index : Index(); }
 
+uint64_t Snapshots::written_bytes() const { return making_ ? making_->writer.body_bytes() : 0; }
+
 std::map<Index, store::KeyId> Snapshots::keys_in_use() const {
   std::map<Index, store::KeyId> masters;
   if (newest_) masters[newest_->index] = newest_->key.master();

@@ -87,6 +87,7 @@ class Snapshots {
   bool making() const { return making_ != nullptr; }
   Index making_at() const;                             // 0: none is being made
   uint64_t made_bytes() const { return made_bytes_; }  // of all snapshots, finished or not
+  uint64_t written_bytes() const;  // of the one that is being made, after compression
   bool receiving() const { return receiving_ != nullptr; }
   // Does a piece of the work, about `bytes_max`. True: there is more to do now.
   bool work(size_t bytes_max);

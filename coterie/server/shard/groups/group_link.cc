@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -15,6 +16,10 @@ constexpr Duration usual_link_patience = milliseconds(250);
 constexpr Duration usual_leader_silence_max = seconds(3);  // it sends its status every second
 constexpr Duration leader_search_interval = milliseconds(100);
 constexpr size_t requests_bytes_max = 1u << 20;  // of one message, but one request at least
+
+node::DiskRoom room_in(const GroupStatus& status) {
+  return node::DiskRoom::heard(status.disks_full, status.log_room, status.segment_bytes);
+}
 
 ReplicaId replica_of_link(const LinkOptions& options) {
   ReplicaId replica;
@@ -278,9 +283,7 @@ void GroupLink::tick(Now now) {
     lose_track_of_keys();
   session_.tick(now);
   hand_out_reads(now.monotonic);
-  if (is_reachable(now.monotonic) && status_->status.disks_full)
-    session_.answer_unsent(
-        "DISKFULL the disks of a majority are full: make room, then write again");
+  if (is_reachable(now.monotonic)) node::fit_into_room(session_, room_in(status_->status));
 }
 
 // An idle link asks once, and then waits for the next announcement.
@@ -306,7 +309,7 @@ void GroupLink::flush(Now now) {
 }
 
 void GroupLink::send_requests(Now now) {
-  if (status_->status.disks_full) tick(now);
+  node::fit_into_room(session_, room_in(status_->status));
   while (channel_->has_room()) {
     LinkRequests requests;
     if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)

@@ -375,8 +375,8 @@ bool GroupService::flush(Instant now) {
     send_events(node, stream, now);
     more |= regulate_reads(node, stream);
   }
-  const bool disks_full = node_->replica()->majority_is_full();
-  if (std::exchange(told_disks_full_, disks_full) == disks_full && now < announce_at_) return more;
+  const node::DiskRoom& room = node_->replica()->majority_room();
+  if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();
   courier_.post(self_, group_, node_->cluster(), current);
@@ -397,12 +397,15 @@ void GroupService::on_link(NodeId peer, world::LinkChange change) {
 
 GroupStatus GroupService::status() const {
   const raft::Raft& raft = node_->replica()->raft();
+  const node::DiskRoom& room = node_->replica()->majority_room();
   GroupStatus status{.leader = self_,
                      .term = raft.term(),
                      .applied = state().applied(),
                      .keys = state().keys(),
                      .bytes = state().memory_bytes(),
-                     .disks_full = node_->replica()->majority_is_full()};
+                     .disks_full = room.full,
+                     .log_room = room.told(),
+                     .segment_bytes = room.segment_bytes};
   status.databases.reserve(state::databases);
   for (uint8_t db = 0; db < state::databases; ++db)
     status.databases.push_back({state().keys_in(db), state().expiring_in(db)});

@@ -108,7 +108,7 @@ class GroupService final : public node::RemoteSessions {
   std::deque<Notices> history_;
   uint64_t history_bytes_ = 0;
   Instant announce_at_ = Instant::never();
-  bool told_disks_full_ = false;
+  node::DiskRoom told_room_;
 };
 
 }  // namespace coterie::shard

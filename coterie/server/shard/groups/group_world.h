@@ -64,6 +64,7 @@ class GroupWorld final : public world::World, private world::Disk, private world
   void read(std::string_view name, uint64_t offset, uint64_t size_bytes, ReadDone done) override;
   void rename(std::string_view from, std::string_view to, Done done) override;
   void remove(std::string_view name, Done done) override;
+  std::optional<uint64_t> free_bytes() override { return outer_.disk().free_bytes(); }
   void compute(const std::function<void()>& work, const std::function<void()>& done) override;
 
   void send(NodeId to, std::vector<Payload> parts) override;

@@ -62,6 +62,8 @@ class Groups {
   virtual const state::ShardMap* map() const = 0;
   // This node's replica, as far as it has been applied. nullptr: it has none. Valid within the turn.
   virtual const state::State* local_state(GroupId group) const = 0;
+  // Those of a majority, as this node has last heard. The group's data must not grow then.
+  virtual bool has_full_disks(GroupId /*group*/) const { return false; }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

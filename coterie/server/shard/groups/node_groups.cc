@@ -270,6 +270,13 @@ NodeId NodeGroups::leader(GroupId group) const {
   return link == nullptr ? NodeId() : link->leader(world_.now().monotonic);
 }
 
+bool NodeGroups::has_full_disks(GroupId group) const {
+  if (group == state::control_group)
+    return control_.replica() != nullptr && control_.replica()->majority_room().full;
+  const HeardStatus* heard = status_of(group);
+  return heard != nullptr && heard->status.disks_full;
+}
+
 const HeardStatus* NodeGroups::status_of(GroupId group) const {
   const GroupLink* link = find_link(group);
   return link == nullptr ? nullptr : link->status();

@@ -43,6 +43,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   const state::State* local_state(GroupId group) const override;
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
+  bool has_full_disks(GroupId group) const override;
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
   NodeId self() const override { return replicas_.options().node; }

@@ -8,6 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
+#include "coterie/server/node/messages/disks_full.h"
 #include "coterie/server/shard/router/reply_parts.h"
 #include "coterie/server/shard/router/split_commands.h"
 #include "coterie/server/state/all_commands.h"
@@ -438,6 +439,10 @@ void TransactionRun::commit(Rehearsed rehearsed) {
   for (const GroupId group : rehearsed.growing) {
     if (const auto full = no_room_.find(group); full != no_room_.end())
       return fail(reply_error(full->second), true);
+    // Only the home could refuse the commit. The others must apply whatever it has decided.
+    if (routing_.groups.has_full_disks(group)) {
+      return fail(reply_error(fmt::format("{} (group {})", node::disks_full_error, group)), true);
+    }
   }
   if (rehearsed.steps.empty() && COTERIE_MUTANT("shard-reads-skip-the-decision"))
     return end({std::move(rehearsed.replies)});

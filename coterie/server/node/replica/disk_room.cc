@@ -1,0 +1,152 @@
+// See disk_room.h.
+#include "coterie/server/node/replica/disk_room.h"
+
+#include <algorithm>
+#include <bit>
+#include <variant>
+#include <vector>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/messages/disks_full.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/backup_times.h"
+#include "coterie/server/state/commands/publish.h"
+#include "coterie/server/state/data/drains.h"
+#include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/limit_changes.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::node {
+
+namespace {
+
+// So many segments hold the largest request twice.
+constexpr uint64_t plenty_of_segments = 512;
+// The sessions of all nodes share the room, and hear of its use with a delay.
+constexpr uint64_t windows_in_room = 8;
+constexpr uint64_t record_overhead_bytes = 1024;
+
+DiskUse use_of_definition(const state::CommandDefinition* command) {
+  if (command == nullptr || command->has(state::flag_denyoom)) return DiskUse::growth;
+  if (command->name == "flushall" || command->name == "flushdb") return DiskUse::way_out;
+  if (command->kind == state::CommandClass::internal) {
+    switch (command->number) {
+      case state::number::revisions:
+      case state::number::configure:
+      case state::number::configure_at_start:
+      case state::number::change_users:
+      case state::number::count_subscribers:
+      case state::change_limits_number:
+      case state::change_drains_number:
+      case state::record_backup_number:
+        return DiskUse::read;
+      default:
+        return DiskUse::growth;
+    }
+  }
+  if (command->has(state::flag_write)) return DiskUse::deletion;
+  const bool only_reads =
+      command->kind != state::CommandClass::write || command->has(state::flag_readonly) ||
+      command->has(state::flag_keeps_data) || command->has(state::flag_pubsub) ||
+      command->number == state::number::onerror;
+  return only_reads ? DiskUse::read : DiskUse::growth;
+}
+
+// One encoding after the other.
+DiskUse use_of_commands(std::string_view commands) {
+  DiskUse use = commands.empty() ? DiskUse::read : DiskUse::way_out;
+  while (!commands.empty() && use != DiskUse::growth) {
+    const auto command = state::CommandView::check(commands);
+    if (!command) return DiskUse::growth;
+    use = std::min(use, disk_use_of(*command));
+    commands.remove_prefix(command->size_bytes());
+  }
+  return use;
+}
+
+DiskUse use_of_step(const state::Step& step) {
+  if (const auto* one = std::get_if<state::CommandStep>(&step))
+    return use_of_commands(one->command.view());
+  if (const auto* result = std::get_if<state::ResultStep>(&step))
+    return result->record.empty() ? DiskUse::deletion : DiskUse::growth;
+  if (const auto* rules = std::get_if<state::FeedRulesStep>(&step))
+    return rules->drops ? DiskUse::deletion : DiskUse::growth;
+  const bool adds = std::holds_alternative<state::AdoptStep>(step) ||
+                    std::holds_alternative<state::AppendStep>(step);
+  return adds ? DiskUse::growth : DiskUse::deletion;
+}
+
+// A transaction across groups is judged at its commit. What ends one must always get through.
+DiskUse use_of_operation(std::string_view bytes) {
+  const auto operation = state::decode_request<state::Operation>(Payload::copy_of(bytes));
+  if (!operation || std::holds_alternative<state::BeginImport>(*operation) ||
+      std::holds_alternative<state::ImportRecords>(*operation))
+    return DiskUse::growth;
+  if (const auto* lock = std::get_if<state::Lock>(&*operation))
+    return lock->all ? DiskUse::way_out : DiskUse::deletion;
+  if (std::holds_alternative<state::Await>(*operation)) return DiskUse::read;
+  DiskUse use = DiskUse::way_out;
+  if (const auto* commit = std::get_if<state::Commit>(&*operation)) {
+    for (const state::Step& step : commit->own.steps) use = std::min(use, use_of_step(step));
+    for (const state::Part& part : commit->others) {
+      for (const state::Step& step : part.steps) use = std::min(use, use_of_step(step));
+    }
+  }
+  return use;
+}
+
+}  // namespace
+
+DiskRoom DiskRoom::of(bool full, uint64_t log_bytes, uint64_t segment_bytes) {
+  const uint64_t most = segment_bytes * plenty_of_segments;
+  if (!full && log_bytes >= most) return {};
+  log_bytes = std::min(log_bytes, most);
+  const uint64_t unit = std::max<uint64_t>(std::bit_floor(log_bytes) / 8, 1);
+  return {full, log_bytes / unit * unit, segment_bytes};
+}
+
+DiskRoom DiskRoom::heard(bool full, uint64_t told, uint64_t segment_bytes) {
+  if (!full && told == 0) return {};
+  return {full, told == 0 ? 0 : told - 1, segment_bytes};
+}
+
+DiskUse disk_use_of(const state::CommandView& command) {
+  const uint16_t number = command.command();
+  if ((number == state::number::exec || number == state::number::routed) && command.argc() == 2)
+    return use_of_commands(command.arg(1));
+  if (number == state::number::shard_operation && command.argc() == 1)
+    return use_of_operation(command.arg(0));
+  const state::CommandDefinition* definition = state::command_by_number(number);
+  if (definition == nullptr || !state::holds_a_command(*definition))
+    return use_of_definition(definition);
+  std::vector<std::string_view> words;
+  command.args(words);
+  words.insert(words.begin(), definition->name);
+  return use_of_definition(
+      state::innermost_request(state::command_table(), {definition, words}).command);
+}
+
+bool admits(const DiskRoom& room, DiskUse use, uint64_t request_bytes) {
+  if (!room.is_limited()) return true;
+  if (room.full && (use == DiskUse::growth || COTERIE_MUTANT("disk-full-refuses-deletions")))
+    return false;
+  // A request that does not fit into the segments at hand leaves the rest of them unused.
+  const uint64_t needed =
+      request_bytes + std::min(request_bytes, room.segment_bytes * 2) + record_overhead_bytes;
+  uint64_t kept = room.segment_bytes / 4;
+  if (use == DiskUse::deletion) kept = room.segment_bytes / 16;
+  if (use == DiskUse::way_out) kept = 0;
+  return needed + kept <= room.log_bytes;
+}
+
+void fit_into_room(Session& session, const DiskRoom& room) {
+  session.limit_window(room.log_bytes / windows_in_room + 1);
+  if (admits(room, DiskUse::growth, session.pending_bytes())) return;
+  session.refuse_unsent(disks_full_error, [&](std::string_view request) {
+    return !admits(room, DiskUse::growth, request.size()) &&
+           !admits(room, disk_use_of(state::CommandView::trusted(request)), request.size());
+  });
+}
+
+}  // namespace coterie::node

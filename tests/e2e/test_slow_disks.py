@@ -1,0 +1,51 @@
+"""Disks whose syncs take far longer than an election timeout: the cluster is slow, but it elects and answers."""
+
+import unittest
+
+from harness import SHIM, ClusterTest, in_threads, wait_until
+
+
+@unittest.skipUnless(SHIM, "the preloaded shim is not built")
+class SlowDisks(ClusterTest):
+    def slowed(self, count, sync_ms, shards=0):
+        """A cluster that has started on fast disks."""
+        cluster = self.cluster(count, start=False, shards=shards)
+        switch = cluster.directory / "slow"
+        for node in cluster.nodes:
+            node.environment = {"LD_PRELOAD": SHIM, "COTERIE_SHIM_SYNC_DELAY_MS": str(sync_ms), "COTERIE_SHIM_SLOW_FILE": str(switch)}
+        cluster.start()
+        cluster[1].client().set("n", 0)
+        switch.touch()
+        return cluster
+
+    def test_a_single_node_goes_on_serving(self):
+        node = self.slowed(1, 800)[1]
+        client, term = node.client(retry=None), node.status()["term"]
+        for i in range(1, 4):
+            self.assertEqual((client.incr("n"), client.get("n")), (i, str(i)))
+        self.assertEqual(node.status()["term"], term)
+
+    def test_a_new_leader_is_elected(self):
+        cluster = self.slowed(3, 700)
+        self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
+        leader, survivor = cluster.leader(), cluster.followers()[0]
+        leader.kill()
+        self.assertEqual(survivor.client(retry=None, socket_timeout=30).incr("n"), 2)
+
+    def test_a_cluster_starts(self):
+        cluster = self.slowed(3, 200)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        self.assertEqual(cluster[1].client(retry=None).incr("n"), 1)
+
+    def test_all_groups_of_a_sharded_cluster_elect(self):
+        cluster = self.slowed(3, 700, shards=4)
+        in_threads(16, lambda i: cluster[2].client(retry=None).set(f"key-{i}", "before"))
+        cluster[1].kill()
+        client = cluster[2].client(retry=None)
+        in_threads(16, lambda i: wait_until(lambda: client.set(f"key-{i}", "after"), "a write to each group"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
