@@ -5,6 +5,7 @@
 #include <charconv>
 #include <ctime>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <fmt/chrono.h>
@@ -162,25 +163,39 @@ class S3Store final : public ObjectStore {
     return reader;
   }
 
-  Result<std::vector<ObjectInfo>> list() override {
+  Result<std::vector<ObjectInfo>> list_folder(const std::string& folder,
+                                              const Meanwhile& meanwhile) override {
+    if (!folder.empty()) COTERIE_CHECK(check_object_name(folder));
+    const std::string begin = prefix() + (folder.empty() ? "" : folder + "/");
     std::vector<ObjectInfo> objects;
-    S3Request request{.query = {{"list-type", "2"}, {"prefix", prefix()}}};
-    while (true) {
-      COTERIE_TRY(response, client_.send("list", request));
-      COTERIE_TRY(page, parse_s3_listing(response.body));
+    const auto take = [&](const S3Listing& page) {
       for (const ObjectInfo& object : page.objects) {
-        if (is_ours(object.name))
+        if (is_ours(object.name) && object.name.starts_with(begin))
           objects.push_back({object.name.substr(prefix().size()), object.size_bytes});
       }
-      if (page.continuation.empty()) break;
-      if (std::exchange(request.query["continuation-token"], page.continuation) ==
-          page.continuation)
-        return fail(Fault::io, fmt::format("cannot list {}: the server sends the same page again",
-                                           location()));
-    }
+    };
+    COTERIE_CHECK(each_page({.query = {{"list-type", "2"}, {"prefix", begin}}}, take, meanwhile));
     std::sort(objects.begin(), objects.end(),
               [](const ObjectInfo& a, const ObjectInfo& b) { return a.name < b.name; });
     return objects;
+  }
+
+  Result<std::vector<std::string>> folders(const Meanwhile& meanwhile) override {
+    std::set<std::string> names;
+    const auto take_folder_of = [&](std::string_view key) {
+      const size_t slash = key.find('/', prefix().size());
+      if (slash != key.npos && is_ours(key.substr(0, slash)))
+        names.emplace(key.substr(prefix().size(), slash - prefix().size()));
+    };
+    const auto take = [&](const S3Listing& page) {
+      for (const std::string& folder : page.folders) take_folder_of(folder);
+      // A server that ignores the delimiter lists the objects themselves.
+      for (const ObjectInfo& object : page.objects) take_folder_of(object.name);
+    };
+    COTERIE_CHECK(
+        each_page({.query = {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix()}}}, take,
+                  meanwhile));
+    return std::vector(names.begin(), names.end());
   }
 
   Result<void> remove(const std::string& name) override {
@@ -217,6 +232,21 @@ class S3Store final : public ObjectStore {
   }
 
  private:
+  Result<void> each_page(S3Request request, const std::function<void(const S3Listing&)>& take,
+                         const Meanwhile& meanwhile) {
+    while (true) {
+      COTERIE_TRY(response, client_.send("list", request));
+      COTERIE_TRY(page, parse_s3_listing(response.body));
+      take(page);
+      if (page.continuation.empty()) return {};
+      if (std::exchange(request.query["continuation-token"], page.continuation) ==
+          page.continuation)
+        return fail(Fault::io, fmt::format("cannot list {}: the server sends the same page again",
+                                           location()));
+      COTERIE_CHECK(give_way(meanwhile));
+    }
+  }
+
   const std::string& prefix() const { return client_.settings().prefix; }
   bool is_ours(std::string_view key) const {
     return key.starts_with(prefix()) && is_object_name(key.substr(prefix().size()));

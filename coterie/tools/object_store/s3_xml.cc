@@ -57,6 +57,7 @@ Result<S3Listing> parse_s3_listing(std::string_view xml) {
   for (const auto& [name, element] : root) {
     if (name == "Contents")
       listing.objects.push_back({xml_text(element, "Key"), element.get<uint64_t>("Size", 0)});
+    if (name == "CommonPrefixes") listing.folders.push_back(xml_text(element, "Prefix"));
   }
   if (xml_text(root, "IsTruncated") != "true") return listing;
   listing.continuation = xml_text(root, "NextContinuationToken");

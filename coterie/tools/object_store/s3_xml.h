@@ -18,8 +18,9 @@ struct S3Refusal {
 S3Refusal parse_s3_refusal(std::string_view xml);
 
 struct S3Listing {
-  std::vector<ObjectInfo> objects;  // the names are whole keys
-  std::string continuation;         // empty: this is the last page
+  std::vector<ObjectInfo> objects;   // the names are whole keys
+  std::vector<std::string> folders;  // the common prefixes, if a delimiter was given
+  std::string continuation;          // empty: this is the last page
 };
 Result<S3Listing> parse_s3_listing(std::string_view xml);
 
