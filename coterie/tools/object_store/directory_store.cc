@@ -167,14 +167,31 @@ class DirectoryStore final : public ObjectStore {
     return reader;
   }
 
-  Result<std::vector<ObjectInfo>> list() override {
+  Result<std::vector<ObjectInfo>> list_folder(const std::string& folder,
+                                              const Meanwhile& meanwhile) override {
+    if (!folder.empty()) COTERIE_CHECK(check_object_name(folder));
     std::vector<ObjectInfo> objects;
-    COTERIE_CHECK(walk("", [&](const std::string& name, const struct stat& status) {
+    const auto take = [&](const std::string& name, const struct stat& status) {
       if (is_object_name(name)) objects.push_back({name, static_cast<uint64_t>(status.st_size)});
-    }));
+    };
+    COTERIE_CHECK(walk(folder.empty() ? "" : folder + "/", take, meanwhile));
     std::sort(objects.begin(), objects.end(),
               [](const ObjectInfo& a, const ObjectInfo& b) { return a.name < b.name; });
     return objects;
+  }
+
+  Result<std::vector<std::string>> folders(const Meanwhile& /*meanwhile*/) override {
+    std::vector<std::string> names;
+    std::error_code error, ignored;
+    for (fs::directory_iterator entry(root_, error), end; !error && entry != end;
+         entry.increment(error)) {
+      std::string name = entry->path().filename();
+      if (is_object_name(name) && entry->is_directory(ignored) && !entry->is_symlink(ignored))
+        names.push_back(std::move(name));
+    }
+    if (error && error.value() != ENOENT) return file_error("list", root_, error.value());
+    std::ranges::sort(names);
+    return names;
   }
 
   Result<void> remove(const std::string& name) override {
@@ -206,10 +223,12 @@ class DirectoryStore final : public ObjectStore {
   using Visit = std::function<void(const std::string& name, const struct stat& status)>;
 
   // Visits the files below root_/prefix. Another process may remove some of them meanwhile.
-  Result<void> walk(const std::string& prefix, const Visit& visit) const {
+  Result<void> walk(const std::string& prefix, const Visit& visit,
+                    const Meanwhile& meanwhile = {}) const {
     std::error_code error;
     for (fs::directory_iterator entry(root_ / prefix, error), end; !error && entry != end;
          entry.increment(error)) {
+      COTERIE_CHECK(give_way(meanwhile));
       const std::string name = prefix + entry->path().filename().string();
       struct stat status {};
       if (::stat(entry->path().c_str(), &status) != 0) continue;
@@ -217,7 +236,7 @@ class DirectoryStore final : public ObjectStore {
       if (S_ISREG(status.st_mode)) {
         visit(name, status);
       } else if (S_ISDIR(status.st_mode) && is_object_name(name) && !entry->is_symlink(ignored)) {
-        COTERIE_CHECK(walk(name + "/", visit));
+        COTERIE_CHECK(walk(name + "/", visit, meanwhile));
       }
     }
     if (error && error.value() != ENOENT)

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,6 +29,13 @@ struct ObjectInfo {
 
   bool operator==(const ObjectInfo&) const = default;
 };
+
+// Called between the steps of long work, such as the pages of a listing. It may use the store. Its
+// error ends the work. Null: there is nothing to do.
+using Meanwhile = std::function<Result<void>()>;
+inline Result<void> give_way(const Meanwhile& meanwhile) {
+  return meanwhile ? meanwhile() : Result<void>();
+}
 
 // A writer that is destroyed before finish() leaves no object behind.
 class ObjectWriter {
@@ -52,8 +60,12 @@ class ObjectStore {
 
   virtual Result<std::unique_ptr<ObjectWriter>> create(const std::string& name) = 0;
   virtual Result<std::unique_ptr<ObjectReader>> open(const std::string& name) = 0;
-  // All objects with valid names, ordered by name. A directory that does not exist yet has none.
-  virtual Result<std::vector<ObjectInfo>> list() = 0;
+  // The objects with valid names below `folder`, or all if that is empty, ordered by their whole
+  // names. A directory that does not exist yet has none.
+  virtual Result<std::vector<ObjectInfo>> list_folder(const std::string& folder,
+                                                      const Meanwhile& meanwhile) = 0;
+  // The folders at the top, in order. The cost does not depend on what they hold, which may be nothing.
+  virtual Result<std::vector<std::string>> folders(const Meanwhile& meanwhile) = 0;
   // An object that is not there is no error.
   virtual Result<void> remove(const std::string& name) = 0;
   // Removes what writers have left behind when their process was killed. Writers that are at work
@@ -62,6 +74,7 @@ class ObjectStore {
   // For messages: the directory, or s3://bucket/prefix.
   virtual std::string location() const = 0;
 
+  Result<std::vector<ObjectInfo>> list() { return list_folder("", {}); }
   // A small object in one call.
   Result<void> put(const std::string& name, std::string_view bytes);
   // Fault::corrupt if it has more than `bytes_max`.

@@ -60,6 +60,17 @@ TEST_F(Stores, KeepListAndRemoveObjects) {
   EXPECT_THAT(store->list().value(), ElementsAre(ObjectInfo{"a", 0}));
 }
 
+TEST_F(Stores, ListTheirFoldersAndEachByItself) {
+  EXPECT_THAT(store->folders({}).value(), IsEmpty());
+  for (const char* name : {"b/deep/one", "b/two", "bb/three", "a/four", "five"})
+    EXPECT_DONE(store->put(name, "x"));
+  EXPECT_THAT(store->folders({}).value(), ElementsAre("a", "b", "bb"));
+  EXPECT_THAT(store->list_folder("b", {}).value(),
+              ElementsAre(ObjectInfo{"b/deep/one", 1}, ObjectInfo{"b/two", 1}));
+  EXPECT_THAT(store->list_folder("c", {}).value(), IsEmpty());
+  EXPECT_EQ(store->list_folder("..", {}).error().fault, Fault::invalid);
+}
+
 TEST_F(Stores, ShowALargeObjectOnlyWhenItIsFinished) {
   std::string bytes;
   for (int i = 0; bytes.size() < (17u << 20); ++i)
