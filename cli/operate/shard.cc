@@ -45,6 +45,7 @@ struct ShardOrder {
   std::vector<std::string> operands{"", ""};
   std::string copies, zones, rate, replace_after, timeout;
   bool pinned_only = false, all_keys = false, total = false, dry_run = false, no_wait = false;
+  bool end_backup = false;
   // What follows from those.
   std::vector<std::string> options;
   std::optional<Duration> patience;
@@ -76,6 +77,8 @@ Result<void> take_shard_options(ShardOrder& order) {
   if (order.pinned_only && order.all_keys)
     return wrong("give --pinned-only or --all-keys, not both");
   if (order.total && order.action != "add") return wrong("--total is only for add");
+  if (order.end_backup && order.action != "add") return wrong("--end-backup is only for add");
+  if (order.end_backup) order.options.emplace_back("ENDBACKUP");
   add("RATE", order.rate);
   if (!order.replace_after.empty()) {
     if (order.action != "set" || sets_group)
@@ -250,6 +253,8 @@ int manage_shards(Arguments arguments) {
   flags.on("--all-keys", order.all_keys, "set: the group takes its share of all slots again");
   flags.on("--total", order.total,
            "add: only as many as are missing from COUNT; for deployment tools");
+  flags.on("--end-backup", order.end_backup,
+           "add: shard the cluster although that ends a running continuous backup");
   flags.text("--rate", "BYTES", order.rate,
              "from now on each group sends data at this rate a second at most, such as 20mb; 0: "
              "no limit");

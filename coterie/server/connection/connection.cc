@@ -140,7 +140,8 @@ void Connection::process() {
   COTERIE_ASSERT(!input_waits_ || pipeline_.waiting() || services_.scheduler().overloaded() ||
                  info_.awaits_catch_up || info_.throttled || scheduled_ || paused_ ||
                  outbox_.withholds() || info_.token_queue_place != 0 ||
-                 info_.refresh == ClientInfo::Refresh::awaited);
+                 info_.refresh == ClientInfo::Refresh::awaited ||
+                 services_.other_nodes().is_inquiring(info_.id));
   services_.scheduler().check_load();
   flush();
   finish();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "coterie/server/connection/clients/continuous_backups.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/clients/logins.h"
 #include "coterie/server/connection/clients/services.h"
@@ -227,6 +228,8 @@ struct OtherNodes::Question {
   std::vector<std::string> words;
   std::vector<ReplyId> waiting = {};
   Values answers = {};
+  ClientId inquirer = 0;  // of inquire(), whose questions have no rule
+  std::optional<Instant> answered_at = {};
 
   // A node that is linked to this one and has not answered is busy, and its subscribers are there.
   void stand_in_for_busy_nodes(const Services& services, const std::set<NodeId>& answered) {
@@ -347,7 +350,32 @@ Reply OtherNodes::merged(const Owed& owed) const {
   return out.take();
 }
 
+std::optional<std::vector<std::string>> OtherNodes::inquire(ClientId client,
+                                                            const std::vector<std::string>& words) {
+  if (is_inquiring(client)) return std::nullopt;
+  std::vector<std::string> texts;
+  // Answers are left over if the command that has asked was refused when it was tried again.
+  if (const auto last = inquiries_.extract(client);
+      last && services_.now().monotonic - *last.mapped()->answered_at < answer_timeout) {
+    for (const Value& answer : last.mapped()->answers) {
+      if (!answer.is_error()) texts.push_back(answer.text);
+    }
+    return texts;
+  }
+  const node::Ticket ticket = services_.gateway().ask_others(words, answer_timeout);
+  if (ticket == 0) return texts;
+  open_[ticket] = inquiries_[client] =
+      std::make_shared<Question>(Question{.words = words, .inquirer = client});
+  return std::nullopt;
+}
+
+bool OtherNodes::is_inquiring(ClientId client) const {
+  const auto found = inquiries_.find(client);
+  return found != inquiries_.end() && !found->second->answered_at;
+}
+
 void OtherNodes::forget(ClientId client) {
+  inquiries_.erase(client);
   owed_.erase(owed_.lower_bound({client, 0}), owed_.upper_bound({client, UINT64_MAX}));
 }
 
@@ -361,6 +389,12 @@ void OtherNodes::on_answers(node::Ticket ticket, const std::vector<Payload>& ans
     question->answers.push_back(parse(answer.view(), &signer));
     if (signer) answered.insert(signer);
   }
+  if (question->rule == nullptr) {
+    question->answered_at = services_.now().monotonic;
+    if (Client* client = services_.clients().find(question->inquirer))
+      services_.scheduler().schedule(*client);
+    return;
+  }
   question->stand_in_for_busy_nodes(services_, answered);
   for (const ReplyId& id : question->waiting) {
     const auto found = owed_.find(id);
@@ -373,13 +407,17 @@ void OtherNodes::on_answers(node::Ticket ticket, const std::vector<Payload>& ans
 }
 
 Payload OtherNodes::on_question(const std::vector<std::string>& words) {
+  ReplyBuilder reply;
+  if (const auto backup = answer_about_backups(services_, words)) {
+    reply.bulk(*backup);
+    return reply.take();
+  }
   const std::vector<std::string_view> views(words.begin(), words.end());
   const state::CommandDefinition* command = services_.commands().find(views);
   const MergeRule* rule = command == nullptr ? nullptr : rule_of(*command);
   if (rule == nullptr || !state::arity_fits(*command, views.size()))
     return reply_error("ERR this can be asked when all nodes run this version");
   RemoteClient client(services_);
-  ReplyBuilder reply;
   LocalCall call{services_, client, views, reply};
   if (rule->answer != nullptr) {
     rule->answer(call);

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,6 +45,11 @@ class OtherNodes {
   // Takes this node's reply. True: `reply` is now the whole. False: the whole comes later, through
   // Client::on_answer.
   bool complete(ReplyId id, Reply& reply);
+  // For a command that depends on the others: the texts that they answer, without errors. None: they
+  // are being asked. The command is then held, and its client is resumed when they have answered.
+  std::optional<std::vector<std::string>> inquire(ClientId client,
+                                                  const std::vector<std::string>& words);
+  bool is_inquiring(ClientId client) const;
   void forget(ClientId client);
 
   // See node::ClientSink.
@@ -68,6 +74,7 @@ class OtherNodes {
   Services& services_;
   std::map<ReplyId, Owed> owed_;
   std::map<node::Ticket, std::shared_ptr<Question>> open_;
+  std::map<ClientId, std::shared_ptr<Question>> inquiries_;
   // Frames leave after the turn, so equal questions of one turn can be one.
   std::map<std::vector<std::string>, std::shared_ptr<Question>> of_this_turn_;
 };

@@ -36,6 +36,9 @@ std::optional<node::BackupRequest> parse_backup_request(Words args) {
 Outcome record_backup_time(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
+  if (ClientInfo::BackupUse& use = call.client.info().backup_use;
+      use == ClientInfo::BackupUse::unknown)
+    use = ClientInfo::BackupUse::recorded;
   FunctionPlan plan{[](Reply answer) {
     if (!answer.view().starts_with("-ERR unknown command")) return answer;
     return reply_error("ERR the times of backups are recorded from feature level 7 on");
@@ -56,12 +59,19 @@ Outcome run_coterie_backup(LocalCall& call) {
   }
   const Words args = call.words.subspan(2);
   if (args.size() == 3 && same_word(args[0], "record")) return record_backup_time(call);
+  ClientInfo::BackupUse& use = client.info().backup_use;
+  if (args.size() == 1 && same_word(args[0], "continuous")) {
+    use = ClientInfo::BackupUse::continuous;
+    return call.ok();
+  }
   const auto request = parse_backup_request(args);
   if (!request) return call.refuse(syntax_error);
   if (client.pipeline().waiting()) return Outcome::held;
   const node::Ticket ticket = call.services.gateway().read_backup(client.info().id, *request);
   if (ticket == 0) return call.refuse("CLUSTERDOWN not executed: this node is in no cluster yet");
   client.info().reads_backup = true;
+  // Older programs do not say that they are continuous.
+  if (use == ClientInfo::BackupUse::recorded) use = ClientInfo::BackupUse::continuous;
   call.services.requests().expect(ticket, client, client.pipeline().answer_later(ticket));
   return Outcome::done;
 }

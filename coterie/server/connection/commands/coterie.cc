@@ -78,7 +78,8 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi,
      .summary = "Read a snapshot or the log in pieces, or record a backup. For `coterie backup`.",
-     .arguments = "SNAPSHOT | LOG <index> | NEXT | RECORD (TAKEN | VERIFIED) <unix-time-ms>",
+     .arguments =
+         "SNAPSHOT | LOG <index> | NEXT | CONTINUOUS | RECORD (TAKEN | VERIFIED) <unix-time-ms>",
      .local = &runs<run_coterie_backup>},
     {.name = "coterie|backlog",
      .arity = 2,
@@ -135,7 +136,8 @@ constexpr CommandDefinition coterie_subcommands[] = {
          "List the groups of the cluster in JSON, or change them while it serves. The first ADD\n"
          "shards the cluster. Options: COPIES <n>, ZONES <a,b>, PINNEDONLY (YES|NO), RATE "
          "<bytes>,\n"
-         "REPLACEAFTER <seconds>, and DRYRUN, which only shows the plan.",
+         "REPLACEAFTER <seconds>, DRYRUN, which only shows the plan, and ENDBACKUP, which lets\n"
+         "the first ADD end a continuous backup.",
      .arguments = "LIST | ADD [<count> | TOTAL <count>] | REMOVE <group> | REBALANCE | MOVE "
                   "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> "
                   "[<option> ...]",

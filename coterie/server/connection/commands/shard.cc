@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/server/connection/clients/continuous_backups.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/services.h"
 #include "coterie/server/state/data/drains.h"
@@ -151,9 +152,7 @@ std::string shard_group_json(const state::GroupRecord& group, const node::GroupS
       status.limit_bytes, status.locks, fmt::join(status.unreachable, ","));
 }
 
-}  // namespace
-
-Result<node::ShardChange> parse_shard_change(Words words) {
+Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup) {
   const auto form = std::ranges::find_if(shard_forms, [&](const ShardForm& one) {
     return !words.empty() && same_word(words[0], one.name);
   });
@@ -167,6 +166,10 @@ Result<node::ShardChange> parse_shard_change(Words words) {
   for (size_t at = operands + 1; at < words.size(); ++at) {
     if (same_word(words[at], "dryrun")) {
       change.dry_run = true;
+      continue;
+    }
+    if (same_word(words[at], "endbackup") && change.kind == ShardAction::add) {
+      may_end_backup = true;
       continue;
     }
     if (++at == words.size())
@@ -183,6 +186,13 @@ Result<node::ShardChange> parse_shard_change(Words words) {
   if (change.zones) change.words += fmt::format(" zones {}", fmt::join(*change.zones, ","));
   if (change.pinned_only.value_or(false)) change.words += " pinnedonly";
   return change;
+}
+
+}  // namespace
+
+Result<node::ShardChange> parse_shard_change(Words words) {
+  bool may_end_backup = false;
+  return parse_shard_request(words, may_end_backup);
 }
 
 std::string move_reports_json(const std::vector<node::MoveReport>& reports) {
@@ -239,7 +249,8 @@ Outcome run_coterie_shard(LocalCall& call) {
   node::Gateway& gateway = call.services.gateway();
   const bool lists = same_word(call.words[2], "list");
   if (lists && call.words.size() != 3) return call.refuse(syntax_error);
-  const Result<node::ShardChange> change = parse_shard_change(call.words.subspan(2));
+  bool may_end_backup = false;
+  const auto change = parse_shard_request(call.words.subspan(2), may_end_backup);
   if (!lists && !change) return call.refuse("ERR " + change.error().message);
   if (gateway.shards() == nullptr) return call.refuse("ERR this server cannot be sharded");
   if (call.client.pipeline().waiting()) return Outcome::held;
@@ -247,6 +258,17 @@ Outcome run_coterie_shard(LocalCall& call) {
   if (lists) {
     call.reply.bulk(shards_json(*gateway.shards(), gateway.status()));
     return Outcome::done;
+  }
+  if (change->kind == ShardAction::add && gateway.shards()->map() == nullptr && !may_end_backup) {
+    const std::optional<std::string> backup = find_continuous_backup(call.services, call.client);
+    if (!backup) return Outcome::held;
+    if (!backup->empty()) {
+      return call.refuse(fmt::format(
+          "ERR sharding would end the continuous backup that is connected {}. Replace it with a "
+          "`coterie backup` that runs at intervals. To shard anyway, give `coterie shard add` the "
+          "flag --end-backup, or COTERIE SHARD ADD the option ENDBACKUP",
+          *backup));
+    }
   }
   const node::Ticket ticket = gateway.shards()->change(*change);
   if (ticket == 0) return call.refuse(no_cluster);
