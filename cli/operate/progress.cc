@@ -29,7 +29,8 @@ void Progress::show(std::string_view text) {
   if (!due()) return;
   next_ = next_progress_line(on_terminal_);
   clear();
-  fmt::print(stderr, "{}: {}{}", who_, text, on_terminal_ ? "" : "\n");
+  // Unlike fmt::print, this does not throw when the terminal has been closed.
+  std::fputs(fmt::format("{}: {}{}", who_, text, on_terminal_ ? "" : "\n").c_str(), stderr);
   line_is_open_ = on_terminal_;
 }
 

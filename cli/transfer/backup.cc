@@ -23,11 +23,11 @@ namespace {
 
 constexpr std::string_view backup_command = "coterie backup";
 
-volatile std::sig_atomic_t backup_is_stopped = 0;
+backup::Requests backup_requests;
 
 struct BackupWishes {
-  std::string to, retain, new_chain_after = "7d", interval = "1s";
-  bool continuous = false, full = false, fast = false, verify = false;
+  std::string to, retain, new_chain_after = "7d", interval = "1s", patience = "30s";
+  bool continuous = false, full = false, fast = false, verify = false, change_key = false;
 };
 
 void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
@@ -35,21 +35,27 @@ void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
              "a directory, s3://BUCKET/PREFIX, or - for one snapshot on standard output");
   flags.on("--continuous", wishes.continuous, "keep shipping the log, until SIGTERM or Ctrl-C");
   flags.text("--interval", "DURATION", wishes.interval, "between the rounds of --continuous");
+  flags.text("--patience", "DURATION", wishes.patience,
+             "--continuous exits when its login or its storage has been refused for this long");
   flags.text("--retain", "DURATION", wishes.retain,
-             "remove chains that end longer ago than this, such as 30d; never the last good one");
+             "remove this cluster's chains that end longer ago than this, such as 30d; never the "
+             "last good one");
   flags.text("--new-chain-after", "DURATION", wishes.new_chain_after,
              "take a new snapshot when the last one is older than this, or than --retain");
   flags.on("--full", wishes.full, "take a new snapshot now");
   flags.on("--fast", wishes.fast,
            "copy the snapshot at full speed: in half the time, but the node's clients wait longer");
   flags.on("--verify", wishes.verify, "afterwards restore the chain into memory, to verify it");
+  flags.on("--change-key", wishes.change_key,
+           "go on with another key, or with none, although that of the last chain is not given");
   flags.epilogue(
       "Also: coterie backup verify --from PLACE [OPTIONS]   restore into memory, and name what is "
       "damaged\n"
       "      coterie backup list --from PLACE [OPTIONS]     show the spans of time that can be "
       "restored\n"
-      "S3 takes its settings from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and "
-      "AWS_ENDPOINT_URL.");
+      "S3 takes its settings and credentials from where the tools of AWS take them, such as "
+      "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.\n"
+      "SIGHUP makes --continuous read its key again.");
 }
 
 Result<Duration> positive_duration(std::string_view flag, const std::string& text) {
@@ -80,8 +86,11 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
         fmt::format("--to would be a folder named \"{}\": write a full path, or s3://BUCKET/PREFIX",
                     readable(first_name)));
   }
-  if (flags.given("--interval") && !wishes.continuous)
-    return fail(Fault::invalid, "--interval needs --continuous: without that, one backup is taken");
+  for (const char* flag : {"--interval", "--patience"}) {
+    if (!flags.given(flag) || wishes.continuous) continue;
+    return fail(Fault::invalid,
+                fmt::format("{} needs --continuous: without that, one backup is taken", flag));
+  }
   if (wishes.continuous && wishes.verify) {
     return fail(Fault::invalid,
                 "--verify would hold up --continuous: run `coterie backup verify --url ...` beside "
@@ -90,8 +99,11 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
   backup::BackupOptions options;
   options.full = wishes.full;
   options.fast = wishes.fast;
+  options.may_change_key = wishes.change_key;
   COTERIE_TRY(interval, positive_duration("--interval", wishes.interval));
   COTERIE_TRY(age, positive_duration("--new-chain-after", wishes.new_chain_after));
+  COTERIE_TRY(patience, positive_duration("--patience", wishes.patience));
+  options.patience = patience;
   options.interval = interval;
   options.chain_age_max = age;
   if (!flags.given("--retain")) return options;
@@ -100,21 +112,49 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
   return options;
 }
 
-// A second signal ends the process at once.
-void stop_backup_on_signals() {
+// A second signal to stop ends the process at once.
+void catch_backup_signals() {
   struct sigaction action {};
-  action.sa_handler = [](int) { backup_is_stopped = 1; };
+  action.sa_handler = [](int) { backup_requests.stop = true; };
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
   ::sigaction(SIGTERM, &action, nullptr);
   ::sigaction(SIGINT, &action, nullptr);
+  action.sa_handler = [](int) { backup_requests.reload = true; };
+  action.sa_flags = SA_RESTART;
+  ::sigaction(SIGHUP, &action, nullptr);
+}
+
+// Unlike fmt::print, it does not throw when the terminal has been closed.
+void print_backup_note(const std::string& text) {
+  std::fputs(fmt::format("{}: {}\n", backup_command, text).c_str(), stderr);
+}
+
+// While the password file cannot be read, the last login stays.
+backup::ClusterSource::ReadUrls rereading_login(const Flags& flags, const ClusterFlags& cluster,
+                                                std::vector<client::RedisUrl> urls) {
+  const bool has_file =
+      flags.given("--password-file") && can_read_file_again(flags.value("--password-file"));
+  return [&cluster, has_file, urls = std::move(urls), problem = std::string()]() mutable {
+    if (!has_file) return urls;
+    std::string failure;
+    for (client::RedisUrl& url : urls) {
+      const Result<client::RedisUrl> fresh = cluster.login().apply(url);
+      if (fresh) url = *fresh;
+      if (!fresh) failure = fresh.error().message;
+    }
+    if (std::exchange(problem, failure) != failure && !failure.empty())
+      print_backup_note("the backup keeps the login that it has: " + failure);
+    return urls;
+  };
 }
 
 Result<void> verify_new_backup(object_store::ObjectStore& store, backup::Source& source,
                                const backup::PartHeader& head, const backup::Reading& reading) {
-  COTERIE_TRY(chains, backup::read_catalog(store));
+  COTERIE_TRY(chains, backup::read_chain_ends(store));
   const auto chain = std::ranges::find(chains, head.chain, &backup::Chain::name);
   if (chain == chains.end())
     return fail(Fault::corrupt, fmt::format("chain {} is gone from the storage", head.chain));
+  COTERIE_CHECK(backup::list_chain(store, *chain));
   COTERIE_TRY(verdict, backup::verify(store, *chain, reading));
   if (!verdict.problems.empty()) {
     const bool marked = backup::mark_chain(store, *chain, verdict.problems).has_value();
@@ -123,21 +163,20 @@ Result<void> verify_new_backup(object_store::ObjectStore& store, backup::Source&
                                             marked ? "The next backup begins a new chain"
                                                    : "Take a new backup with --full"));
   }
-  auto feed = backup::Feed::connect(source, 0);
-  const auto recorded = feed ? feed->record(true, head.until_ms) : tl::unexpected(feed.error());
-  if (!recorded) {
-    fmt::print(stderr, "{}: the cluster has not recorded the verification: {}\n", backup_command,
-               recorded.error().message);
-  }
+  auto node = backup::NodeFinder(source, head.cluster).connect();
+  const auto recorded =
+      node ? node->feed.record(true, head.until_ms) : tl::unexpected(node.error());
+  if (!recorded)
+    print_backup_note("the cluster has not recorded the verification: " + recorded.error().message);
   return {};
 }
 
-Result<backup::BackupReport> run_backup(const client::RedisUrl& url, const BackupWishes& wishes,
+Result<backup::BackupReport> run_backup(backup::Source& source, const BackupWishes& wishes,
                                         backup::BackupOptions options) {
   Progress progress{std::string(backup_command)};
   options.note = [&progress](const std::string& text) {
     progress.clear();
-    fmt::print(stderr, "{}: {}\n", backup_command, text);
+    print_backup_note(text);
   };
   // The usual rounds of a continuous backup are no long work.
   const uint64_t shown_from_bytes = wishes.continuous ? options.segment_bytes : 0;
@@ -147,49 +186,59 @@ Result<backup::BackupReport> run_backup(const client::RedisUrl& url, const Backu
   };
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
-  backup::ClusterSource source(url, backup_is_stopped);
   if (wishes.to == "-") return backup::write_snapshot(source, *backup::standard_output(), options);
   COTERIE_TRY(store, object_store::open_store(wishes.to));
   backup::Shipper shipper(source, *store, options);
-  if (wishes.continuous) stop_backup_on_signals();
   COTERIE_CHECK(wishes.continuous ? shipper.run() : shipper.round());
   if (wishes.verify) {
     COTERIE_CHECK(verify_new_backup(*store, source, shipper.report().head,
-                                    reading_with(options.keys, progress)));
+                                    reading_with(options.keys.get(), progress)));
   }
   return shipper.report();
 }
 
-std::string backup_json(const backup::BackupReport& report, bool encrypted, bool verified) {
+boost::json::object backup_json(const backup::BackupReport& report, bool verified) {
   boost::json::value gap;
   if (report.gap_ms) {
     gap = {{"from", backup::time_text(report.gap_ms->first)},
            {"to", backup::time_text(report.gap_ms->second)}};
   }
-  return boost::json::serialize(
-      boost::json::object{{"cluster", report.head.cluster.text()},
-                          {"chain", report.head.chain},
-                          {"index", report.head.position.index.value},
-                          {"until", backup::time_text(report.head.until_ms)},
-                          {"until_ms", report.head.until_ms},
-                          {"snapshots", report.snapshots},
-                          {"snapshot_reason", report.reason},
-                          {"entries", report.entries},
-                          {"stored_bytes", report.stored_bytes},
-                          {"gap", gap},
-                          {"removed_chains", report.removed},
-                          {"encrypted", encrypted},
-                          {"verified", verified},
-                          {"recorded", report.recorded}});
+  return {{"cluster", report.head.cluster.text()},
+          {"chain", report.head.chain},
+          {"index", report.head.position.index.value},
+          {"until", backup::time_text(report.head.until_ms)},
+          {"until_ms", report.head.until_ms},
+          {"snapshots", report.snapshots},
+          {"snapshot_reason", report.reason},
+          {"entries", report.entries},
+          {"stored_bytes", report.stored_bytes},
+          {"gap", gap},
+          {"removed_chains", report.removed},
+          {"encrypted", report.encrypted},
+          {"verified", verified},
+          {"recorded", report.recorded}};
 }
 
-std::string backup_text(const backup::BackupReport& report, bool encrypted, bool verified) {
+std::string backup_text(const backup::BackupReport& report, bool verified) {
   return fmt::format("backed up{} until {} (index {}): {} snapshot{} and {} log entr{}, {}, {}",
                      verified ? " and verified" : "", backup::time_text(report.head.until_ms),
                      report.head.position.index, report.snapshots, report.snapshots == 1 ? "" : "s",
                      report.entries, report.entries == 1 ? "y" : "ies",
                      backup_size_text(report.stored_bytes),
-                     encrypted ? "encrypted" : "not encrypted");
+                     report.encrypted ? "encrypted" : "not encrypted");
+}
+
+// A backup that is stored is reported, even if the rest of the job has failed.
+int report_backup(const backup::BackupReport& report, const BackupWishes& wishes, bool json) {
+  const std::optional<Error> failure = wishes.continuous ? std::nullopt : report.removal_failure;
+  boost::json::object object = backup_json(report, wishes.verify);
+  if (failure) {
+    object["error"] = failure->message;
+    object["fault"] = fault_name(failure->fault);
+  }
+  fmt::print(wishes.to == "-" ? stderr : stdout, "{}\n",
+             json ? boost::json::serialize(object) : backup_text(report, wishes.verify));
+  return failure ? report_failure(backup_command, *failure, false) : exit_done;
 }
 
 }  // namespace
@@ -204,28 +253,31 @@ int back_up(Arguments arguments) {
   BackupWishes wishes;
   declare_backup_flags(flags, wishes);
   const BackupKeyFlags key_flags(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::one_node);
+  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   if (const auto code = flags.parse(arguments)) return *code;
   auto options = backup_options(flags, wishes);
   if (!options) return wrong_backup_flags(backup_command, options.error().message, cluster.json());
   // Standard output may be taken by the backup itself.
-  const bool piped = wishes.to == "-", json_errors = cluster.json() && !piped;
-  const auto url = cluster.url();
-  if (!url)
-    return report_failure(backup_command, url.error(), json_errors,
-                          exit_code_for_login(url.error()));
+  const bool json_errors = cluster.json() && wishes.to != "-";
+  const auto urls = cluster.urls();
+  if (!urls)
+    return report_failure(backup_command, urls.error(), json_errors,
+                          exit_code_for_login(urls.error()));
   const auto keys = key_flags.read();
   if (!keys) return report_failure(backup_command, keys.error(), json_errors);
-  options->keys = keys->get();
-  const auto report = run_backup(*url, wishes, *options);
+  options->keys = *keys;
+  backup::ClusterSource source(*urls);
+  if (wishes.continuous) {
+    catch_backup_signals();
+    source = {rereading_login(flags, cluster, *urls), backup_requests};
+    if (key_flags.can_read_again()) options->read_keys = [&key_flags] { return key_flags.read(); };
+  }
+  const auto report = run_backup(source, wishes, *options);
   if (!report) {
     const Error error{report.error().fault, report.error().message + login_advice(report.error())};
     return report_failure(backup_command, error, json_errors);
   }
-  const bool encrypted = *keys && (*keys)->current() != 0;
-  fmt::print(piped ? stderr : stdout, "{}\n",
-             (cluster.json() ? backup_json : backup_text)(*report, encrypted, wishes.verify));
-  return exit_done;
+  return report_backup(*report, wishes, cluster.json());
 }
 
 }  // namespace coterie::cli

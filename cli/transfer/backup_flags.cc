@@ -2,6 +2,7 @@
 #include "cli/transfer/backup_flags.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include <fmt/format.h>
 
@@ -33,23 +34,34 @@ Result<std::shared_ptr<const store::Keyring>> BackupKeyFlags::read() const {
                                 .command_setting = "--key-command"});
 }
 
+bool BackupKeyFlags::can_read_again() const {
+  return !command_.empty() || can_read_file_again(file_);
+}
+
+bool can_read_file_again(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_regular_file(path, ignored);
+}
+
 Result<StoredBackup> open_backup(const std::string& from, const std::string& chain) {
   COTERIE_TRY(store, object_store::open_store(from));
-  COTERIE_TRY(chains, backup::read_catalog(*store));
+  COTERIE_TRY(ends, backup::read_chain_ends(*store));
+  std::vector<backup::Chain> wanted = ends;
+  if (!chain.empty())
+    std::erase_if(wanted, [&](const backup::Chain& one) { return one.name != chain; });
+  COTERIE_TRY(chains, backup::list_chains(*store, std::move(wanted)));
   const std::string place = readable(store->location());
-  if (chains.empty()) {
+  if (chains.empty() && (chain.empty() || ends.empty())) {
     return fail(
         Fault::not_found,
         fmt::format("there is no backup in {}: name what `coterie backup` was given as --to",
                     place));
   }
-  if (!chain.empty())
-    std::erase_if(chains, [&](const backup::Chain& one) { return one.name != chain; });
   if (chains.empty()) {
     return fail(Fault::not_found, fmt::format("{} has no chain \"{}\": see `coterie backup list`",
                                               place, readable(chain)));
   }
-  return StoredBackup{std::move(store), std::move(chains)};
+  return StoredBackup{std::move(store), std::move(chains), std::move(ends)};
 }
 
 Result<backup::Replayed> load_stream(const std::string& from, const backup::Reading& reading) {

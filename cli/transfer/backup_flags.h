@@ -21,6 +21,8 @@ class BackupKeyFlags {
 
   // After parsing. Null: neither was given.
   Result<std::shared_ptr<const store::Keyring>> read() const;
+  // False: there is no key, or it comes from a pipe.
+  bool can_read_again() const;
 
  private:
   const Flags& flags_;
@@ -30,6 +32,7 @@ class BackupKeyFlags {
 struct StoredBackup {
   std::unique_ptr<object_store::ObjectStore> store;
   std::vector<backup::Chain> chains;
+  std::vector<backup::Chain> ends;  // of all chains, as read_chain_ends() gives them
 };
 // With `chain`, only that one. Fault::not_found: there is none.
 Result<StoredBackup> open_backup(const std::string& from, const std::string& chain);
@@ -39,6 +42,9 @@ Result<backup::Replayed> load_stream(const std::string& from, const backup::Read
 
 // Both outlive the result.
 backup::Reading reading_with(const store::Keyring* keys, Progress& progress);
+
+// Whether a file has the same bytes for each reader, as a pipe or a terminal does not.
+bool can_read_file_again(const std::string& path);
 
 // Prints the mistake, and returns exit_usage.
 int wrong_backup_flags(std::string_view who, const std::string& mistake, bool json);

@@ -64,8 +64,10 @@ void print_findings(const backup::Findings& findings, bool json) {
   for (const auto& [chain, position, command] : findings.newest) {
     const std::string before = fmt::format("index:{}", position.index.previous());
     const std::string time = backup::time_text(position.stamp_ms);
+    // The time would restore the command too, so it must not be what the line begins with.
     if (!json)
-      fmt::print("{}  {}  just before it: --chain {} --at {}\n", time, command, chain, before);
+      fmt::print("{0}  just before {1} at {2}: --chain {3} --at {0}\n", before, command, time,
+                 chain);
     found.push_back(boost::json::object{{"command", command},
                                         {"time", time},
                                         {"chain", chain},
@@ -96,7 +98,8 @@ int list_backups(Arguments arguments) {
   flags.text("--chain", "NAME", chain, "only this chain");
   flags.text("--find", "COMMAND", command,
              "show where the log has a command, such as FLUSHALL or \"DEL orders\", and how to "
-             "restore the moment before it; the exit code is 1 if it has none");
+             "restore the moment before it; the exit code is 1 if it has none, and 65 if some of "
+             "it cannot be read");
   const BackupKeyFlags key_flags(flags);
   flags.on("--json", json, "print the result as JSON");
   if (const auto code = flags.parse(arguments)) return *code;
@@ -116,6 +119,7 @@ int list_backups(Arguments arguments) {
     progress.clear();
     if (!findings) return report_failure(list_command, findings.error(), json);
     print_findings(*findings, json);
+    if (!findings->problems.empty()) return exit_data;
     return findings->count > 0 ? exit_done : exit_no;
   }
   if (!json) return print_chains(stored->chains), exit_done;

@@ -9,6 +9,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
 #include "coterie/tools/backup/cluster_source.h"
+#include "coterie/tools/backup/node_finder.h"
 #include "coterie/tools/backup/stream.h"
 
 namespace coterie::cli {
@@ -68,21 +69,20 @@ Result<std::vector<Verified>> verify_chains(const std::string& from, const std::
   return all;
 }
 
-// Only a backup of the cluster at `url` counts for it.
-Result<void> record_verification(const client::RedisUrl& url, const std::vector<Verified>& all) {
-  const volatile std::sig_atomic_t never = 0;
-  backup::ClusterSource source(url, never);
-  COTERIE_TRY(feed, backup::Feed::connect(source, 0));
-  COTERIE_TRY(piece, feed.log(Index(0)));
+// Only a backup of the cluster at `urls` counts for it.
+Result<void> record_verification(const std::vector<client::RedisUrl>& urls,
+                                 const std::vector<Verified>& all) {
+  backup::ClusterSource source(urls);
+  COTERIE_TRY(node, backup::NodeFinder(source).connect());
   int64_t until_ms = 0;
   for (const Verified& one : all) {
-    if (one.verdict.problems.empty() && one.chain.manifest->cluster == piece.about.cluster)
+    if (one.verdict.problems.empty() && one.chain.manifest->cluster == node.about.cluster)
       until_ms = std::max(until_ms, one.chain.end_ms());
   }
-  if (until_ms > 0) return feed.record(true, until_ms);
+  if (until_ms > 0) return node.feed.record(true, until_ms);
   return fail(Fault::invalid,
               fmt::format("no whole chain is a backup of cluster {}, to which {} belongs",
-                          piece.about.cluster.text(), url.address()));
+                          node.about.cluster.text(), node.feed.address()));
 }
 
 void print_verdicts(const std::vector<Verified>& all) {
@@ -129,7 +129,7 @@ int verify_backup(Arguments arguments) {
              "a directory, s3://BUCKET/PREFIX, a file, or - for standard input");
   flags.text("--chain", "NAME", chain, "verify only this chain");
   const BackupKeyFlags key_flags(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::one_node);
+  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.epilogue(
       "Only with --url is a cluster contacted: it records the time of the verified backup. The "
       "exit "
@@ -142,13 +142,13 @@ int verify_backup(Arguments arguments) {
         verify_command,
         "--chain needs a directory or a bucket: a file or a pipe holds one snapshot", json);
   }
-  std::optional<client::RedisUrl> url;
+  std::optional<std::vector<client::RedisUrl>> urls;
   if (flags.given("--url")) {
-    const auto given = cluster.url();
+    const auto given = cluster.urls();
     if (!given)
       return report_failure(verify_command, given.error(), json,
                             exit_code_for_login(given.error()));
-    url = *given;
+    urls = *given;
   }
   const auto keys = key_flags.read();
   if (!keys) return report_failure(verify_command, keys.error(), json);
@@ -159,12 +159,12 @@ int verify_backup(Arguments arguments) {
   progress.clear();
   if (!all) return report_failure(verify_command, all.error(), json);
   const bool ok = std::ranges::none_of(*all, &Verified::fails);
-  const Result<void> recorded = url ? record_verification(*url, *all) : Result<void>();
+  const Result<void> recorded = urls ? record_verification(*urls, *all) : Result<void>();
   if (json) {
     boost::json::array chains;
     for (const Verified& one : *all) chains.push_back(verdict_json(one));
     fmt::print("{}\n", boost::json::serialize(boost::json::object{
-                           {"ok", ok}, {"recorded", url && recorded}, {"chains", chains}}));
+                           {"ok", ok}, {"recorded", urls && recorded}, {"chains", chains}}));
   } else {
     print_verdicts(*all);
   }
@@ -172,8 +172,10 @@ int verify_backup(Arguments arguments) {
     fmt::print(stderr, "{}: the cluster has not recorded the verification: {}\n", verify_command,
                recorded.error().message);
   }
+  if (!ok) return exit_data;
   // Whoever names a cluster wants to know that this is a backup of it.
-  return ok && (recorded || recorded.error().fault != Fault::invalid) ? exit_done : exit_data;
+  if (recorded || backup::is_below_feature_level(recorded.error())) return exit_done;
+  return exit_code_for(recorded.error().fault);
 }
 
 }  // namespace coterie::cli

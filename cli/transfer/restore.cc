@@ -13,6 +13,7 @@
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/restore_warnings.h"
 #include "coterie/base/readable.h"
 #include "coterie/tools/backup/new_cluster.h"
 #include "coterie/tools/backup/stream.h"
@@ -29,18 +30,42 @@ struct RestoreWishes {
   std::string from, data, chain;
   backup::Moment moment;
   uint64_t node = 1;
+  ServeSettings settings;  // only those for the key of the directory
   std::shared_ptr<const store::Keyring> backup_keys, directory_keys;
+
+  bool is_of_the_end() const { return chain.empty() && moment == backup::Moment{}; }
+  bool encrypts() const { return directory_keys && directory_keys->current() != 0; }
 };
 
+// Without the state, whose memory may be needed for a later snapshot.
 struct Restored {
-  backup::Replayed replayed;  // with the new cluster's state
-  ClusterId cluster;
+  ClusterId cluster;  // the new one
+  backup::RestoredPoint point;
+  int64_t until_ms = 0;
+  uint64_t keys = 0, digests_compared = 0, tokens_above = 0;
+  store::KeyId master_key = 0;
+  std::shared_ptr<const state::ShardMap> shards;
+  std::vector<std::string> warnings = {};
 };
+
+Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
+  const state::State& state = replayed.state;
+  return {.cluster = cluster,
+          .point = {replayed.snapshot.cluster,
+                    replayed.snapshot.chain,
+                    {state.applied(), state.applied_term(), 0, state.now_ms()},
+                    state.users()},
+          .until_ms = replayed.until_ms,
+          .keys = state.keys(),
+          .digests_compared = replayed.digests_compared,
+          .tokens_above = state.revision().value,
+          .master_key = replayed.master_key,
+          .shards = replayed.shards};
+}
 
 // What can be refused without reading the data is refused before the directory is touched.
-Result<Restored> run_restore(const RestoreWishes& wishes) {
+Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) {
   COTERIE_CHECK(backup::NewDirectory::check(wishes.data));
-  StoredBackup stored;
   std::vector<const backup::Chain*> chains;
   if (!backup::is_stream(wishes.from)) {
     COTERIE_TRY(opened, open_backup(wishes.from, wishes.chain));
@@ -75,7 +100,15 @@ Result<Restored> run_restore(const RestoreWishes& wishes) {
   };
   COTERIE_TRY(cluster,
               directory.fill(replayed.state, NodeId(wishes.node), wishes.directory_keys, show));
-  return Restored{std::move(replayed), cluster};
+  Restored restored = summary_of(replayed, cluster);
+  if (!chains.empty() && wishes.is_of_the_end())
+    restored.warnings = warnings_about_chains(stored, *chains.front());
+  if (wishes.moment.time_ms == restored.point.position.stamp_ms) {
+    restored.warnings.emplace_back(
+        "--at includes the writes of that very millisecond. To leave out a command that `coterie "
+        "backup list --find` shows, give the index:N with which its line begins");
+  }
+  return restored;
 }
 
 // A tag may hold any bytes, and an escaped one would pin another slot.
@@ -112,45 +145,94 @@ std::vector<std::string> commands_to_shard(const state::ShardMap& map) {
   return commands;
 }
 
-void print_restored(const Restored& restored, const RestoreWishes& wishes, bool json) {
-  const auto& [state, snapshot, master_key, until_ms, digests, shards, keys] = restored.replayed;
-  const auto commands = shards != nullptr ? commands_to_shard(*shards) : std::vector<std::string>();
-  const bool encrypted = wishes.directory_keys && wishes.directory_keys->current() != 0;
-  if (master_key != 0 && !encrypted) {
+std::string command_to_start(const RestoreWishes& wishes) {
+  std::string command = fmt::format("coterie serve --node {} --data {}", wishes.node,
+                                    process::shell_word(wishes.data));
+  for (const auto& [flag, value] :
+       {std::pair{"--encryption-key-file", wishes.settings.encryption_key_file},
+        std::pair{"--encryption-key-command", wishes.settings.encryption_key_command}}) {
+    if (!value.empty()) command += fmt::format(" {} {}", flag, process::shell_word(value));
+  }
+  return command;
+}
+
+// --requirepass guards the default user only on its own node, and is in no backup.
+bool needs_no_password(const Restored& restored) {
+  if (restored.point.users == nullptr) return true;
+  const state::acl::User& user = restored.point.users->default_user()->rules;
+  return user.on && user.nopass;
+}
+
+void print_restored(const Restored& restored, const RestoreWishes& wishes) {
+  fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", restored.keys,
+             restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms),
+             restored.point.position.index, restored.point.cluster.text());
+  fmt::print("this directory is node {} of the new cluster {}; new fencing tokens are above {}\n",
+             wishes.node, restored.cluster.text(), restored.tokens_above);
+  fmt::print(
+      "start it with `{}`, then further nodes with empty directories. Add --peer-listen if they "
+      "are to --join it\n",
+      command_to_start(wishes));
+  fmt::print(
+      "a backup does not hold the flags that protect a node. Add those that the old nodes had, "
+      "such as --requirepass-file, --tls-dir, {}--audit-log, --http-auth and --jwt-keys-file\n",
+      wishes.encrypts() ? "" : "--encryption-key-file, ");
+  if (needs_no_password(restored))
+    fmt::print("without --requirepass-file, this node serves clients that give no password\n");
+  if (restored.shards == nullptr) return;
+  fmt::print(
+      "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",
+      fmt::join(commands_to_shard(*restored.shards), "\n    "));
+}
+
+boost::json::object restored_json(const Restored& restored, const backup::UndoneUsers& undone,
+                                  const RestoreWishes& wishes) {
+  boost::json::array users;
+  for (const auto& [name, change] : undone.users)
+    users.push_back(boost::json::object{{"user", readable(name)}, {"change", change}});
+  boost::json::object out{{"cluster", restored.cluster.text()},
+                          {"node", wishes.node},
+                          {"from_cluster", restored.point.cluster.text()},
+                          {"chain", restored.point.chain},
+                          {"index", restored.point.position.index.value},
+                          {"until", backup::time_text(restored.until_ms)},
+                          {"until_ms", restored.until_ms},
+                          {"keys", restored.keys},
+                          {"digests_compared", restored.digests_compared},
+                          {"tokens_above", restored.tokens_above},
+                          {"encrypted", wishes.encrypts()},
+                          {"start_with", command_to_start(wishes)},
+                          {"needs_requirepass", needs_no_password(restored)},
+                          {"undone_users", users},
+                          {"warnings", boost::json::value_from(restored.warnings)}};
+  if (restored.shards != nullptr)
+    out["shard_with"] = boost::json::value_from(commands_to_shard(*restored.shards));
+  return out;
+}
+
+// The directory is ready before the rest of the backup is searched for changes of users.
+void report_restored(Restored restored, const StoredBackup& stored, const RestoreWishes& wishes,
+                     bool json) {
+  if (restored.master_key != 0 && !wishes.encrypts()) {
     fmt::print(stderr,
                "{}: the backup is encrypted, but the directory is not: see --encryption-key-file\n",
                restore_command);
-  } else if (master_key == 0 && wishes.backup_keys) {
+  } else if (restored.master_key == 0 && wishes.backup_keys) {
     fmt::print(stderr, "{}: a key was given, but this backup is not encrypted\n", restore_command);
   }
-  if (json) {
-    boost::json::object out{{"cluster", restored.cluster.text()},
-                            {"node", wishes.node},
-                            {"from_cluster", snapshot.cluster.text()},
-                            {"chain", snapshot.chain},
-                            {"index", state.applied().value},
-                            {"until", backup::time_text(until_ms)},
-                            {"until_ms", until_ms},
-                            {"keys", state.keys()},
-                            {"digests_compared", digests},
-                            {"tokens_above", state.revision().value},
-                            {"encrypted", encrypted}};
-    if (shards != nullptr) out["shard_with"] = boost::json::array(commands.begin(), commands.end());
-    return fmt::print("{}\n", boost::json::serialize(out));
+  if (!json) print_restored(restored, wishes);
+  std::fflush(stdout);
+  backup::UndoneUsers undone;
+  if (!wishes.is_of_the_end()) {
+    Progress progress{fmt::format("{}: looking for later changes of users", restore_command)};
+    undone = backup::find_undone_users(*stored.store, stored.ends, restored.point,
+                                       reading_with(wishes.backup_keys.get(), progress));
   }
-  fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", state.keys(),
-             state.keys() == 1 ? "" : "s", backup::time_text(until_ms), state.applied(),
-             snapshot.cluster.text());
-  fmt::print("this directory is node {} of the new cluster {}; new fencing tokens are above {}\n",
-             wishes.node, restored.cluster.text(), state.revision().value);
-  fmt::print(
-      "start it with `coterie serve --node {} --data {}`{}, then further nodes with empty "
-      "directories\n",
-      wishes.node, process::shell_word(wishes.data), encrypted ? " and its key" : "");
-  if (shards == nullptr) return;
-  fmt::print(
-      "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",
-      fmt::join(commands, "\n    "));
+  for (std::string& warning : warnings_about_users(undone))
+    restored.warnings.push_back(std::move(warning));
+  for (const std::string& warning : restored.warnings)
+    fmt::print(stderr, "{}: warning: {}\n", restore_command, warning);
+  if (json) fmt::print("{}\n", boost::json::serialize(restored_json(restored, undone, wishes)));
 }
 
 Result<std::shared_ptr<const store::Keyring>> keys_of_directory(const ServeSettings& settings) {
@@ -167,7 +249,7 @@ int restore(Arguments arguments) {
       "Builds the data directory of a new cluster's first node from a backup. Further nodes "
       "start empty and copy from it.");
   RestoreWishes wishes;
-  ServeSettings settings;
+  ServeSettings& settings = wishes.settings;
   std::string at;
   bool json = false;
   flags.text("--from", "PLACE", wishes.from,
@@ -207,9 +289,10 @@ int restore(Arguments arguments) {
   wishes.backup_keys = *backup_keys;
   wishes.directory_keys = *directory_keys;
   std::signal(SIGXFSZ, SIG_IGN);
-  const auto restored = run_restore(wishes);
+  StoredBackup stored;
+  auto restored = run_restore(wishes, stored);
   if (!restored) return report_failure(restore_command, restored.error(), json);
-  print_restored(*restored, wishes, json);
+  report_restored(*std::move(restored), stored, wishes, json);
   return exit_done;
 }
 

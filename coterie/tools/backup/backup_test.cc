@@ -1,21 +1,11 @@
 #include <gtest/gtest.h>
 
-#include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/backup/find.h"
 #include "coterie/tools/backup/schedules_for_test.h"
 
 namespace coterie::backup::testing {
 namespace {
-
-std::shared_ptr<const store::Keyring> keyring_of(char byte) {
-  store::KeyBytes key;
-  key.fill(byte);
-  return std::make_shared<const store::Keyring>(encryption::openssl_cryptography(), key,
-                                                std::span<const store::KeyBytes>());
-}
-
-bool says(const std::string& text, std::string_view part) { return text.find(part) != text.npos; }
 
 TEST(Backups, RestoreEveryMomentUnderFaults) { EXPECT_TRUE(backups_under_faults_restore()); }
 TEST(Backups, ReadTheLogFromTheDisk) { EXPECT_TRUE(the_log_is_read_from_the_disk()); }
@@ -32,6 +22,8 @@ TEST(Backups, AreComparedWithTheNodesDigests) {
   EXPECT_TRUE(other_data_than_the_nodes_are_noticed());
 }
 TEST(Backups, KeepTheLastGoodChain) { EXPECT_TRUE(the_last_good_chain_stays()); }
+TEST(Backups, StayWithTheirCluster) { EXPECT_TRUE(a_backup_stays_with_its_cluster()); }
+TEST(Backups, ShipTheLogDuringRemovals) { EXPECT_TRUE(the_log_is_shipped_during_removals()); }
 TEST(Backups, BecomeANewCluster) { EXPECT_TRUE(a_restored_state_is_that_of_a_new_cluster()); }
 
 TEST(Backups, RestForHalfOfTheTimeUnlessTheyAreFast) {
@@ -147,7 +139,7 @@ TEST(Backups, KeepAnOldChainWhileTheLogOfTheNewOneIsDamaged) {
   ASSERT_TRUE(source.back_up(whole, {.full = true}));
   const Chain newer = chain_of_three_segments(source, whole);
   const auto removed_from = [&](MemoryStore store) {
-    return remove_old_chains(store, newer.end_ms() + 5'000, seconds(1))->size();
+    return removed_chains(store, newer.end_ms() + 5'000).size();
   };
   EXPECT_EQ(removed_from(whole), 1u);
   for (const Segment& segment : newer.segments) {
@@ -166,7 +158,7 @@ void expect_new_chain_to_count_as_newest(SimulatedSource& source, MemoryStore& s
   EXPECT_EQ(restored(), newer);
   source.cluster.fill(source.given, 1, "later");
   EXPECT_EQ(source.back_up(store)->head.chain, newer);
-  ASSERT_TRUE(remove_old_chains(store, read_catalog(store)->back().end_ms() * 2, seconds(1)));
+  removed_chains(store, read_catalog(store)->back().end_ms() * 2);
   EXPECT_EQ(restored(), newer);
 }
 
@@ -213,11 +205,122 @@ TEST(Backups, NeedTheirKey) {
   SimulatedSource source(1);
   MemoryStore store;
   const auto keys = keyring_of('a'), others = keyring_of('b');
-  chain_of_three_segments(source, store, {.keys = keys.get()});
+  chain_of_three_segments(source, store, {.keys = keys});
   EXPECT_TRUE(source.restores(store, {}, keys.get()));
   EXPECT_TRUE(says(problems_in(store), "no key was given"));
   EXPECT_TRUE(says(problems_in(store, others.get()), "wrong key"));
-  EXPECT_EQ(source.back_up(store, {.keys = others.get()})->snapshots, 1u);
+}
+
+TEST(Backups, ChangeTheirKeyOnlyOnPurpose) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  const std::string chain = source.back_up(store, {.keys = keyring_of('a')})->head.chain;
+  store.objects[next_chain_name(*read_catalog(store), 0, 0) + "/snapshot"] = "interrupted";
+  const auto before = store.objects;
+  SimulatedSource other(1, 2);
+  for (SimulatedSource* cluster : {&source, &other}) {
+    EXPECT_TRUE(says(cluster->back_up(store, {.full = true}).error().message, "no key was given"));
+    const auto wrong = cluster->back_up(store, {.keys = keyring_of('b'), .retain = seconds(1)});
+    EXPECT_TRUE(says(wrong.error().message, "wrong key"));
+  }
+  EXPECT_EQ(store.objects, before);
+  EXPECT_NE(source.back_up(store, {.keys = keyring_of('b', "a")})->head.chain, chain);
+  EXPECT_FALSE(source.back_up(store, {.may_change_key = true})->encrypted);
+}
+
+TEST(Backups, TakeANewKeyWithoutAGapAndNoWrongOne) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  SharedKeys in_file = keyring_of('a');
+  const auto put_in_file = [&](Duration later, const SharedKeys& keys, bool reload) {
+    source.cluster.simulation.after(later, [&, keys, reload] {
+      in_file = keys;
+      source.reload = reload;
+    });
+  };
+  put_in_file(seconds(1), keyring_of('x'), true);
+  put_in_file(seconds(3), keyring_of('b', "a"), true);
+  put_in_file(seconds(5), keyring_of('c', "b"), false);  // until a new chain is due
+  source.stop_at = source.now() + seconds(10);
+  keep_writing(source, source.stop_at);
+  Shipper shipper(source, store,
+                  {.keys = in_file,
+                   .read_keys = [&] { return Result<SharedKeys>(in_file); },
+                   .chain_age_max = seconds(4),
+                   .interval = milliseconds(200)});
+  ASSERT_TRUE(shipper.run());
+  EXPECT_FALSE(shipper.report().gap_ms);
+  const std::vector<Chain> chains = *read_catalog(store);
+  ASSERT_EQ(chains.size(), 3u);
+  for (size_t i = 0; i < chains.size(); ++i)
+    EXPECT_EQ(chains[i].manifest->master_key, keyring_of("abc"[i])->current());
+  EXPECT_EQ(problems_in(store, keyring_of('c', "ab").get()), "");
+}
+
+// Runs a continuous backup for two minutes. `change` happens after a second, and its node restarts.
+Result<void> run_after(const std::function<void(SimulatedSource&, MemoryStore&)>& change) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  source.stop_at = source.now() + seconds(120);
+  source.cluster.simulation.after(seconds(1), [&] {
+    change(source, store);
+    source.cluster.simulation.crash(NodeId(1));
+    source.cluster.simulation.start(NodeId(1));
+  });
+  Result<void> ended = Shipper(source, store, {}).run();
+  EXPECT_EQ(ended.has_value(), source.stopping());
+  return ended;
+}
+
+TEST(Backups, EndWhenTryingAgainCannotHelp) {
+  const auto password = run_after([](auto& source, auto&) { source.password = "new"; });
+  EXPECT_TRUE(says(password.error().message, "WRONGPASS"));
+  const auto storage = run_after([](auto&, auto& store) {
+    store.changes_left = 0;
+    store.fault = Fault::refused;
+  });
+  EXPECT_EQ(storage.error().fault, Fault::refused);
+  const auto replaced = run_after([](auto& source, auto&) { source.strangers = {1}; });
+  EXPECT_EQ(replaced.error().fault, Fault::invalid);
+}
+
+TEST(Backups, GoOnAfterFailuresThatPass) {
+  EXPECT_TRUE(run_after([](SimulatedSource& source, MemoryStore&) {
+    source.password = "new";
+    source.cluster.simulation.after(seconds(10), [&source] { source.password_in_file = "new"; });
+  }));
+  EXPECT_TRUE(run_after([](SimulatedSource& source, MemoryStore&) {
+    source.password = "not known yet";
+    source.refusal = "LOADING this node has not got the users yet";
+    source.cluster.simulation.after(seconds(90), [&source] { source.password.clear(); });
+  }));
+  EXPECT_TRUE(run_after([](SimulatedSource& source, MemoryStore& store) {
+    store.changes_left = 0;
+    source.cluster.simulation.after(seconds(90), [&store] { store.changes_left = UINT64_MAX; });
+  }));
+}
+
+TEST(Backups, ListOnlyTheChainThatTheyContinue) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  const PartHeader old = source.back_up(store)->head;
+  ASSERT_TRUE(source.back_up(store, {.full = true}));
+  for (uint64_t i = 1; i <= 100; ++i) store.objects[segment_name(old.chain, Index(i), Index(i))];
+  store.on_request = [](std::string_view kind) { EXPECT_EQ(kind, "write"); };
+  EXPECT_EQ(source.back_up(store, {.full = true, .retain = seconds(3'600)})->snapshots, 1u);
+}
+
+TEST(Backups, KeepTheChainThatReachesFurthest) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  ASSERT_TRUE(source.back_up(store));
+  MemoryStore of_second_backup = store;
+  ASSERT_TRUE(source.back_up(of_second_backup, {.full = true}));
+  source.cluster.fill(1, 3);
+  const int64_t end_ms = source.back_up(store)->head.until_ms;
+  store.objects.merge(of_second_backup.objects);
+  EXPECT_TRUE(removed_chains(store, end_ms + 5'000).empty());
+  EXPECT_TRUE(source.restores(store));
 }
 
 TEST(Backups, WorkBelowFeatureLevel7) {
@@ -249,8 +352,8 @@ TEST(BackupReaders, AreBoundedAndLoseTheirPlaceWhenIdle) {
   SimulatedSource source(1);
   std::deque<Feed> feeds;
   for (size_t i = 0; i < node::BackupReaders::readers_max; ++i)
-    ASSERT_TRUE(feeds.emplace_back(*Feed::connect(source, 0)).snapshot());
-  Feed late = *Feed::connect(source, 0);
+    ASSERT_TRUE(feeds.emplace_back(feed_of(source)).snapshot());
+  Feed late = feed_of(source);
   EXPECT_TRUE(says(late.snapshot().error().message, "TRYAGAIN"));
   feeds.pop_back();
   EXPECT_TRUE(late.snapshot());

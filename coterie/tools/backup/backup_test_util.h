@@ -4,16 +4,20 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/codec.h"
 #include "coterie/base/random.h"
+#include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/node/restore_test_util.h"
 #include "coterie/server/state/backup_times.h"
 #include "coterie/tools/backup/memory_store_for_test.h"
 #include "coterie/tools/backup/replay.h"
+#include "coterie/tools/backup/retention.h"
 #include "coterie/tools/backup/shipper.h"
 
 namespace coterie::backup::testing {
@@ -41,7 +45,12 @@ class SimulatedLink final : public Link {
     requests_.emplace_back(words.begin() + 2, words.end());
     return {};
   }
-  Result<resp::Value> receive() override {
+  Result<resp::Value> receive(Duration /*patience*/) override {
+    // A connection answers STATUS and CONTINUOUS, and there is none here.
+    if (requests_.front().empty() || requests_.front()[0] == "CONTINUOUS") {
+      requests_.pop_front();
+      return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
+    }
     const auto ticket = std::make_shared<node::Ticket>(0);
     const auto ask = [&cluster = cluster_, id = id_, reader = reader_, ticket,
                       words = requests_.front()] {
@@ -79,6 +88,29 @@ class SimulatedLink final : public Link {
   std::deque<std::vector<std::string>> requests_;
 };
 
+// A node of another cluster, which answers every request with its identity.
+class StrangerLink final : public Link {
+ public:
+  explicit StrangerLink(uint64_t& reads) : reads_(reads) {}
+
+  Result<void> send(std::span<const std::string_view> words) override {
+    if (words.size() > 2 && words.back() != "0") ++reads_;
+    return {};
+  }
+  Result<resp::Value> receive(Duration /*patience*/) override {
+    node::BackupPiece piece;
+    piece.cluster.low = 1;
+    piece.last = true;
+    resp::Value reply;
+    reply.elements.resize(2);
+    reply.elements[0].text = to_wire(piece).text();
+    return reply;
+  }
+
+ private:
+  uint64_t& reads_;
+};
+
 class SimulatedSource final : public Source {
  public:
   using Adjust = std::function<void(node::NodeOptions&)>;
@@ -100,13 +132,24 @@ class SimulatedSource final : public Source {
     given = cluster.leader();
   }
 
-  size_t nodes() const override { return cluster.options.named.size(); }
-  std::string address(size_t node) const override { return "node " + std::to_string(id_of(node)); }
-  Result<std::unique_ptr<Link>> connect(size_t node) override {
-    if (cluster.replica(id_of(node)) == nullptr) return fail(Fault::io, "connection refused");
-    return std::unique_ptr<Link>(std::make_unique<SimulatedLink>(cluster, id_of(node), ++readers_));
+  size_t nodes() const { return cluster.options.named.size(); }
+  // The port is the node's id.
+  std::vector<client::RedisUrl> urls() override {
+    std::vector<client::RedisUrl> all(nodes());
+    for (size_t i = 0; i < all.size(); ++i) {
+      all[i].port = static_cast<uint16_t>((given - 1 + i) % nodes() + 1);
+      all[i].password = password_in_file;
+    }
+    return all;
   }
-  size_t learn_nodes(size_t node) override { return node; }
+  Result<std::unique_ptr<Link>> connect(const client::RedisUrl& node) override {
+    if (strangers.contains(node.port))
+      return std::unique_ptr<Link>(std::make_unique<StrangerLink>(reads_of_strangers));
+    if (cluster.replica(node.port) == nullptr) return fail(Fault::io, "connection refused");
+    if (node.password != password) return fail(Fault::refused, node.address() + ": " + refusal);
+    return std::unique_ptr<Link>(std::make_unique<SimulatedLink>(cluster, node.port, ++readers_));
+  }
+  bool take_reload_request() override { return std::exchange(reload, false); }
   Instant now() const override { return cluster.simulation.now(); }
   uint32_t random() override { return static_cast<uint32_t>(chance.next()); }
   void wait(Duration time) override { cluster.simulation.run_for(time); }
@@ -145,12 +188,36 @@ class SimulatedSource final : public Source {
   Random chance;
   uint64_t given = 1;  // the node that the backup asks first
   Instant stop_at = Instant::never();
+  bool reload = false;
+  std::string password, password_in_file, refusal = "WRONGPASS";
+  std::set<uint64_t> strangers;  // the nodes whose addresses lead to another cluster
+  uint64_t reads_of_strangers = 0;
 
  private:
-  uint64_t id_of(size_t node) const { return (given - 1 + node) % nodes() + 1; }
-
   uint64_t readers_ = 0;
 };
+
+inline Feed feed_of(Source& source) { return *Feed::connect(source, source.urls().front()); }
+
+// The names of the chains that the retention of the newest chain's cluster removes.
+inline std::vector<std::string> removed_chains(MemoryStore& store, int64_t now_ms) {
+  std::vector<std::string> names;
+  const auto note = [&names](const std::string& name) { names.push_back(name); };
+  const ClusterId cluster = read_catalog(store)->back().manifest->cluster;
+  EXPECT_TRUE(remove_old_chains(store, {cluster, now_ms, seconds(1), note}));
+  return names;
+}
+
+inline bool says(const std::string& text, std::string_view part) {
+  return text.find(part) != text.npos;
+}
+
+inline SharedKeys keyring_of(char current, std::string_view previous = {}) {
+  std::vector<store::KeyBytes> keys(previous.size() + 1);
+  for (size_t i = 0; i < keys.size(); ++i) keys[i].fill(i == 0 ? current : previous[i - 1]);
+  return std::make_shared<const store::Keyring>(encryption::openssl_cryptography(), keys[0],
+                                                std::span<const store::KeyBytes>(keys).subspan(1));
+}
 
 // Those of all chains, in one text.
 inline std::string problems_in(MemoryStore& store, const store::Keyring* keys = nullptr) {

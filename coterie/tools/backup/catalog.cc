@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <map>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -47,20 +46,31 @@ Index index_in(std::string_view digits) {
   return Index(value);
 }
 
-// By chain.
-Result<std::map<std::string, std::vector<ObjectInfo>>> list_parts(ObjectStore& store) {
-  COTERIE_TRY(objects, store.list());
-  std::map<std::string, std::vector<ObjectInfo>> parts;
-  for (ObjectInfo& object : objects) {
-    const size_t slash = object.name.find('/');
-    if (slash == std::string::npos) continue;
-    const std::string chain = object.name.substr(0, slash), leaf = object.name.substr(slash + 1);
-    const bool is_part = leaf == "snapshot" || leaf == "manifest" || leaf == "head" ||
-                         object.name == mark_name(chain) || has_shape(leaf, segment_shape);
-    if (is_part && has_shape(chain, chain_shape)) parts[chain].push_back(std::move(object));
-  }
-  return parts;
+Result<std::vector<ObjectInfo>> list_parts(ObjectStore& store, const std::string& chain,
+                                           const Meanwhile& meanwhile) {
+  COTERIE_CHECK(object_store::give_way(meanwhile));
+  COTERIE_TRY(objects, store.list_folder(chain, meanwhile));
+  std::erase_if(objects, [&](const ObjectInfo& object) {
+    const std::string_view leaf = std::string_view(object.name).substr(chain.size() + 1);
+    return leaf != "snapshot" && leaf != "manifest" && leaf != "head" &&
+           object.name != mark_name(chain) && !has_shape(leaf, segment_shape);
+  });
+  return objects;
 }
+
+class PausingReader final : public object_store::ObjectReader {
+ public:
+  PausingReader(ObjectReader& in, const Meanwhile& meanwhile) : in_(in), meanwhile_(meanwhile) {}
+
+  Result<std::string_view> next() override {
+    COTERIE_CHECK(object_store::give_way(meanwhile_));
+    return in_.next();
+  }
+
+ private:
+  ObjectReader& in_;
+  const Meanwhile& meanwhile_;
+};
 
 Result<void> read_ends(ObjectStore& store, Chain& chain) {
   auto manifest = read_header_part(store, chain.name, PartKind::manifest);
@@ -124,6 +134,13 @@ void find_missing_segments(Chain& chain) {
   chain.reaches = first_gap.value_or(last);
 }
 
+Chain with_parts(Chain chain, const std::vector<ObjectInfo>& parts) {
+  chain.is_listed = true;
+  take_stock(parts, chain);
+  if (chain.manifest) find_missing_segments(chain);
+  return chain;
+}
+
 bool covers(const Chain& chain, const Moment& moment) {
   if (moment.index) {
     return chain.manifest->position.index <= *moment.index &&
@@ -168,6 +185,12 @@ bool outlasts(const Chain& older, const Chain& later) {
   return older.end_ms() > std::max(later.end_ms(), manifest.earlier_until_ms);
 }
 
+// Whether `other` was begun or continued after `chain` began.
+bool has_run_beside(const Chain& other, const Chain& chain) {
+  const int64_t earlier_until_ms = chain.manifest->earlier_until_ms;
+  return other.name > chain.name || (earlier_until_ms > 0 && other.end_ms() > earlier_until_ms);
+}
+
 // The end of the backup is not taken from an older chain without a word.
 Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains,
                                             const std::vector<const Chain*>& usable) {
@@ -182,6 +205,15 @@ Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains,
     if (chain.segments.empty() && std::ranges::count(chain.objects, manifest) == 0) continue;
     return fail(Fault::corrupt, fmt::format("{}. To restore the chain before it, add --chain {}",
                                             chain.problems.front(), latest->name));
+  }
+  for (auto other = usable.rbegin(); other != usable.rend(); ++other) {
+    const ClusterId cluster = (*other)->manifest->cluster;
+    if (cluster == latest->manifest->cluster || !has_run_beside(**other, *latest)) continue;
+    return fail(Fault::invalid,
+                fmt::format("two clusters were being backed up to this place: choose one with "
+                            "--chain {} (cluster {}) or --chain {} (cluster {})",
+                            latest->name, latest->manifest->cluster.text(), (*other)->name,
+                            cluster.text()));
   }
   return std::vector{latest};
 }
@@ -236,9 +268,10 @@ Result<PartHeader> read_header_part(ObjectStore& store, const std::string& chain
   return header;
 }
 
-Result<void> check_part(ObjectStore& store, const std::string& name) {
+Result<void> check_part(ObjectStore& store, const std::string& name, const Meanwhile& meanwhile) {
   COTERIE_TRY(in, store.open(name));
-  return PartReader(*in).check();
+  PausingReader pausing(*in, meanwhile);
+  return PartReader(pausing).check();
 }
 
 Result<void> mark_chain(ObjectStore& store, const Chain& chain,
@@ -248,32 +281,56 @@ Result<void> mark_chain(ObjectStore& store, const Chain& chain,
   return store.put(mark_name(chain.name), fmt::format("{}\n", fmt::join(problems, "\n")));
 }
 
-Result<bool> is_chain_marked(ObjectStore& store, const std::string& chain) {
+Result<bool> is_chain_marked(ObjectStore& store, const std::string& chain,
+                             const Meanwhile& meanwhile) {
   const std::string name = mark_name(chain);
   const auto mark = store.open(name);
   if (mark || mark.error().fault == Fault::not_found) return mark.has_value();
   // Another user may have written it. But S3 can also deny access to an object that is not there.
-  COTERIE_TRY(objects, store.list());
+  COTERIE_TRY(objects, store.list_folder(chain, meanwhile));
   return std::ranges::count(objects, name, &ObjectInfo::name) > 0;
 }
 
-Result<std::vector<Chain>> read_catalog(ObjectStore& store) {
-  COTERIE_TRY(before, list_parts(store));
+Result<std::vector<Chain>> read_chain_ends(ObjectStore& store, const Meanwhile& meanwhile) {
+  COTERIE_TRY(folders, store.folders(meanwhile));
   std::vector<Chain> chains;
-  chains.reserve(before.size());
-  for (const auto& [name, parts] : before) {
+  for (const std::string& name : folders) {
+    if (!has_shape(name, chain_shape)) continue;
+    COTERIE_CHECK(object_store::give_way(meanwhile));
     chains.push_back({.name = name});
     COTERIE_CHECK(read_ends(store, chains.back()));
   }
-  if (chains.empty()) return chains;
-  // A head may name segments that were written after the first listing.
-  COTERIE_TRY(after, list_parts(store));
-  std::erase_if(chains, [&](const Chain& chain) { return !after.contains(chain.name); });
-  for (Chain& chain : chains) {
-    take_stock(after.at(chain.name), chain);
-    if (chain.manifest) find_missing_segments(chain);
-  }
   return chains;
+}
+
+// The head was read before, so the listing has all segments that it names.
+Result<void> list_chain(ObjectStore& store, Chain& chain, const Meanwhile& meanwhile) {
+  if (chain.is_listed) return {};
+  COTERIE_TRY(parts, list_parts(store, chain.name, meanwhile));
+  Chain listed = with_parts(chain, parts);
+  // Of the segments that are written during a listing, it may show a later one without an earlier.
+  if (listed.manifest && listed.reaches >= listed.head.position.index && !listed.segments.empty() &&
+      listed.segments.back().first > listed.reaches.next()) {
+    const std::string newest = listed.segments.back().name;
+    COTERIE_TRY(again, list_parts(store, chain.name, meanwhile));
+    std::erase_if(again, [&](const ObjectInfo& part) {
+      return part.name > newest && part.name.starts_with(chain.name + "/log-");
+    });
+    listed = with_parts(chain, again);
+  }
+  chain = std::move(listed);
+  return {};
+}
+
+Result<std::vector<Chain>> list_chains(ObjectStore& store, std::vector<Chain> chains) {
+  for (Chain& chain : chains) COTERIE_CHECK(list_chain(store, chain));
+  std::erase_if(chains, [](const Chain& chain) { return chain.objects.empty(); });
+  return chains;
+}
+
+Result<std::vector<Chain>> read_catalog(ObjectStore& store) {
+  COTERIE_TRY(chains, read_chain_ends(store));
+  return list_chains(store, std::move(chains));
 }
 
 Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,

@@ -16,6 +16,8 @@
 
 namespace coterie::backup {
 
+using object_store::Meanwhile;
+
 struct Segment {
   std::string name;
   Index first, last;
@@ -27,6 +29,7 @@ struct Chain {
   std::optional<PartHeader> manifest = {};  // none: it is missing or damaged
   PartHeader head = {};                     // the manifest, if the head is missing or damaged
   bool has_head = false;
+  bool is_listed = false;              // by list_chain(), which fills in the rest
   bool has_snapshot = false;           // and it has the size that the manifest gives
   bool is_marked = false;              // by mark_chain()
   std::vector<Segment> segments = {};  // by their first index
@@ -49,6 +52,14 @@ std::string segment_name(const std::string& chain, Index first, Index last);
 
 // The chains, in the order in which they began. Objects with other names are ignored. Backups may be running meanwhile.
 Result<std::vector<Chain>> read_catalog(object_store::ObjectStore& store);
+// The same in two steps, since a chain can have many thousands of objects. The first reads only the
+// manifests and the heads. The second may find no object in a chain, which then is none.
+Result<std::vector<Chain>> read_chain_ends(object_store::ObjectStore& store,
+                                           const Meanwhile& meanwhile = {});
+Result<void> list_chain(object_store::ObjectStore& store, Chain& chain,
+                        const Meanwhile& meanwhile = {});
+// The second step for each of `chains`.
+Result<std::vector<Chain>> list_chains(object_store::ObjectStore& store, std::vector<Chain> chains);
 
 // A manifest or a head. Returns its size.
 Result<uint64_t> write_header_part(object_store::ObjectStore& store, const PartHeader& header);
@@ -56,13 +67,15 @@ Result<uint64_t> write_header_part(object_store::ObjectStore& store, const PartH
 Result<PartHeader> read_header_part(object_store::ObjectStore& store, const std::string& chain,
                                     PartKind kind);
 // The same errors. It needs no key.
-Result<void> check_part(object_store::ObjectStore& store, const std::string& name);
+Result<void> check_part(object_store::ObjectStore& store, const std::string& name,
+                        const Meanwhile& meanwhile = {});
 
 // Stores what a verification has found, or without `problems` removes the mark. Backups do not go on
 // with a marked chain, and retention does not rely on it. A restore ignores the mark.
 Result<void> mark_chain(object_store::ObjectStore& store, const Chain& chain,
                         const std::vector<std::string>& problems);
-Result<bool> is_chain_marked(object_store::ObjectStore& store, const std::string& chain);
+Result<bool> is_chain_marked(object_store::ObjectStore& store, const std::string& chain,
+                             const Meanwhile& meanwhile);
 
 // Whether the error of reading a part is the part's fault, and not that of the storage or the key.
 bool is_damage(const Error& error);
@@ -70,7 +83,8 @@ bool is_damage(const Error& error);
 std::string damage_text(const std::string& name, const Error& error);
 
 // The chains from which `moment` can be restored, the best first. There is at least one. Errors say
-// which spans there are, or that `moment` exists in the histories of several clusters.
+// which spans there are, or that `moment` exists in the histories of several clusters. So does the end
+// of the backup, if two clusters were being backed up side by side.
 Result<std::vector<const Chain*>> chains_for(const std::vector<Chain>& chains,
                                              const Moment& moment);
 

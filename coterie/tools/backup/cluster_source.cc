@@ -6,7 +6,6 @@
 #include <thread>
 
 #include "coterie/base/codec.h"
-#include "coterie/client/node_view.h"
 #include "coterie/client/redis_link.h"
 #include "coterie/server/encryption/cryptography.h"
 
@@ -14,16 +13,14 @@ namespace coterie::backup {
 
 namespace {
 
-// Longer than a node waits for a majority, so that it can say that it has none.
-constexpr Duration piece_patience = seconds(30);
-constexpr Duration status_patience = seconds(2);
+constexpr client::LinkTimeouts link_timeouts{.connect = seconds(5), .reply = seconds(15)};
 constexpr Duration stop_look_interval = milliseconds(20);
 
 class NodeLink final : public Link {
  public:
   explicit NodeLink(client::RedisLink link) : link_(std::move(link)) {}
   Result<void> send(std::span<const std::string_view> words) override { return link_.send(words); }
-  Result<resp::Value> receive() override { return link_.receive(piece_patience); }
+  Result<resp::Value> receive(Duration patience) override { return link_.receive(patience); }
 
  private:
   client::RedisLink link_;
@@ -31,27 +28,9 @@ class NodeLink final : public Link {
 
 }  // namespace
 
-Result<std::unique_ptr<Link>> ClusterSource::connect(size_t node) {
-  COTERIE_TRY(link, client::RedisLink::connect(urls_[node],
-                                               {.connect = seconds(5), .reply = piece_patience}));
+Result<std::unique_ptr<Link>> ClusterSource::connect(const client::RedisUrl& node) {
+  COTERIE_TRY(link, client::RedisLink::connect(node, link_timeouts));
   return std::unique_ptr<Link>(std::make_unique<NodeLink>(std::move(link)));
-}
-
-size_t ClusterSource::learn_nodes(size_t node) {
-  const client::RedisUrl asked = urls_[node];
-  const auto view = client::ask_node(asked, status_patience);
-  if (!view) return node;
-  urls_.resize(1);
-  const auto place_of = [this](const client::RedisUrl& url) {
-    const auto place = static_cast<size_t>(std::ranges::find(urls_, url) - urls_.begin());
-    if (place == urls_.size()) urls_.push_back(url);
-    return place;
-  };
-  for (const client::NodeView& member : view->members) {
-    if (member.resp.empty()) continue;
-    if (const auto url = client::parse_redis_url(member.resp)) place_of(asked.at(*url));
-  }
-  return place_of(asked);
 }
 
 Instant ClusterSource::now() const { return client::Stream::now(); }
@@ -63,7 +42,7 @@ uint32_t ClusterSource::random() {
 }
 
 void ClusterSource::wait(Duration time) {
-  for (const Instant end = now() + time; !stopping() && now() < end;) {
+  for (const Instant end = now() + time; !is_interrupted() && now() < end;) {
     const Duration rest = std::min(end - now(), stop_look_interval);
     std::this_thread::sleep_for(std::chrono::nanoseconds(rest.ns));
   }

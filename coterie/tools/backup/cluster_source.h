@@ -1,33 +1,45 @@
 // A running cluster as the source of a backup, with this machine's clock.
 #pragma once
 
-#include <csignal>
+#include <atomic>
+#include <functional>
+#include <utility>
 #include <vector>
 
-#include "coterie/client/redis_url.h"
 #include "coterie/tools/backup/feed.h"
 
 namespace coterie::backup {
 
+// Set by signal handlers.
+struct Requests {
+  std::atomic<bool> stop = false, reload = false;
+};
+
 class ClusterSource final : public Source {
  public:
-  // All nodes are reached with the login and the TLS settings of `url`. `stop` is set by a signal
-  // handler, and outlives the source.
-  ClusterSource(const client::RedisUrl& url, const volatile std::sig_atomic_t& stop)
-      : urls_{url}, stop_(stop) {}
+  using ReadUrls = std::function<std::vector<client::RedisUrl>()>;
 
-  size_t nodes() const override { return urls_.size(); }
-  std::string address(size_t node) const override { return urls_[node].address(); }
-  Result<std::unique_ptr<Link>> connect(size_t node) override;
-  size_t learn_nodes(size_t node) override;
+  explicit ClusterSource(std::vector<client::RedisUrl> urls)
+      : read_urls_([urls = std::move(urls)] { return urls; }) {}
+  // For a program that runs on. `requests` outlives the source.
+  ClusterSource(ReadUrls read_urls, Requests& requests)
+      : read_urls_(std::move(read_urls)), requests_(&requests) {}
+
+  std::vector<client::RedisUrl> urls() override { return read_urls_(); }
+  Result<std::unique_ptr<Link>> connect(const client::RedisUrl& node) override;
   Instant now() const override;
   uint32_t random() override;
   void wait(Duration time) override;
-  bool stopping() const override { return stop_ != 0; }
+  bool stopping() const override { return requests_ != nullptr && requests_->stop; }
+  bool take_reload_request() override {
+    return requests_ != nullptr && requests_->reload.exchange(false);
+  }
 
  private:
-  std::vector<client::RedisUrl> urls_;  // the one that was given stays the first
-  const volatile std::sig_atomic_t& stop_;
+  bool is_interrupted() const { return stopping() || (requests_ != nullptr && requests_->reload); }
+
+  ReadUrls read_urls_;
+  Requests* requests_ = nullptr;
 };
 
 }  // namespace coterie::backup

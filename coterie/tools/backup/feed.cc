@@ -5,16 +5,33 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/readable.h"
+#include "coterie/client/command.h"
 #include "coterie/tools/backup/part.h"
 
 namespace coterie::backup {
 
-Result<Feed> Feed::connect(Source& source, size_t node) {
+namespace {
+
+// Longer than a node waits for a majority, so that it can say that it has none.
+constexpr Duration piece_patience = seconds(30);
+constexpr Duration status_patience = seconds(10);
+
+// Any error in reply to AUTH counts as a refusal, also that of a node that is loading or full.
+bool may_connect_later(const Error& error, const client::RedisUrl& node) {
+  if (error.fault == Fault::io || error.fault == Fault::outcome_unknown) return true;
+  const std::string named = node.address() + ": ";
+  if (!error.message.starts_with(named)) return false;
+  const resp::Value reply{resp::Value::Kind::error, 0, error.message.substr(named.size()), {}};
+  return client::outcome_of(reply) == guard::Outcome::failed;
+}
+
+}  // namespace
+
+Result<Feed> Feed::connect(Source& source, const client::RedisUrl& node) {
   auto link = source.connect(node);
-  if (link) return Feed(*std::move(link), source.address(node));
-  const Fault fault = link.error().fault;
-  const bool may_pass = fault == Fault::io || fault == Fault::outcome_unknown;
-  return fail(may_pass ? Fault::timed_out : fault, link.error().message);
+  if (link) return Feed(*std::move(link), node.address());
+  return fail(may_connect_later(link.error(), node) ? Fault::timed_out : link.error().fault,
+              link.error().message);
 }
 
 tl::unexpected<Error> Feed::failure(Fault fault, std::string_view why) {
@@ -28,8 +45,8 @@ Result<void> Feed::send(std::initializer_list<std::string_view> words) {
   return {};
 }
 
-Result<resp::Value> Feed::reply() {
-  Result<resp::Value> value = link_->receive();
+Result<resp::Value> Feed::any_reply(Duration patience) {
+  Result<resp::Value> value = link_->receive(patience);
   if (!value) {
     failed_ = true;
     if (value.error().fault == Fault::corrupt) {
@@ -43,8 +60,17 @@ Result<resp::Value> Feed::reply() {
     const bool is_refused = value.error().fault == Fault::refused;
     return failure(is_refused ? Fault::refused : Fault::timed_out, value.error().message);
   }
-  if (!value->is_error()) return value;
-  const std::string text = readable(value->text);
+  return value;
+}
+
+Result<resp::Value> Feed::reply() {
+  COTERIE_TRY(value, any_reply(piece_patience));
+  return unless_error(std::move(value));
+}
+
+Result<resp::Value> Feed::unless_error(resp::Value value) {
+  if (!value.is_error()) return value;
+  const std::string text = readable(value.text);
   if (text.starts_with(node::no_log_error))
     return failure(Fault::not_found, text.substr(text.find(' ') + 1));
   if (text.starts_with("ERR unknown"))
@@ -54,6 +80,21 @@ Result<resp::Value> Feed::reply() {
   const bool refused = text.starts_with("NOPERM") || text.starts_with("NOAUTH") ||
                        text.starts_with("DENIED") || text.find("feature level") != text.npos;
   return failure(refused ? Fault::refused : Fault::timed_out, text);
+}
+
+Result<client::NodeView> Feed::status() {
+  COTERIE_CHECK(send({"COTERIE", "STATUS"}));
+  COTERIE_TRY(any, any_reply(status_patience));
+  // A node closes the connection after it has said that it takes no client from there.
+  failed_ = failed_ || client::is_error_with(any, "DENIED");
+  COTERIE_TRY(value, unless_error(std::move(any)));
+  return client::parse_view(value.text);
+}
+
+Result<void> Feed::announce_continuous() {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "CONTINUOUS"}));
+  COTERIE_CHECK(any_reply(piece_patience));
+  return {};
 }
 
 Result<void> Feed::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
@@ -87,6 +128,10 @@ Result<void> Feed::record(bool verified, int64_t until_ms) {
       {"COTERIE", "BACKUP", "RECORD", verified ? "VERIFIED" : "TAKEN", std::to_string(until_ms)}));
   COTERIE_CHECK(reply());
   return {};
+}
+
+bool is_below_feature_level(const Error& error) {
+  return error.fault == Fault::refused && error.message.find("feature level") != std::string::npos;
 }
 
 Result<void> each_entry(std::string_view bytes,

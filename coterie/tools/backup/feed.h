@@ -8,9 +8,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/client/node_view.h"
+#include "coterie/client/redis_url.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/resp/value.h"
 
@@ -21,23 +24,23 @@ class Link {
  public:
   virtual ~Link() = default;
   virtual Result<void> send(std::span<const std::string_view> words) = 0;
-  virtual Result<resp::Value> receive() = 0;
+  virtual Result<resp::Value> receive(Duration patience) = 0;
 };
 
 // The cluster that is backed up.
 class Source {
  public:
   virtual ~Source() = default;
-  virtual size_t nodes() const = 0;  // that are known; at least one
-  virtual std::string address(size_t node) const = 0;
-  virtual Result<std::unique_ptr<Link>> connect(size_t node) = 0;
-  // Asks that node which others there are. Returns its own number afterwards.
-  virtual size_t learn_nodes(size_t node) = 0;
+  // The nodes that the user has named, at least one, with the login that its file has at present.
+  virtual std::vector<client::RedisUrl> urls() = 0;
+  virtual Result<std::unique_ptr<Link>> connect(const client::RedisUrl& node) = 0;
 
   virtual Instant now() const = 0;
   virtual uint32_t random() = 0;
-  virtual void wait(Duration time) = 0;  // less, when the program is told to stop
+  virtual void wait(Duration time) = 0;  // less, when the program is told to stop or to reload
   virtual bool stopping() const = 0;
+  // Whether the program was told to read its key again, since the last call.
+  virtual bool take_reload_request() = 0;
 };
 
 struct Piece {
@@ -49,8 +52,11 @@ struct Piece {
 // lacks a permission or a certificate, or the server knows no backups. Fault::timed_out: it may work later, or elsewhere.
 class Feed {
  public:
-  static Result<Feed> connect(Source& source, size_t node);
+  static Result<Feed> connect(Source& source, const client::RedisUrl& node);
 
+  Result<client::NodeView> status();
+  // Tells the node that sharding would end this backup. An older node does not understand it.
+  Result<void> announce_continuous();
   Result<Piece> snapshot();
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();
@@ -58,7 +64,7 @@ class Feed {
   Result<void> ask_next();
   Result<Piece> receive();
 
-  // Stores the time in the cluster. Fault::refused also below feature level 7.
+  // Stores the time in the cluster. Fault::refused also if is_below_feature_level().
   Result<void> record(bool verified, int64_t until_ms);
 
   const std::string& address() const { return address_; }
@@ -68,6 +74,8 @@ class Feed {
   Feed(std::unique_ptr<Link> link, std::string address)
       : link_(std::move(link)), address_(std::move(address)) {}
   Result<void> send(std::initializer_list<std::string_view> words);
+  Result<resp::Value> any_reply(Duration patience);  // an error reply is a value
+  Result<resp::Value> unless_error(resp::Value value);
   Result<resp::Value> reply();
   tl::unexpected<Error> failure(Fault fault, std::string_view why);
 
@@ -75,6 +83,9 @@ class Feed {
   std::string address_;
   bool failed_ = false;
 };
+
+// Whether the error says that the cluster does not record backups yet.
+bool is_below_feature_level(const Error& error);
 
 // Calls `visit` for each of the entries that stand in `bytes`, until it returns false or an error.
 // Fault::corrupt or Fault::invalid as Entry::from_bytes.

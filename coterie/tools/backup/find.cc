@@ -8,9 +8,12 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/base/written_text.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/user_changes.h"
+#include "coterie/tools/backup/logged_commands.h"
 
 namespace coterie::backup {
 
@@ -19,40 +22,51 @@ namespace {
 constexpr size_t shown_words_max = 4;
 constexpr size_t shown_word_bytes_max = 40;
 
+// The log has these as internal commands.
+constexpr std::string_view administrative_commands[] = {"acl", "config"};
+
+// Turns the arguments of a change of users into those of ACL. It leaves out the rules, which hold the
+// hashes of passwords.
+void as_arguments_of_acl(std::vector<std::string_view>& args) {
+  if (args.empty()) return;
+  if (args[0] == state::user_change::remove) {
+    args[0] = "DELUSER";
+  } else if (args[0] == state::user_change::set && args.size() > 1) {
+    args = {"SETUSER", args[1]};
+  } else {
+    args = {args[0] == state::user_change::reset ? "--reset-default-user" : "LOAD"};
+  }
+}
+
 class CommandSearch {
  public:
-  CommandSearch(const state::CommandDefinition& command, const std::vector<std::string>& words)
-      : name_(command.name), wanted_(words.begin() + 1, words.end()) {}
+  CommandSearch(std::string_view name, const std::vector<std::string>& words)
+      : name_(name), wanted_(words.begin() + 1, words.end()) {}
 
   // The first such command of the entry.
   std::optional<std::string> in(const Entry& entry) {
     found_.reset();
-    if (entry.kind != EntryKind::commands) return found_;
-    // What follows a malformed block is not applied either.
-    (void)state::each_block(entry.body().view(), [this](const state::BlockView& block) {
-      block.each([this](uint64_t, const state::CommandView& request) { look_at_request(request); });
-    });
+    each_logged_command(entry, [this](const state::CommandView& request) { look_at(request); });
     return found_;
   }
 
  private:
-  void look_at_request(const state::CommandView& request) {
-    if (request.command() != state::number::exec || request.argc() < 2) return look_at(request);
-    for (std::string_view rest = request.arg(1); !rest.empty();) {
-      const auto queued = state::CommandView::check(rest);
-      if (!queued) return;
-      look_at(*queued);
-      rest.remove_prefix(queued->size_bytes());
-    }
-  }
-
   void look_at(const state::CommandView& request) {
     const state::CommandDefinition* command = state::command_by_number(request.command());
     if (command == nullptr || found_) return;
     request.args(args_);
-    const size_t bar = command->name.find('|');
-    if (bar != std::string_view::npos) args_.insert(args_.begin(), command->name.substr(bar + 1));
-    std::string_view name = command->name.substr(0, bar);
+    std::string_view name = command->name;
+    if (command->number == state::number::change_users) {
+      as_arguments_of_acl(args_);
+      name = "acl";
+    } else if (command->number == state::number::configure) {
+      args_.insert(args_.begin(), "SET");
+      name = "config";
+    } else if (const size_t bar = name.find('|'); bar != std::string_view::npos) {
+      args_.insert(args_.begin(), name.substr(bar + 1));
+      name = name.substr(0, bar);
+    }
+    const bool has_subcommand = name != command->name && !args_.empty();
     std::span<const std::string_view> args = args_;
     while ((state::same_word(name, "once") || state::same_word(name, "fence")) &&
            args.size() > state::arguments_before_nested) {
@@ -61,7 +75,7 @@ class CommandSearch {
     }
     const auto is_there = [&](const std::string& word) {
       return std::ranges::find(args, word) != args.end() ||
-             (bar != std::string_view::npos && state::same_word(word, args[0]));
+             (has_subcommand && in_lower_case(word) == in_lower_case(args[0]));
     };
     if (!state::same_word(name, name_) || !std::ranges::all_of(wanted_, is_there)) return;
     found_ = std::string(name_);
@@ -81,15 +95,17 @@ class CommandSearch {
 
 Result<Findings> find_command(object_store::ObjectStore& store, const std::vector<Chain>& chains,
                               const std::vector<std::string>& words, const Reading& reading) {
-  const state::CommandDefinition* command = words.empty() ? nullptr : state::find_command(words[0]);
-  if (command == nullptr) {
+  const std::string name = words.empty() ? "" : in_lower_case(words[0]);
+  if (state::find_command(name) == nullptr &&
+      std::ranges::count(administrative_commands, name) == 0) {
     return fail(Fault::invalid, fmt::format("\"{}\" is no command that changes data",
                                             readable(words.empty() ? "" : words[0])));
   }
-  CommandSearch search(*command, words);
+  CommandSearch search(name, words);
   Findings findings;
   std::map<ClusterId, LogPosition> searched;  // neighbouring chains overlap
   for (const Chain& chain : chains) {
+    if (!chain.manifest && chain.segments.empty()) continue;  // an interrupted snapshot
     findings.problems.insert(findings.problems.end(), chain.problems.begin(), chain.problems.end());
     if (!chain.manifest) continue;
     LogPosition& before = searched[chain.manifest->cluster];

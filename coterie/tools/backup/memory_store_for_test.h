@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "coterie/tools/object_store/object_store.h"
@@ -15,6 +17,10 @@ class MemoryStore final : public object_store::ObjectStore {
   // So many more appends, finishes and removals succeed. To the storage, a backup whose calls fail
   // from some point on looks like one that was killed there.
   uint64_t changes_left = UINT64_MAX;
+  Fault fault = Fault::no_space;  // from then on
+  // Is told of each "write", each "remove", and each full page of a "list".
+  std::function<void(std::string_view kind)> on_request = [](std::string_view) {};
+  static constexpr size_t page_size = 10;
 
   Result<std::unique_ptr<object_store::ObjectWriter>> create(const std::string& name) override {
     return std::unique_ptr<object_store::ObjectWriter>(std::make_unique<Writer>(*this, name));
@@ -23,13 +29,30 @@ class MemoryStore final : public object_store::ObjectStore {
     if (!objects.contains(name)) return fail(Fault::not_found, "there is no " + name);
     return std::unique_ptr<object_store::ObjectReader>(std::make_unique<Reader>(objects[name]));
   }
-  Result<std::vector<object_store::ObjectInfo>> list() override {
+  Result<std::vector<object_store::ObjectInfo>> list_folder(
+      const std::string& folder, const object_store::Meanwhile& meanwhile) override {
+    const std::string prefix = folder.empty() ? "" : folder + "/";
     std::vector<object_store::ObjectInfo> all;
-    all.reserve(objects.size());
-    for (const auto& [name, bytes] : objects) all.push_back({name, bytes.size()});
+    for (auto one = objects.lower_bound(prefix);
+         one != objects.end() && one->first.starts_with(prefix);
+         one = objects.upper_bound(all.back().name)) {
+      all.push_back({one->first, one->second.size()});
+      if (all.size() % page_size != 0) continue;
+      on_request("list");
+      COTERIE_CHECK(object_store::give_way(meanwhile));
+    }
     return all;
   }
+  Result<std::vector<std::string>> folders(const object_store::Meanwhile& /*meanwhile*/) override {
+    std::set<std::string> names;
+    for (const auto& [name, bytes] : objects) {
+      if (const size_t slash = name.find('/'); slash != name.npos)
+        names.insert(name.substr(0, slash));
+    }
+    return std::vector(names.begin(), names.end());
+  }
   Result<void> remove(const std::string& name) override {
+    on_request("remove");
     COTERIE_CHECK(change());
     objects.erase(name);
     return {};
@@ -47,6 +70,7 @@ class MemoryStore final : public object_store::ObjectStore {
     Result<void> finish() override {
       COTERIE_CHECK(store.change());
       store.objects[name] = bytes;
+      store.on_request("write");
       return {};
     }
     MemoryStore& store;
@@ -64,7 +88,7 @@ class MemoryStore final : public object_store::ObjectStore {
   };
 
   Result<void> change() {
-    if (changes_left == 0) return fail(Fault::no_space, "the storage is full");
+    if (changes_left == 0) return fail(fault, "the storage is full");
     --changes_left;
     return {};
   }

@@ -3,19 +3,24 @@
 
 #include <functional>
 #include <string>
-#include <vector>
 
 #include "coterie/base/time.h"
 #include "coterie/tools/backup/catalog.h"
 
 namespace coterie::backup {
 
-// Removes whole chains that end more than `retain` before `now_ms`, and returns their names. A chain
-// goes only if a later one of its cluster reaches as far, is not marked as damaged, and has a snapshot
-// and a whole log that have just passed their checksums. So the last good chain of each cluster stays
-// for ever. `meanwhile` is called between the parts that are read.
-Result<std::vector<std::string>> remove_old_chains(
-    object_store::ObjectStore& store, int64_t now_ms, Duration retain,
-    const std::function<void()>& meanwhile = [] {});
+struct RetentionRules {
+  ClusterId cluster;  // the chains of other clusters stay
+  int64_t now_ms = 0;
+  Duration retain;
+  std::function<void(const std::string& chain)> on_removed = [](const std::string&) {};
+  Meanwhile meanwhile = {};  // between any two requests to the storage, about
+};
+
+// Removes whole chains that end more than `retain` before `now_ms`. A chain goes only if a later one of
+// its cluster reaches as far, is not marked as damaged, and has a snapshot and a whole log that have
+// just passed their checksums. So the last good chain stays for ever. Only the chains that are old
+// enough and those that replace them are listed.
+Result<void> remove_old_chains(object_store::ObjectStore& store, const RetentionRules& rules);
 
 }  // namespace coterie::backup

@@ -6,7 +6,6 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/tools/backup/backup_test_util.h"
 #include "coterie/tools/backup/new_cluster.h"
-#include "coterie/tools/backup/retention.h"
 
 namespace coterie::backup::testing {
 
@@ -127,7 +126,7 @@ inline void write_until_compaction(SimulatedSource& source) {
 
 inline AssertionResult a_reader_holds_the_log_for_one_compaction() {
   SimulatedSource source(1);
-  Feed feed = *Feed::connect(source, 0);
+  Feed feed = feed_of(source);
   const Index next = feed.snapshot()->about.position.index.next();
   write_until_compaction(source);
   if (!feed.log(next)) return AssertionFailure() << "the log after the snapshot is gone";
@@ -217,8 +216,8 @@ inline AssertionResult the_last_good_chain_stays() {
   const std::vector<Chain> chains = *read_catalog(store);
   store.objects[part_name(chains[2].name, PartKind::snapshot)].back() ^= 1;
   store.objects["notes.txt"] = "not ours";
-  EXPECT_TRUE(remove_old_chains(store, chains[0].end_ms() + 1'000, seconds(1))->empty());
-  const auto removed = *remove_old_chains(store, chains[2].end_ms() + 5'000, seconds(1));
+  EXPECT_TRUE(removed_chains(store, chains[0].end_ms() + 1'000).empty());
+  const auto removed = removed_chains(store, chains[2].end_ms() + 5'000);
   if (removed != std::vector{chains[0].name})
     return AssertionFailure() << "the wrong chains are removed";
   EXPECT_EQ(store.objects.size(), chains[1].objects.size() + chains[2].objects.size() + 1);
@@ -249,6 +248,60 @@ inline AssertionResult a_restored_state_is_that_of_a_new_cluster() {
   return AssertionSuccess();
 }
 
+// The first address goes to another cluster, and then no node of the backup's own can be reached.
+inline AssertionResult a_backup_stays_with_its_cluster() {
+  SimulatedSource source(3);
+  MemoryStore store;
+  sim::Simulation& simulation = source.cluster.simulation;
+  const NodeId first(source.given), second(source.given % 3 + 1), third(second.value % 3 + 1);
+  source.stop_at = source.now() + seconds(14);
+  keep_writing(source, source.stop_at - milliseconds(300));
+  simulation.after(seconds(1), [&] {
+    source.strangers = {first.value};
+    for (const NodeId id : {first, second, third}) simulation.crash(id);
+  });
+  simulation.after(seconds(6), [&] {
+    for (const NodeId id : {second, third}) simulation.start(id);
+  });
+  Shipper shipper(source, store, {.patience = seconds(1)});
+  const Result<void> ended = shipper.run();
+  if (source.reads_of_strangers > 0) return AssertionFailure() << "another cluster was read";
+  if (!ended) return AssertionFailure() << ended.error().message;
+  EXPECT_GE(shipper.report().head.position.index + 1, source.newest());  // but for its own record
+  return source.restores(store);
+}
+
+// Listing a page or removing an object takes 100 ms, and an old chain has 300 objects.
+inline AssertionResult the_log_is_shipped_during_removals() {
+  SimulatedSource source(1, 1, [](auto& options) { options.replica.snapshot_log_bytes = 1 << 30; });
+  MemoryStore store;
+  const Index last = source.back_up(store)->head.position.index;
+  const std::string old = read_catalog(store)->back().name;
+  for (uint64_t i = 1; i <= 300; ++i) store.objects[segment_name(old, Index(i), last)] = "";
+  EXPECT_TRUE(source.back_up(store, {.full = true}));
+  source.wait(seconds(3));
+  Instant written_at = source.now();
+  Duration longest_pause;
+  store.on_request = [&](std::string_view kind) {
+    if (kind != "write") return source.wait(milliseconds(100));
+    longest_pause = std::max(longest_pause, source.now() - std::exchange(written_at, source.now()));
+  };
+  source.stop_at = source.now() + seconds(40);
+  for (int i = 0; i < 100; ++i) {
+    source.cluster.simulation.after(milliseconds(400) * i, [&source] {
+      source.cluster.simulation.poke(NodeId(1), [&source] {
+        const std::string_view args[] = {"counter"};
+        source.cluster.at(1)->node()->write(*state::find_command("incr"), 0, args);
+      });
+    });
+  }
+  EXPECT_TRUE(Shipper(source, store, {.retain = seconds(2)}).run());
+  store.on_request = [](std::string_view) {};
+  EXPECT_NE(read_catalog(store)->front().name, old);
+  if (longest_pause < seconds(2)) return source.restores(store);
+  return AssertionFailure() << "nothing was stored for " << longest_pause.ms() << " ms";
+}
+
 struct Schedule {
   std::string_view mutant;
   AssertionResult (*run)();
@@ -260,7 +313,9 @@ inline constexpr Schedule schedules[] = {
     {"backup-holds-no-log", a_reader_holds_the_log_for_one_compaction},
     {"backup-keeps-blocked-clients", a_restored_state_is_that_of_a_new_cluster},
     {"backup-lost-end-unnoticed", each_missing_part_is_named},
+    {"backup-pauses-for-removals", the_log_is_shipped_during_removals},
     {"backup-predecessor-unchecked", histories_are_not_mixed},
+    {"backup-reads-another-cluster", a_backup_stays_with_its_cluster},
     {"backup-restores-past-the-time", backups_under_faults_restore},
     {"backup-retention-trusts-newest", the_last_good_chain_stays},
     {"backup-ships-replaced-entries", the_log_is_read_from_the_disk},

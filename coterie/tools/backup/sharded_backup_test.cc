@@ -169,7 +169,7 @@ TEST_F(ShardedBackupFails, AndTheCopiesOfADeadReaderAreDropped) {
 }
 
 TEST_F(ShardedBackupFails, ToLoadIfAPieceIsMissingOrChanged) {
-  auto feed = Feed::connect(source, 0);
+  auto feed = Feed::connect(source, {});
   std::vector<std::string> pieces;
   for (auto piece = feed->snapshot(); !piece->data.empty(); piece = feed->next())
     pieces.push_back(piece->data);

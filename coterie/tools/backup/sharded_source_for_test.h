@@ -17,12 +17,11 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
  public:
   using ShardedProcesses::ShardedProcesses;
 
-  size_t nodes() const override { return 1; }
-  std::string address(size_t /*node*/) const override { return "node 1"; }
-  Result<std::unique_ptr<Link>> connect(size_t /*node*/) override {
+  std::vector<client::RedisUrl> urls() override { return {client::RedisUrl()}; }
+  Result<std::unique_ptr<Link>> connect(const client::RedisUrl& /*node*/) override {
     return std::unique_ptr<Link>(std::make_unique<Connection>(*this, ++readers_));
   }
-  size_t learn_nodes(size_t node) override { return node; }
+  bool take_reload_request() override { return false; }
   Instant now() const override { return simulation.now(); }
   uint32_t random() override { return static_cast<uint32_t>(++readers_); }
   void wait(Duration time) override {
@@ -47,10 +46,13 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       requests_.emplace_back(words.begin() + 2, words.end());
       return {};
     }
-    Result<resp::Value> receive() override {
+    Result<resp::Value> receive(Duration /*patience*/) override {
       using enum node::BackupRequest::Kind;
       const std::vector<std::string> words = std::move(requests_.front());
       requests_.pop_front();
+      // A connection answers STATUS and CONTINUOUS, and there is none here.
+      if (words.empty() || words[0] == "CONTINUOUS")
+        return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
       resp::ReplyParser parser;
       parser.feed(source_.await([&](shard::ShardedNode& node) {
         if (words[0] == "LOG")

@@ -9,6 +9,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/backup_readers.h"
+#include "coterie/tools/backup/key_change.h"
 #include "coterie/tools/backup/retention.h"
 
 namespace coterie::backup {
@@ -25,6 +26,7 @@ constexpr Duration mark_interval = seconds(60);
 constexpr Duration removal_interval = seconds(3'600);
 constexpr Duration snapshot_retry = seconds(60);
 constexpr Duration pause_min = milliseconds(100), pause_max = seconds(10);
+constexpr Duration reminder_interval = seconds(600);  // of a failure that lasts
 constexpr int64_t idle_head_interval_ms = 10'000;
 // A chain ends when its log takes longer to restore than a new snapshot would. Opening an object
 // counts as reading this many bytes.
@@ -52,8 +54,8 @@ void note_ends_of(const std::vector<Chain>& earlier, PartHeader& manifest) {
 // Returns the stored bytes. `meanwhile` is called after each piece.
 Result<uint64_t> copy_snapshot(Source& source, Feed& feed, Piece piece, const PartHeader& header,
                                object_store::ObjectWriter& out, const BackupOptions& options,
-                               const std::function<Result<void>()>& meanwhile) {
-  PartWriter part(out, header, options.keys);
+                               const Meanwhile& meanwhile) {
+  PartWriter part(out, header, options.keys.get());
   uint64_t bytes = 0;
   int asked = 0;
   while (!piece.about.last || !piece.data.empty()) {
@@ -61,7 +63,7 @@ Result<uint64_t> copy_snapshot(Source& source, Feed& feed, Piece piece, const Pa
     for (; asked < pieces_under_way; ++asked) COTERIE_CHECK(feed.ask_next());
     if (!piece.data.empty()) COTERIE_CHECK(part.add(FrameKind::data, piece.data));
     options.progress("the snapshot", bytes += piece.data.size());
-    COTERIE_CHECK(meanwhile());
+    COTERIE_CHECK(object_store::give_way(meanwhile));
     COTERIE_TRY(next, feed.receive());
     piece = std::move(next);
     --asked;
@@ -72,15 +74,18 @@ Result<uint64_t> copy_snapshot(Source& source, Feed& feed, Piece piece, const Pa
   return part.stored_bytes();
 }
 
-store::KeyId current_key(const BackupOptions& options) {
-  return options.keys == nullptr ? 0 : options.keys->current();
+// Trying again helps only if somebody changes a credential, a permission or an address.
+bool needs_operator(const Error& error) {
+  return error.fault == Fault::refused || error.fault == Fault::invalid;
 }
 
-std::string change_of_key_text(store::KeyId before, store::KeyId now) {
-  if (before == 0) return "the last chain is not encrypted, and this backup is";
-  if (now == 0) return "the last chain is encrypted, and this backup is NOT: it was given no key";
-  return fmt::format("the last chain has the key {}, and this backup the key {}",
-                     store::key_id_text(before), store::key_id_text(now));
+// The manifest of the newest chain of that cluster, or of any. Null: there is none.
+const PartHeader* last_manifest(const std::vector<Chain>& chains, ClusterId cluster = {}) {
+  for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
+    if (chain->manifest && (!cluster || chain->manifest->cluster == cluster))
+      return &*chain->manifest;
+  }
+  return nullptr;
 }
 
 tl::unexpected<Error> no_continuous_backup() {
@@ -109,26 +114,24 @@ struct Shipper::Unwritten {
 
 Result<void> Shipper::round() {
   Result<void> done = work();
-  if (feed_ && feed_->failed()) {
-    feed_.reset();
-    node_ = (node_ + 1) % source_.nodes();
-  }
+  drop_failed_feed();
+  keys_are_fresh_ = false;
   return done;
 }
 
 Result<void> Shipper::work() {
-  if (!feed_) COTERIE_CHECK(connect());
-  learn_nodes();
+  reload_if_requested();
+  COTERIE_CHECK(connect());
+  if (!resumed_) COTERIE_CHECK(resume());
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
-  if (feed_->failed()) return fail(Fault::timed_out, feed_->address() + ": the connection broke");
-  if (!resumed_) COTERIE_CHECK(resume());
+  COTERIE_CHECK(connect());
   if (sharded_) {
     chain_.reset();
     reason_ = node::sharded_cluster_has_no_log;
   }
   if (chain_) COTERIE_CHECK(continue_chain());
-  learn_nodes();
+  learn_members();
   if (!chain_ || (!last_round_ && source_.now() >= snapshot_at_ && new_chain_is_due())) {
     snapshot_at_ = source_.now() + snapshot_retry;
     const bool overlaps = chain_.has_value();
@@ -136,7 +139,7 @@ Result<void> Shipper::work() {
     snapshot_at_ = {INT64_MIN};
     // A restore takes the chain that reaches furthest. That must not be the old one, which has gone on
     // past the snapshot and may be damaged. The backup is complete even if this fails.
-    if (overlaps && !sharded_) (void)ship_log();
+    if (overlaps) ship_if_possible();
     remove_old();
   }
   if (!continuous_ || last_round_ || source_.now() >= record_at_) record();
@@ -149,19 +152,30 @@ Result<void> Shipper::run() {
   if (sharded_) return no_continuous_backup();
   COTERIE_CHECK(round());
   std::string failure;
+  Instant failed_at, remind_at;
+  Duration refused_for;  // since the last round that succeeded
   for (Duration pause = options_.interval;;) {
-    if (sharded_ && failure.empty()) return no_continuous_backup();
+    if (has_sharded_snapshot_) return no_continuous_backup();
     source_.wait(pause);
     if (source_.stopping()) break;
     const Result<void> done = round();
     if (done) {
       if (!std::exchange(failure, {}).empty()) options_.note("the backup is up to date again");
       pause = options_.interval;
+      refused_for = {};
       continue;
     }
+    const Instant now = source_.now();
+    if (needs_operator(done.error()) && !failure.empty()) {
+      refused_for = refused_for + (now - failed_at);
+      if (refused_for >= options_.patience) return done;
+    }
+    failed_at = now;
     pause = failure.empty() ? pause_min : std::min(pause * 2, pause_max);
-    if (std::exchange(failure, done.error().message) != done.error().message)
+    if (std::exchange(failure, done.error().message) != done.error().message || now >= remind_at) {
       options_.note(done.error().message + "; trying again");
+      remind_at = now + reminder_interval;
+    }
   }
   last_round_ = true;
   Result<void> done = round();
@@ -169,87 +183,135 @@ Result<void> Shipper::run() {
   return done || feed_ ? done : round();
 }
 
-void Shipper::learn_nodes() {
-  if (source_.now() < learn_at_) return;
-  node_ = source_.learn_nodes(node_);
+void Shipper::learn_members() {
+  if (source_.now() < learn_at_ || !feed_ || feed_->failed()) return;
+  nodes_.learn_members(node_, *feed_);
   learn_at_ = source_.now() + learn_interval;
 }
 
-Result<void> Shipper::connect() {
-  Result<void> connected;
-  for (size_t tries = source_.nodes(), node = node_; tries > 0; --tries, ++node) {
-    Result<void> attempt = connect_to(node % source_.nodes());
-    if (attempt) return {};
-    if (connected) connected = std::move(attempt);
-  }
-  return connected;
+void Shipper::drop_failed_feed() {
+  if (!feed_ || !feed_->failed()) return;
+  feed_.reset();
+  nodes_.leave(node_);
 }
 
-Result<void> Shipper::connect_to(size_t node) {
-  COTERIE_TRY(feed, Feed::connect(source_, node));
-  COTERIE_TRY(piece, feed.log(Index(0)));
-  if (cluster_ && cluster_ != piece.about.cluster) {
-    // Only the address that was given may lead to another cluster, as it does after a restore.
-    if (node != 0)
-      return fail(Fault::timed_out, feed.address() + " belongs to another cluster now");
-    options_.note(fmt::format("{} is now a node of cluster {}: a new history begins",
-                              feed.address(), piece.about.cluster.text()));
-    chain_.reset();
-    broken_at_ms_.reset();
-    resumed_ = false;
-  } else if (cluster_) {
-    options_.note("reading from " + feed.address());
-  }
-  cluster_ = piece.about.cluster;
-  cluster_ms_ = piece.about.until_ms;
-  sharded_ = piece.about.sharded;
-  feed_ = std::move(feed);
-  node_ = node;
+Result<void> Shipper::connect() {
+  drop_failed_feed();
+  if (feed_) return {};
+  COTERIE_CHECK(read_from(nodes_.connect()));
+  reload_keys();
+  return {};
+}
+
+Result<void> Shipper::read_from(Result<ReachedNode> node) {
+  if (!node) return tl::unexpected(node.error());
+  if (continuous_) COTERIE_CHECK(node->feed.announce_continuous());
+  if (node_) options_.note("reading from " + node->feed.address());
+  cluster_ms_ = node->about.until_ms;
+  sharded_ = node->about.sharded;
+  feed_ = std::move(node->feed);
+  node_ = node->route;
   linked_ = false;
   following_until_ = {INT64_MIN};
+  learn_at_ = source_.now() + learn_interval;
   return {};
+}
+
+void Shipper::reload_if_requested() {
+  if (!source_.take_reload_request()) return;
+  options_.note("reloading: the key is read now, and the login for each new connection");
+  keys_are_fresh_ = false;
+  key_problem_.clear();
+  reload_keys();
+}
+
+// A key file that is wrong for the moment must not stop the backup.
+void Shipper::reload_keys() {
+  if (!options_.read_keys || std::exchange(keys_are_fresh_, true)) return;
+  Result<SharedKeys> keys = options_.read_keys();
+  if (keys && !options_.may_change_key) {
+    if (auto fits = check_change_of_key(current_key(options_.keys.get()), keys->get()); !fits)
+      keys = tl::unexpected(fits.error());
+  }
+  if (keys) options_.keys = *keys;
+  const std::string problem = keys ? "" : keys.error().message;
+  if (std::exchange(key_problem_, problem) != problem && !keys)
+    options_.note("the backup keeps the key that it has: " + problem);
 }
 
 Result<void> Shipper::resume() {
+  COTERIE_TRY(chains, read_chain_ends(store_));
+  const PartHeader* last = last_manifest(chains);
+  if (last != nullptr) prefer_cluster(last->cluster);
+  const PartHeader* own = last_manifest(chains, nodes_.cluster());
+  if (last != nullptr && !options_.may_change_key) {
+    const store::KeyId last_key = (own != nullptr ? own : last)->master_key;
+    COTERIE_CHECK(check_change_of_key(last_key, options_.keys.get()));
+  }
   COTERIE_CHECK(store_.remove_abandoned());
-  COTERIE_TRY(chains, read_catalog(store_));
+  if (last != own) {
+    options_.note(fmt::format(
+        "warning: {} is a node of cluster {}, but the newest chain in {} is of cluster {}",
+        feed_->address(), nodes_.cluster().text(), store_.location(), last->cluster.text()));
+  }
+  reason_ = "there was no backup of this cluster";
+  for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
+    if (chain->manifest && chain->manifest->cluster != nodes_.cluster()) continue;
+    COTERIE_CHECK(list_chain(store_, *chain));
+    if (chain->objects.empty()) continue;
+    resume_chain(*chain);
+    break;
+  }
   resumed_ = true;
-  const auto newest = std::find_if(chains.rbegin(), chains.rend(), [this](const Chain& chain) {
-    return !chain.manifest || chain.manifest->cluster == cluster_;
-  });
-  if (newest == chains.rend()) {
-    reason_ = "there was no backup of this cluster";
-  } else if (!newest->problems.empty()) {
-    reason_ = newest->problems.front();
-  } else if (newest->manifest->master_key != current_key(options_)) {
-    reason_ = change_of_key_text(newest->manifest->master_key, current_key(options_));
+  return {};
+}
+
+// The address of a node that was removed may have gone to another cluster, such as a trial restore.
+void Shipper::prefer_cluster(ClusterId cluster) {
+  if (cluster == nodes_.cluster() || source_.urls().size() == 1) return;
+  const std::string first = feed_->address();
+  NodeFinder nodes(source_, cluster);
+  if (!read_from(nodes.connect())) return;
+  options_.note(fmt::format("warning: {} is passed over, because it is a node of cluster {}", first,
+                            nodes_.cluster().text()));
+  nodes_ = std::move(nodes);
+}
+
+void Shipper::resume_chain(const Chain& newest) {
+  const store::KeyId key = current_key(options_.keys.get());
+  if (!newest.problems.empty()) {
+    reason_ = newest.problems.front();
+  } else if (newest.manifest->master_key != key) {
+    reason_ = change_of_key_text(newest.manifest->master_key, key);
+    broken_at_ms_ = newest.end_ms();
   } else {
-    chain_ = {*newest->manifest, newest->head, newest->head.until_ms};
-    for (const Segment& segment : newest->segments)
+    chain_ = {*newest.manifest, newest.head, options_.keys, newest.head.until_ms};
+    for (const Segment& segment : newest.segments)
       chain_->log_cost += segment.stored_bytes + segment_cost_bytes;
+    report_.head = newest.head;
+    report_.encrypted = key != 0;
     reason_ = options_.full ? "a full backup was asked for" : "";
   }
-  return {};
 }
 
 // A node that has joined lately has less of the log than the others.
 Result<void> Shipper::continue_chain() {
-  const size_t first = node_;
+  const RouteId first = node_;
   const std::string reason_before = reason_;
   COTERIE_TRY(shipped, ship_log());
   const std::string first_reason = reason_;
-  for (size_t i = 1; !shipped && i < source_.nodes(); ++i) {
-    if (!connect_to((first + i) % source_.nodes())) continue;
-    if (!chain_) return fail(Fault::timed_out, "the cluster was replaced during the backup");
+  for (const RouteId other : nodes_.routes()) {
+    if (shipped || other == first || !read_from(nodes_.connect_to(other))) continue;
     COTERIE_TRY(from_other, ship_log());
     shipped = from_other;
   }
+  ship_at_ = source_.now() + options_.interval;
   reason_ = shipped ? reason_before : first_reason;
   if (shipped) return {};
   broken_at_ms_ = chain_->head.until_ms;
   chain_.reset();
   // The snapshot comes from the node that was chosen.
-  return node_ == first ? Result<void>() : connect_to(first);
+  return node_ == first ? Result<void>() : read_from(nodes_.connect_to(first));
 }
 
 Result<bool> Shipper::ship_log() {
@@ -318,7 +380,7 @@ Result<bool> Shipper::write_log(Unwritten& log, int64_t until_ms) {
     PartHeader header = head;
     header.kind = PartKind::segment;
     COTERIE_TRY(out, store_.create(segment_name(head.chain, before.next(), log.last.index)));
-    PartWriter part(*out, header, options_.keys);
+    PartWriter part(*out, header, chain_->keys.get());
     for (const auto& [kind, bytes] : log.frames) COTERIE_CHECK(part.add(kind, bytes));
     COTERIE_CHECK(part.finish());
     chain_->log_cost += part.stored_bytes() + segment_cost_bytes;
@@ -346,12 +408,17 @@ Result<bool> Shipper::write_log(Unwritten& log, int64_t until_ms) {
 bool Shipper::new_chain_is_due() {
   const Duration age_max =
       std::min(options_.chain_age_max, options_.retain.value_or(options_.chain_age_max));
+  const PartHeader manifest = chain_->manifest;
+  const bool is_damaged = reason_.empty() && is_found_damaged();
   if (!reason_.empty()) return true;
-  if (is_found_damaged()) {
-    reason_ = "a verification has found damage in chain " + chain_->head.chain;
-  } else if (cluster_ms_ - chain_->manifest.until_ms >= age_max.ms()) {
-    reason_ = "the last one is from " + time_text(chain_->manifest.until_ms);
-  } else if (chain_->log_cost > std::max(2 * chain_->manifest.snapshot_bytes, log_cost_min)) {
+  const store::KeyId key = current_key(options_.keys.get());
+  if (is_damaged) {
+    reason_ = "a verification has found damage in chain " + manifest.chain;
+  } else if (manifest.master_key != key) {
+    reason_ = change_of_key_text(manifest.master_key, key);
+  } else if (cluster_ms_ - manifest.until_ms >= age_max.ms()) {
+    reason_ = "the last one is from " + time_text(manifest.until_ms);
+  } else if (chain_->log_cost > std::max(2 * manifest.snapshot_bytes, log_cost_min)) {
     reason_ = "the log since the last one has grown large";
   }
   return !reason_.empty();
@@ -361,98 +428,125 @@ bool Shipper::new_chain_is_due() {
 bool Shipper::is_found_damaged() {
   if (source_.now() < chain_->look_for_mark_at) return false;
   chain_->look_for_mark_at = source_.now() + mark_interval;
-  return is_chain_marked(store_, chain_->head.chain).value_or(false);
+  const std::string chain = chain_->head.chain;
+  return is_chain_marked(store_, chain, meanwhile()).value_or(false);
 }
 
-// During long work. A failure is left to what follows that work.
-void Shipper::ship_meanwhile(Instant& ship_at) {
-  if (chain_ && !feed_->failed()) (void)ship_log();
-  ship_at = source_.now() + options_.interval;
+// Keeps the log going during long work. Afterwards `feed_` may be another or none, and `chain_` may
+// have ended, for `reason_`.
+Meanwhile Shipper::meanwhile() {
+  return [this]() -> Result<void> {
+    if (source_.stopping() && !last_round_)
+      return fail(Fault::timed_out, "stopped before the snapshot or the removal was complete");
+    reload_if_requested();
+    if (source_.now() >= ship_at_) ship_if_possible();
+    return {};
+  };
+}
+
+// A failure is left to the next round.
+void Shipper::ship_if_possible() {
+  if (chain_ && connect() && !sharded_ && continue_chain()) learn_members();
+  ship_at_ = source_.now() + options_.interval;
 }
 
 // The old chain goes on until the new one counts, so that no moment falls between the two.
 Result<void> Shipper::begin_chain() {
-  COTERIE_TRY(earlier, read_catalog(store_));
-  auto connected = Feed::connect(source_, node_);
-  auto first = connected ? connected->snapshot() : Result<Piece>(tl::unexpected(connected.error()));
-  if (!first || first->about.cluster != cluster_) {
-    feed_.reset();
-    return first ? fail(Fault::timed_out, connected->address() + " leads to two clusters")
-                 : tl::unexpected(first.error());
-  }
-  sharded_ = first->about.sharded;
-  PartHeader header = header_of_snapshot(first->about, source_, earlier);
-  Instant ship_at = source_.now() + options_.interval;
-  const auto meanwhile = [&]() -> Result<void> {
-    if (source_.stopping() && !last_round_)
-      return fail(Fault::timed_out, "stopped before the snapshot was complete");
-    if (source_.now() >= ship_at) ship_meanwhile(ship_at);
-    return {};
+  reload_keys();
+  COTERIE_TRY(earlier, read_chain_ends(store_, meanwhile()));
+  const RouteId route = node_;
+  const auto leave_node = [&](const Error& error) {
+    if (node_ == route) feed_.reset();
+    nodes_.leave(route);
+    return tl::unexpected(error);
   };
+  auto feed = nodes_.open(route);
+  if (!feed) return leave_node(feed.error());
+  if (continuous_) (void)feed->announce_continuous();  // a failure shows in the next request
+  auto first = feed->snapshot();
+  if (!first) return leave_node(first.error());
+  if (first->about.cluster != nodes_.cluster())
+    return leave_node({Fault::timed_out, feed->address() + " leads to two clusters"});
+  const bool sharded = sharded_ = first->about.sharded;
+  const PartHeader header = header_of_snapshot(first->about, source_, earlier);
+  const BackupOptions options = options_;  // the keys may be read again during the copy
   const std::string reason = reason_;
   COTERIE_TRY(out, store_.create(part_name(header.chain, PartKind::snapshot)));
-  auto bytes =
-      copy_snapshot(source_, *connected, *std::move(first), header, *out, options_, meanwhile);
-  if (connected->failed()) feed_ = std::move(*connected);
-  if (!bytes) return tl::unexpected(bytes.error());
-  OpenChain chain{header, header, header.until_ms};
+  const auto bytes =
+      copy_snapshot(source_, *feed, *std::move(first), header, *out, options, meanwhile());
+  if (!bytes) return feed->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
+  OpenChain chain{header, header, options.keys, header.until_ms};
   chain.head.kind = PartKind::head;
   chain.manifest.kind = PartKind::manifest;
   chain.manifest.snapshot_bytes = *bytes;
-  chain.manifest.master_key = current_key(options_);
+  chain.manifest.master_key = current_key(options.keys.get());
   note_ends_of(earlier, chain.manifest);
   COTERIE_TRY(head_bytes, write_header_part(store_, chain.head));
   COTERIE_TRY(manifest_bytes, write_header_part(store_, chain.manifest));
-  ship_meanwhile(ship_at);
-  options_.note(fmt::format("began chain {} with a snapshot: {}", header.chain, reason));
-  if (broken_at_ms_ && *broken_at_ms_ < header.position.stamp_ms) {
-    report_.gap_ms = {*broken_at_ms_, header.position.stamp_ms};
-    options_.note(fmt::format("the backup has a gap: no moment between {} and {} can be restored",
-                              time_text(*broken_at_ms_), time_text(header.position.stamp_ms)));
-  }
-  ++report_.snapshots;
   report_.stored_bytes += *bytes + head_bytes + manifest_bytes;
-  report_.head = chain.head;
-  report_.reason = reason;
-  reason_.clear();
-  broken_at_ms_.reset();
-  chain_ = std::move(chain);
-  cluster_ms_ = std::max(cluster_ms_, header.until_ms);
-  feed_ = std::move(*connected);  // its node has kept the log since the snapshot
+  ship_if_possible();
+  adopt_chain(std::move(chain), reason);
+  has_sharded_snapshot_ = sharded;
+  feed_ = *std::move(feed);  // its node has kept the log since the snapshot
+  node_ = route;
   linked_ = true;
   following_until_ = {INT64_MIN};
   return {};
 }
 
+void Shipper::adopt_chain(OpenChain chain, const std::string& reason) {
+  const int64_t begin_ms = chain.manifest.position.stamp_ms;
+  options_.note(fmt::format("began chain {} with a snapshot: {}", chain.head.chain, reason));
+  if (broken_at_ms_ && *broken_at_ms_ < begin_ms) {
+    report_.gap_ms = {*broken_at_ms_, begin_ms};
+    options_.note(fmt::format("the backup has a gap: no moment between {} and {} can be restored",
+                              time_text(*broken_at_ms_), time_text(begin_ms)));
+  }
+  ++report_.snapshots;
+  report_.head = chain.head;
+  report_.encrypted = chain.manifest.master_key != 0;
+  report_.reason = reason;
+  reason_.clear();
+  broken_at_ms_.reset();
+  cluster_ms_ = std::max(cluster_ms_, chain.head.until_ms);
+  chain_ = std::move(chain);
+}
+
 // A failure must not keep the backup itself from going on.
 void Shipper::remove_old() {
   if (!options_.retain) return;
+  const auto on_removed = [this](const std::string& chain) {
+    options_.note("removed chain " + chain);
+    ++report_.removed;
+  };
+  const Result<void> done = remove_old_chains(
+      store_, {nodes_.cluster(), cluster_ms_, *options_.retain, on_removed, meanwhile()});
   remove_at_ = source_.now() + std::min(*options_.retain, removal_interval);
-  Instant ship_at = source_.now() + options_.interval;
-  auto removed = remove_old_chains(store_, cluster_ms_, *options_.retain, [&] {
-    if (source_.now() >= ship_at) ship_meanwhile(ship_at);
-  });
-  if (!removed) return options_.note("old chains were not removed: " + removed.error().message);
-  for (const std::string& name : *removed) options_.note("removed chain " + name);
-  report_.removed += removed->size();
+  report_.removal_failure.reset();
+  if (done) return;
+  report_.removal_failure = {done.error().fault,
+                             "old chains were not removed: " + done.error().message};
+  if (continuous_) options_.note(report_.removal_failure->message);
 }
 
 void Shipper::record() {
+  if (!feed_ || feed_->failed()) return;
   // Below feature level 7 it is refused each time, which is said once.
   const bool first = std::exchange(record_at_, source_.now() + record_interval).ns == INT64_MIN;
   report_.recorded = first || report_.recorded
-                         ? record_time(*feed_, chain_->head.until_ms, options_)
-                         : feed_->record(false, chain_->head.until_ms).has_value();
+                         ? record_time(*feed_, report_.head.until_ms, options_)
+                         : feed_->record(false, report_.head.until_ms).has_value();
 }
 
 Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& out,
                                     const BackupOptions& options) {
-  COTERIE_TRY(feed, Feed::connect(source, 0));
+  COTERIE_TRY(node, NodeFinder(source).connect());
+  Feed& feed = node.feed;
   COTERIE_TRY(first, feed.snapshot());
   BackupReport report;
   report.head = header_of_snapshot(first.about, source);
-  COTERIE_TRY(bytes, copy_snapshot(source, feed, std::move(first), report.head, out, options,
-                                   [] { return Result<void>(); }));
+  COTERIE_TRY(bytes, copy_snapshot(source, feed, std::move(first), report.head, out, options, {}));
+  report.encrypted = current_key(options.keys.get()) != 0;
   report.snapshots = 1;
   report.stored_bytes = bytes;
   report.recorded = record_time(feed, report.head.until_ms, options);

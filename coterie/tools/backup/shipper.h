@@ -3,22 +3,29 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "coterie/tools/backup/catalog.h"
-#include "coterie/tools/backup/feed.h"
+#include "coterie/tools/backup/node_finder.h"
 
 namespace coterie::backup {
 
+using SharedKeys = std::shared_ptr<const store::Keyring>;
+
 struct BackupOptions {
-  const store::Keyring* keys = nullptr;
+  SharedKeys keys = {};  // null: no encryption
+  // Reads them again: on request, after a new connection, and before a new chain. Null: they stay.
+  std::function<Result<SharedKeys>()> read_keys = {};
+  bool may_change_key = false;          // also if `keys` lacks that of the last chain
   bool full = false;                    // the first round begins a new chain
   bool fast = false;                    // a snapshot is copied without a rest after each piece
   std::optional<Duration> retain = {};  // none: nothing is removed
   Duration chain_age_max = seconds(7 * int64_t{86'400});
-  Duration interval = seconds(1);  // between the rounds of a continuous backup
+  Duration interval = seconds(1);   // between the rounds of a continuous backup
+  Duration patience = seconds(30);  // of a continuous backup with failures that do not pass
   uint64_t segment_bytes = 16u << 20;
   std::function<void(const std::string&)> note = [](const std::string&) {};
   // Called often, with the bytes that have been received of a snapshot or of the log.
@@ -27,30 +34,33 @@ struct BackupOptions {
 
 // Of all rounds so far.
 struct BackupReport {
-  PartHeader head;  // the cluster, the chain, and where that ends
+  PartHeader head;         // the cluster, the chain, and where that ends
+  bool encrypted = false;  // that chain
   uint64_t snapshots = 0;
   uint64_t entries = 0;
   uint64_t stored_bytes = 0;
   std::string reason;  // for the last snapshot
   // No moment between these two can be restored, because no node had the entries any more.
   std::optional<std::pair<int64_t, int64_t>> gap_ms;
-  uint64_t removed = 0;   // chains
-  bool recorded = false;  // the cluster knows the time of the backup
+  uint64_t removed = 0;                  // chains
+  std::optional<Error> removal_failure;  // why the last removal of old chains was not completed
+  bool recorded = false;                 // the cluster knows the time of the backup
 };
 
 class Shipper {
  public:
   // Both outlive the shipper.
   Shipper(Source& source, object_store::ObjectStore& store, BackupOptions options)
-      : source_(source), store_(store), options_(std::move(options)) {}
+      : source_(source), store_(store), options_(std::move(options)), nodes_(source) {}
 
   // Afterwards the storage holds every write that was acknowledged before the call. After an error,
   // or a crash at any point, it holds what it held before or more, and the call can be repeated.
-  // Errors are those of the Feed and of the storage.
+  // Errors are those of the NodeFinder, of check_change_of_key() and of the storage.
   Result<void> round();
-  // Rounds until the source says to stop, and then a last one. Only an error of the first or the
-  // last round ends it: the others are tried again, on another node if need be. A sharded cluster
-  // ends it with Fault::refused: at once, or after a snapshot if it has been sharded meanwhile.
+  // Rounds until the source says to stop, and then a last one. Any error of the first or the last
+  // round ends it. The others are tried again, on another node if need be, but Fault::refused and
+  // Fault::invalid only for BackupOptions::patience. A sharded cluster ends it with Fault::refused:
+  // at once, or after a snapshot if it has been sharded meanwhile.
   Result<void> run();
 
   const BackupReport& report() const { return report_; }
@@ -58,6 +68,7 @@ class Shipper {
  private:
   struct OpenChain {
     PartHeader manifest, head;
+    SharedKeys keys;
     int64_t stored_until_ms = 0;  // as the stored head has it
     uint64_t log_cost = 0;
     Instant look_for_mark_at{INT64_MIN};
@@ -65,10 +76,15 @@ class Shipper {
   struct Unwritten;
 
   Result<void> work();
-  void learn_nodes();
-  Result<void> connect();
-  Result<void> connect_to(size_t node);
+  void learn_members();
+  void drop_failed_feed();
+  Result<void> connect();  // unless the feed works
+  Result<void> read_from(Result<ReachedNode> node);
+  void reload_if_requested();
+  void reload_keys();
   Result<void> resume();
+  void prefer_cluster(ClusterId cluster);
+  void resume_chain(const Chain& newest);
   Result<void> continue_chain();
   // False: the chain cannot be continued from this node, for `reason_`.
   Result<bool> ship_log();
@@ -76,8 +92,10 @@ class Shipper {
   Result<bool> write_log(Unwritten& log, int64_t until_ms);
   bool new_chain_is_due();
   bool is_found_damaged();
-  void ship_meanwhile(Instant& ship_at);
+  Meanwhile meanwhile();
+  void ship_if_possible();
   Result<void> begin_chain();
+  void adopt_chain(OpenChain chain, const std::string& reason);
   void remove_old();
   void record();
 
@@ -88,11 +106,15 @@ class Shipper {
   bool continuous_ = false;
   bool last_round_ = false;
 
-  size_t node_ = 0;
+  bool keys_are_fresh_ = true;  // they were read for this round
+  std::string key_problem_;     // that was noted last
+
+  NodeFinder nodes_;
+  RouteId node_;
   std::optional<Feed> feed_;
-  ClusterId cluster_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
   bool sharded_ = false;
+  bool has_sharded_snapshot_ = false;
   bool linked_ = false;  // the feed's node is known to have the chain's history
   // Until then the node keeps the feed's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
@@ -101,7 +123,7 @@ class Shipper {
   std::optional<OpenChain> chain_;
   std::optional<int64_t> broken_at_ms_;  // the end of a chain that could not be continued
   std::string reason_;                   // for a new chain; empty: there is none
-  Instant learn_at_{INT64_MIN}, record_at_{INT64_MIN}, remove_at_{INT64_MIN};
+  Instant ship_at_{INT64_MIN}, learn_at_{INT64_MIN}, record_at_{INT64_MIN}, remove_at_{INT64_MIN};
   Instant snapshot_at_{INT64_MIN};  // the earliest, while the chain can be continued
 };
 

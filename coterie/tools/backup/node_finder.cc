@@ -1,0 +1,107 @@
+// See node_finder.h.
+#include "coterie/tools/backup/node_finder.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/client/call_plan.h"
+
+namespace coterie::backup {
+
+namespace {
+
+// A node has the login and the TLS settings of the first URL, unless it was named with its own.
+client::RedisUrl with_login(const client::RedisUrl& node,
+                            const std::vector<client::RedisUrl>& given) {
+  const auto named = std::ranges::find(given, node.address(), &client::RedisUrl::address);
+  if (named == given.end()) return given.front().at(node);
+  client::RedisUrl url = *named;
+  if (url.login().empty()) {
+    url.user = given.front().user;
+    url.password = given.front().password;
+  }
+  return url;
+}
+
+}  // namespace
+
+NodeFinder::NodeFinder(Source& source, ClusterId cluster)
+    : source_(&source), router_({.urls = source.urls()}, source.now()), cluster_(cluster) {}
+
+Result<ReachedNode> NodeFinder::connect() {
+  using Step = client::CallPlan::Step;
+  const Instant began = source_->now();
+  client::CallPlan plan(router_, {.kind = client::CallKind::ask, .retry_until = began}, began);
+  std::vector<Error> strangers;
+  for (Step step = plan.next(began); step.kind != Step::give_up; step = plan.next(source_->now())) {
+    if (step.kind != Step::start) {
+      source_->wait(std::max(step.until - source_->now(), Duration{}));
+      continue;
+    }
+    Result<ReachedNode> node = greet(step.route);
+    if (node && !is_stranger(*node)) {
+      plan.answered(step.attempt, source_->now());
+      return node;
+    }
+    if (node) strangers.push_back(stranger_error(*node));
+    plan.failed(step.attempt, guard::Outcome::failed, node ? strangers.back() : node.error(),
+                source_->now());
+  }
+  plan.close(source_->now());
+  Error error = plan.error();
+  if (strangers.size() == routes().size()) error.fault = Fault::invalid;
+  if (!strangers.empty() && error.message != strangers.front().message)
+    error.message += "; " + strangers.front().message;
+  return tl::unexpected(std::move(error));
+}
+
+Result<ReachedNode> NodeFinder::connect_to(RouteId route) {
+  Result<ReachedNode> node = greet(route);
+  if (node && is_stranger(*node)) return tl::unexpected(stranger_error(*node));
+  return node;
+}
+
+Result<Feed> NodeFinder::open(RouteId route) {
+  if (!knows(route)) return fail(Fault::timed_out, "the node has left the cluster, or has moved");
+  return Feed::connect(*source_, with_login(router_.url(route), source_->urls()));
+}
+
+// The status comes first, because a node that hangs is given less time for it.
+Result<ReachedNode> NodeFinder::greet(RouteId route) {
+  COTERIE_TRY(feed, open(route));
+  const Result<client::NodeView> view = feed.status();
+  if (!view && feed.failed()) return tl::unexpected(view.error());
+  COTERIE_TRY(piece, feed.log(Index(0)));
+  if (!cluster_) cluster_ = piece.about.cluster;
+  if (view && piece.about.cluster == cluster_) router_.learn(route, *view, source_->now());
+  return ReachedNode{route, std::move(feed), std::move(piece.about)};
+}
+
+void NodeFinder::learn_members(RouteId route, Feed& feed) {
+  if (!knows(route)) return;
+  if (const auto view = feed.status()) router_.learn(route, *view, source_->now());
+}
+
+// Nothing probes the other nodes, so what they did before this connection no longer counts.
+void NodeFinder::leave(RouteId route) {
+  using enum client::Router::Health;
+  for (const RouteId one : routes())
+    router_.probed(one, one == route ? silent : ready, source_->now());
+}
+
+bool NodeFinder::knows(RouteId route) const { return std::ranges::count(routes(), route) > 0; }
+
+bool NodeFinder::is_stranger(const ReachedNode& node) const {
+  return node.about.cluster != cluster_ && !COTERIE_MUTANT("backup-reads-another-cluster");
+}
+
+Error NodeFinder::stranger_error(const ReachedNode& node) const {
+  return {Fault::timed_out,
+          fmt::format("{} is a node of cluster {}, and this backup is of cluster {}. To back up "
+                      "the other cluster, start the backup again",
+                      node.feed.address(), node.about.cluster.text(), cluster_.text())};
+}
+
+}  // namespace coterie::backup
