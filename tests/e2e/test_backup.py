@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import re
 import secrets
 import shutil
 import signal
@@ -65,9 +66,24 @@ class Backups(ClusterTest):
         self.addCleanup(process.kill)
         return process
 
-    def last_index(self):
+    def continuous(self, *words):
+        """Returns the process when it has recorded its first round. What it says is in the file `log`."""
+        log = self.folder / "backup.log"
+        with log.open("wb") as stderr:
+            backup = self.in_background("backup", "--url", url(self.node), "--to", self.place, "--continuous", "--interval", "50ms", *words, stderr=stderr)
+        backup.log = log
+        wait_until(lambda: all("backup_last_time" in node.client().info("persistence") for node in self.old.nodes), "the first round")
+        return backup
+
+    def chains(self):
         listed = subprocess.run(command_line("backup", "list", "--from", self.place, "--json"), capture_output=True)
-        return max((chain.get("last_index", 0) for chain in json.loads(listed.stdout).get("chains", [])), default=0)
+        return [chain for chain in json.loads(listed.stdout).get("chains", []) if "cluster" in chain]
+
+    def last_index(self):
+        return max((chain["last_index"] for chain in self.chains()), default=0)
+
+    def restore(self, *words, **expected):
+        return self.coterie("restore", "--from", self.place, "--data", self.folder / secrets.token_hex(4), *words, **expected)
 
     def small_disk(self, path, size):
         path.mkdir(exist_ok=True)
@@ -187,17 +203,142 @@ class Backups(ClusterTest):
             for login in ("", "user:password@"):
                 self.coterie(*command, "--url", address.replace("://", "://" + login), "--cacert", authority.certificate, code=1, says="certificate")
 
-    def test_retention_keeps_the_chain_that_reaches_furthest(self):
+    def test_a_continuous_backup_stays_with_its_cluster(self):
+        self.begin(3)
+        backup = self.continuous("--patience", "1ms")
+        rehearsal = self.cluster(1, start=False)
+        rehearsal[1].resp_port = self.node.resp_port
+        for node in self.old.nodes:
+            node.kill()
+        stranger = rehearsal.start()[1].status()["cluster"]
+        wait_until(lambda: stranger in backup.log.read_text(), "the backup to meet the other cluster")
+        self.old.wait_ready([self.old[2].start(), self.old[3].start()])
+        self.old[2].client().set("after", "the outage")
+        backup.send_signal(signal.SIGTERM)
+        self.assertEqual(backup.wait(PATIENCE_S), 0, backup.log.read_text())
+        self.assertEqual(self.restore("--json")["keys"], 21)
+        again = self.back_up("--url", url(self.old[2]), "--verify", says="is passed over")
+        self.assertEqual(again["cluster"], self.old[2].status()["cluster"])
+        self.assertNotIn("backup_last_verified_time", rehearsal[1].client().info("persistence"))
+
+    def test_the_first_node_that_answers_is_used(self):
         self.begin()
-        longer = self.back_up()["chain"]
-        aside = self.folder / "aside"  # as if a second backup had taken one snapshot meanwhile
-        shorter = self.coterie("backup", "--url", url(self.node), "--to", aside, "--json")["chain"]
-        self.client.set("last", "write")
-        ended_ms = self.back_up()["until_ms"]
-        shutil.move(aside / shorter, self.place)
+        down = url(self.cluster(1, start=False)[1])
+        urls = f"{down},{url(self.node)}"
+        self.coterie("backup", "--url", urls, "--to", self.place, "--verify")
+        self.coterie("backup", "verify", "--from", "-", "--url", urls, input=self.coterie("backup", "--url", urls, "--to", "-"))
+        self.assertFalse(self.verify("--url", down, code=75)["recorded"])
+
+    def test_two_clusters_in_one_place(self):
+        self.begin()
+        first = self.node
+        older, newer = self.back_up()["chain"], self.back_up("--full")["chain"]
         self.node = self.cluster(1)[1]
-        wait_until(lambda: self.back_up("--retain", "1ms")["until_ms"] > ended_ms + 1, "both chains to be too old")
-        self.assertEqual(self.restored("--chain", longer)[1].client().get("last"), "write")
+        self.back_up("--retain", "1ms", says=f"is of cluster {first.status()['cluster']}")
+        self.assertEqual([chain["chain"] for chain in self.chains()[:2]], [older, newer])
+        self.assertEqual(self.restore("--json", says=f"--chain {newer}")["keys"], 0)
+        self.node = first
+        self.back_up()
+        self.restore(code=65, says="two clusters were being backed up")
+        self.assertEqual(self.restore("--chain", newer, "--json")["keys"], 20)
+
+    def test_a_removal_that_fails_is_no_success(self):
+        self.begin()
+        old = self.place / self.back_up()["chain"]
+        self.back_up("--full")
+        if subprocess.run(["mount", "--bind", "-o", "ro", old, old], capture_output=True).returncode != 0:
+            self.skipTest("this machine allows no mounts")
+        self.addCleanup(subprocess.run, ["umount", "-l", old], check=False)
+        self.client.set("last", "write")
+        self.assertEqual(self.back_up("--retain", "1ms", code=1, says="old chains were not removed")["fault"], "refused")
+        self.assertEqual(self.restore("--json")["keys"], 21)
+
+    def test_a_continuous_backup_reads_its_key_and_its_password_again(self):
+        self.begin()
+        key, password = self.key_file("key"), self.folder / "password"
+
+        def change_password(new, in_file):
+            password.write_text(in_file)
+            self.client.execute_command("ACL", "SETUSER", "backup", "on", "resetpass", f">{new}", "%R~*", "&*", "+coterie|backup", "+coterie|status")
+            self.client.client_kill_filter(user="backup")
+
+        change_password("first", in_file="first")
+        backup = self.continuous("--key-file", key, "--user", "backup", "--password-file", password, "--patience", "500ms")
+        old_key = key.read_text()
+        self.key_file("key")
+        backup.send_signal(signal.SIGHUP)
+        wait_until(lambda: "keeps the key that it has" in backup.log.read_text(), "a key without the previous one to be refused")
+        key.write_text(key.read_text() + old_key)
+        backup.send_signal(signal.SIGHUP)
+        wait_until(lambda: len({chain["key"] for chain in self.chains()}) == 2, "a chain under the new key")
+        change_password("second", in_file="second")
+        self.client.set("after", "the change")
+        applied = self.node.status()["applied"]
+        wait_until(lambda: self.last_index() >= applied, "the log under the new password")
+        change_password("third", in_file="second")
+        self.assertEqual(backup.wait(PATIENCE_S), 1)
+        self.assertIn("WRONGPASS", backup.log.read_text())
+        self.assertEqual(self.verify("--key-file", key)["chains"][-1]["keys"], 21)
+
+    def test_sharding_does_not_end_a_continuous_backup_unasked(self):
+        self.begin(3)
+        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
+        backup = self.continuous()
+        for node in self.node, self.old[2]:
+            refused = self.old.shard("add", at=node)
+            self.assertEqual(refused.returncode, 1)
+            self.assertRegex(refused.stderr, "continuous backup .* at node 1.*--end-backup")
+        pipeline = self.old[3].client().pipeline(transaction=False).execute_command("COTERIE", "SHARD", "ADD").ping()
+        refused, pong = pipeline.execute(raise_on_error=False)
+        self.assertIn("ENDBACKUP", str(refused))
+        self.assertTrue(pong)
+        backup.send_signal(signal.SIGTERM)
+        self.assertEqual(backup.wait(PATIENCE_S), 0)
+        self.back_up()
+        wait_until(lambda: self.old.shard("add", "--dry-run", at=self.old[2]).returncode == 0, "finished backups not to count")
+        backup = self.continuous()
+        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 1, "the second backup to count")
+        self.assertEqual(self.old.shard("add", "--end-backup", at=self.old[2]).returncode, 0)
+        self.assertEqual(backup.wait(PATIENCE_S), 1)
+
+    def test_a_mistake_is_found_and_the_undone_changes_of_users_are_named(self):
+        self.begin()
+        for name in "leaked", "app", "same":
+            self.client.execute_command("ACL", "SETUSER", name, "on", ">old", "~*", "+@all")
+        self.back_up()
+        self.client.execute_command("EVENTUAL", "DEL", "key1")
+        self.client.execute_command("WAITEVENTUAL", 10_000)
+        self.client.execute_command("ACL", "DELUSER", "leaked")
+        self.client.execute_command("ACL", "SETUSER", "app", "resetpass", ">new")
+        self.back_up()
+
+        def find(command):
+            return self.coterie("backup", "list", "--from", self.place, "--find", command).decode()
+
+        self.assertIn("ACL DELUSER leaked", find("acl deluser"))
+        self.assertIn("ACL SETUSER app at ", find("ACL SETUSER app"))
+        moment, time = re.match(r"(index:\d+) .* at (\S+Z): ", find("DEL key1")).groups()
+        self.restore("--at", time, says="includes the writes of that very millisecond")
+        undone = [{"user": "app", "change": "got other passwords"}, {"user": "leaked", "change": "was deleted"}]
+        restored = self.restore("--at", moment, "--json", says="user leaked was deleted")
+        self.assertEqual((restored["keys"], restored["undone_users"]), (20, undone))
+        self.assertEqual(self.restore("--json")["warnings"], [])
+
+        self.client.execute_command("ACL", "SETUSER", "same", "off")  # only the next snapshot shows it
+        self.back_up("--key-file", self.key_file("key"))
+        self.restore("--at", moment, says="not all later changes of users could be read")
+        undone.append({"user": "same", "change": "was switched off"})
+        self.assertEqual(self.restore("--at", moment, "--key-file", self.folder / "key", "--json")["undone_users"], undone)
+
+    def test_a_restore_names_an_incomplete_chain_and_the_flags_that_protect_a_node(self):
+        self.begin()
+        self.back_up()
+        newer = self.back_up("--full")["chain"]
+        for part in [self.place / newer / "manifest", *self.place.glob(f"{newer}/log-*")]:
+            part.unlink()
+        said = self.restore("--encryption-key-file", self.key_file("key"), says=f"{newer} is incomplete").decode()
+        self.assertIn(f" --encryption-key-file {self.folder / 'key'}`", said)
+        self.assertIn("without --requirepass-file", said)
 
     def test_keys_users_and_pipes(self):
         self.begin()
@@ -233,7 +374,10 @@ class Backups(ClusterTest):
         self.back_up("--interval", "1h", code=64, says="--continuous")
         self.coterie("backup", "--url", f"127.0.0.1:{self.node.http_port}", "--to", self.place, code=1, says="does not speak the protocol of Redis")
         self.back_up("--key-file", self.key_file("key"))
-        self.back_up(says="the last chain is encrypted, and this backup is NOT")
+        self.back_up("--retain", "1ms", code=65, says="no key was given")
+        self.back_up("--key-file", self.key_file("other"), code=65, says="wrong key")
+        self.assertEqual(len(self.chains()), 1)
+        self.back_up("--change-key", says="the last chain is encrypted, and this backup is NOT")
         restore = ["restore", "--data", self.folder / "new", "--from"]
         self.coterie(*restore, self.place, "--chain", "", code=64, says="--chain is empty")
         (self.folder / "dump.rdb").write_bytes(b"REDIS0010\xff")
