@@ -42,6 +42,7 @@ Result<client::RedisUrl> LoginFlags::apply(client::RedisUrl url) const {
     if (!password)
       return fail(password.error().fault, "--password-file: " + password.error().message);
     url.password = password->text;
+    url.password_file = password_file_;
   }
   if (!key_file_.empty() && cert_file_.empty()) return fail(Fault::invalid, "--key needs --cert");
   if (!url.use_tls) {

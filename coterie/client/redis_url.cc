@@ -2,6 +2,8 @@
 #include "coterie/client/redis_url.h"
 
 #include <charconv>
+#include <filesystem>
+#include <fstream>
 
 #include <fmt/format.h>
 
@@ -28,6 +30,17 @@ std::string percent_decoded(std::string_view text) {
   return decoded;
 }
 
+// Empty: there is none. A pipe has been read already, and would block.
+std::string password_in_file(const std::string& path) {
+  std::string line;
+  if (std::error_code error; std::filesystem::is_regular_file(path, error)) {
+    std::ifstream file(path, std::ios::binary);
+    std::getline(file, line);
+  }
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
+}
+
 }  // namespace
 
 std::string RedisUrl::address() const {
@@ -43,8 +56,10 @@ RedisUrl RedisUrl::at(const RedisUrl& other) const {
 }
 
 std::vector<std::string> RedisUrl::login() const {
-  if (!user.empty()) return {"AUTH", user, password};
-  if (!password.empty()) return {"AUTH", password};
+  std::string current = password_file.empty() ? "" : password_in_file(password_file);
+  if (current.empty()) current = password;
+  if (!user.empty()) return {"AUTH", user, current};
+  if (!current.empty()) return {"AUTH", current};
   return {};
 }
 

@@ -20,6 +20,9 @@ struct RedisUrl {
   // PEM files for TLS, which the text of a URL cannot name. Empty: the system's authorities are
   // trusted; the client shows no certificate; the key is in the certificate's file.
   std::string ca_file{}, cert_file{}, key_file{};
+  // A regular file whose first line is the password. It is read for each login, so that a password can
+  // change while a program runs. `password` is used while the file gives none.
+  std::string password_file{};
 
   std::string address() const;  // host:port, with brackets when the host has a colon
   // The same login and the same TLS settings, at the host and port of `other`.
