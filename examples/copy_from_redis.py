@@ -129,7 +129,7 @@ def copy(source: Any, target: Any, key: bytes) -> None:
 
 def main(source_address: str, target_address: str) -> int:
     copied, left = 0, 0
-    for database in redis.Redis.from_url(f"redis://{source_address}").info("keyspace"):
+    for database in redis.Redis.from_url(f"redis://{source_address}").info("keyspace") or ["db0"]:  # a proxy may leave the section out
         number = database.removeprefix("db")
         source, target = (redis.Redis.from_url(f"redis://{address}/{number}") for address in (source_address, target_address))
         for key in source.scan_iter(count=CHUNK):

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <system_error>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
@@ -39,15 +40,29 @@ void switch_on_signal(int /*number*/) {
   write_from_signal("\ncoterie import: finishing. A second signal interrupts the import instead\n");
 }
 
+// A terminal that is closed may send several of these, so none of them interrupts the import.
+void switch_on_hangup(int /*number*/) { import_switches = true; }
+
+void switch_on_signals() {
+  std::signal(SIGINT, switch_on_signal);
+  std::signal(SIGTERM, switch_on_signal);
+  if (std::signal(SIGHUP, switch_on_hangup) == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // nohup
+}
+
 void end_on_unreadable_file(int /*number*/) {
   write_from_signal("coterie import: the RDB file has shrunk or become unreadable while in use\n");
   std::_Exit(exit_input_output);
 }
 
-bool names_a_database(std::string_view url) {
-  if (const size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
-  const size_t slash = std::min(url.find('/'), url.size());
-  return slash + 1 < url.size() && url.substr(slash) != "/0";
+bool names_a_database(std::string_view urls) {
+  for (size_t at = 0, end = 0; at < urls.size(); at = end + 1) {
+    end = std::min(urls.find(',', at), urls.size());
+    std::string_view url = urls.substr(at, end - at);
+    if (const size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
+    const size_t slash = std::min(url.find('/'), url.size());
+    if (slash + 1 < url.size() && url.substr(slash) != "/0") return true;
+  }
+  return false;
 }
 
 struct ImportFlags {
@@ -68,7 +83,7 @@ ImportFlags::ImportFlags(Flags& flags) {
   flags.text("--from", "SOURCE", from,
              "an RDB file, or a server: redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for "
              "TLS. Of a Redis Cluster, any node");
-  flags.on("--follow", follow, "keep applying the server's writes until Ctrl-C or SIGTERM");
+  flags.on("--follow", follow, "keep applying the server's writes until Ctrl-C, SIGTERM or SIGHUP");
   flags.on("--dry-run", dry_run, "read and check everything, and write nothing");
   flags.on("--replace", replace, "delete all keys and functions of the target first");
   flags.on("--merge", merge, "keep the target's keys, except those whose names the source has");
@@ -124,6 +139,7 @@ Result<client::RedisUrl> ImportFlags::source_url() const {
     if (!password)
       return fail(password.error().fault, "--from-password-file: " + password.error().message);
     url->password = password->text;
+    url->password_file = password_file;
   }
   url->ca_file = ca_file;
   url->cert_file = cert_file;
@@ -132,7 +148,7 @@ Result<client::RedisUrl> ImportFlags::source_url() const {
   return url;
 }
 
-importer::Options import_options(const ImportFlags& given, client::RedisUrl target,
+importer::Options import_options(const ImportFlags& given, std::vector<client::RedisUrl> target,
                                  Progress& progress) {
   importer::Options options;
   options.target = std::move(target);
@@ -146,12 +162,17 @@ importer::Options import_options(const ImportFlags& given, client::RedisUrl targ
   options.scan = given.scan;
   options.spool_directory = given.spool;
   if (given.follow) options.switch_over = &import_switches;
+  // The import must come to its end even if its terminal is gone.
   options.say = [&progress](const std::string& line) {
     progress.clear();
-    fmt::print(stderr, "{}: {}\n", import_name, line);
+    std::fputs(fmt::format("{}: {}\n", import_name, line).c_str(), stderr);
   };
   options.progress = [&progress](const std::function<std::string()>& text) {
-    if (progress.due()) progress.show(text());
+    try {
+      if (progress.due()) progress.show(text());
+    } catch (const std::system_error&) {
+      return;
+    }
   };
   return options;
 }
@@ -193,13 +214,13 @@ void print_import_json(const importer::Report& report, bool dry_run) {
         boost::json::object{{"keys", report.comparison->keys},
                             {"differences", findings_as_json(report.comparison->differences)}};
   }
-  fmt::print("{}\n", boost::json::serialize(json));
+  std::puts(boost::json::serialize(json).c_str());
 }
 
 void print_import_text(const importer::Report& report, bool dry_run) {
   const bool written = report.refusals.empty() && !dry_run;
   const auto row = [](std::string_view name, const auto& text) {
-    fmt::print("{:<14}{}\n", name, text);
+    std::puts(fmt::format("{:<14}{}", name, text).c_str());
   };
   if (!written || report.full_copies > 0 || report.method == "file") {
     row(written ? "copied" : "to copy",
@@ -230,14 +251,18 @@ int import_data(Arguments arguments) {
               "Copies the data of Redis or Valkey into a cluster, from an RDB file or "
               "from a running server, and compares both sides.");
   ImportFlags given(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::one_node);
+  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   if (const auto code = flags.parse(arguments)) return *code;
   const auto failure = [&](const Error& error, int code) {
-    return report_failure(import_name, error, cluster.json(), code);
+    try {
+      return report_failure(import_name, error, cluster.json(), code);
+    } catch (const std::system_error&) {  // the terminal is gone
+      return code;
+    }
   };
   if (const std::string mistake = given.mistake(); !mistake.empty())
     return failure({Fault::invalid, mistake}, exit_usage);
-  const Result<client::RedisUrl> target = cluster.url();
+  const Result<std::vector<client::RedisUrl>> target = cluster.urls();
   if (!target) return failure(target.error(), exit_code_for_login(target.error()));
   if (names_a_database(cluster.address())) {
     return failure({Fault::invalid, "--url: each key stays in its database: leave out the number"},
@@ -249,10 +274,8 @@ int import_data(Arguments arguments) {
 
   std::signal(SIGBUS, end_on_unreadable_file);
   std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is reported like a full disk
-  if (given.follow && !given.dry_run) {
-    std::signal(SIGINT, switch_on_signal);
-    std::signal(SIGTERM, switch_on_signal);
-  }
+  std::signal(SIGPIPE, SIG_IGN);
+  if (given.follow && !given.dry_run) switch_on_signals();
   Progress progress(import_name);
   const importer::Options options = import_options(given, *target, progress);
   const Result<importer::Report> report = given.is_server()

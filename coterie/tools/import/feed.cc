@@ -14,7 +14,6 @@ namespace coterie::importer {
 
 namespace {
 
-constexpr size_t history_bytes = 40;  // also of the mark that ends a file of unknown size
 constexpr Duration feed_tick = milliseconds(50);
 constexpr Duration primary_silence_max = seconds(60);  // the default of repl-timeout
 
@@ -115,8 +114,8 @@ Result<std::string_view> Feed::next_bytes() {
   return bytes;
 }
 
-// "$SIZE" and the file, or from a primary that writes no file "$EOF:MARK", the file and the mark. Empty
-// lines come first, for as long as the primary is writing.
+// "$SIZE" and the file, or from a primary that writes no file "$EOF:MARK", the file and the mark, which
+// is as long as a replication id. Empty lines come first, for as long as the primary is writing.
 Result<std::string> Feed::receive_copy() {
   std::string pending;
   while (pending.find("\r\n") == pending.npos && pending.size() < 1'000) {

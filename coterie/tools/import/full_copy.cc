@@ -23,12 +23,26 @@ bool has_lost_most_keys(const TargetStatus& status, const Origin& origin, const 
   return (status.keys - report.keys) * 2 * origin.primaries > status.keys;
 }
 
+constexpr std::string_view written_by_others =
+    "the source must be copied again, which would delete what others have written to the target. "
+    "If "
+    "the clients have been switched, send COTERIE IMPORT END to the target. To delete their "
+    "writes, do "
+    "the same, and then import with --replace";
+
 // Why the target's data stand in the way. Empty: they do not.
 std::string refusal_of_existing(const TargetStatus& status, const Origin& origin,
                                 const Options& options, const Report& report) {
-  if (status.keys + status.libraries == 0) return {};
   const bool repeats = status.source == origin.name;
+  if (origin.is_later && !repeats)
+    return "this import was ended in the target, or was taken over by another run";
+  if (status.keys + status.libraries == 0) return {};
   if (options.existing == Existing::merge) {
+    if (origin.is_later) {
+      return "the source must be copied again, which would overwrite what others have written to "
+             "its "
+             "keys in the target. To accept that, run the import again with --merge --force";
+    }
     if (!repeats || options.force || report.method == "file") return {};
     return "an earlier copy of this source is mixed with other keys, so keys that the source has "
            "deleted since would stay: add --force to accept that";
@@ -45,7 +59,17 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
             : fmt::format("has only {} key{}", report.keys, report.keys == 1 ? "" : "s"),
         status.keys);
   }
-  if (options.existing == Existing::replace || (repeats && !status.shared)) return {};
+  if (origin.may_replace) return {};
+  if (repeats && !status.shared) {
+    if (!origin.is_stranger) return {};
+    return fmt::format(
+        "the server at {} does not seem to be the one that was copied before. To keep the earlier "
+        "copy, send COTERIE IMPORT END to the target. To delete it, do the same, and then import "
+        "with "
+        "--replace",
+        origin.name);
+  }
+  if (repeats) return std::string(written_by_others);
   return fmt::format(
       "the target is not empty (keys: {}, function libraries: {}). Add --replace to delete them "
       "first, or --merge to keep those whose names the source does not have",
@@ -101,6 +125,12 @@ bool can_resume(const TargetStatus& status, const std::string& source, const Opt
          (status.failed == 0 || options.force);
 }
 
+// Without a position, the flags of the interrupted import are not known.
+bool replace_is_new(const TargetStatus& status, const std::string& source, const Options& options) {
+  return options.existing == Existing::replace && (status.source != source || status.merges ||
+                                                   (!status.position.empty() && !status.replaces));
+}
+
 Result<bool> begin_full_copy(const Origin& origin, Target& target, const Options& options,
                              Report& report) {
   COTERIE_TRY(status, target.status());
@@ -112,14 +142,20 @@ Result<bool> begin_full_copy(const Origin& origin, Target& target, const Options
   }
   if (!report.refusals.empty() || options.dry_run) return false;
   for (const auto& finding : report.left_out) options.say("leaving out " + describe(finding));
-  COTERIE_CHECK(target.begin(origin.name, false));
-  ++report.full_copies;
+  COTERIE_TRY(begun, target.begin(origin.name, false));
   // An earlier import can have left keys that are expired, and therefore not counted.
   const bool is_used = status.keys + status.libraries > 0 || !status.source.empty();
-  if (options.existing == Existing::merge || !is_used) return true;
+  const bool flushes = options.existing != Existing::merge && is_used;
+  if (flushes && begun.shared && !origin.may_replace) {  // since the status was read
+    report.refusals.emplace_back(written_by_others);
+    return false;
+  }
+  ++report.full_copies;
+  if (!flushes) return true;
   const std::string_view functions[] = {"FUNCTION", "FLUSH"}, keys[] = {"FLUSHALL"};
   COTERIE_CHECK(target.add(0, functions));
   COTERIE_CHECK(target.add(0, keys));
+  COTERIE_CHECK(target.commit());
   return true;
 }
 
@@ -186,7 +222,8 @@ Result<Report> import_file(const std::string& path, const Options& given) {
   if (report.resumed) {
     options.say("resuming an import that was interrupted at " + mebibytes(offset));
   } else {
-    COTERIE_TRY(begun, begin_full_copy({.name = source}, target, options, report));
+    const Origin origin{.name = source, .may_replace = replace_is_new(status, source, options)};
+    COTERIE_TRY(begun, begin_full_copy(origin, target, options, report));
     if (!begun) return report;
   }
   target.position = [&offset] { return std::to_string(offset); };

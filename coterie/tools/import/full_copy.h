@@ -25,11 +25,18 @@ void inherit_merge(const TargetStatus& status, const std::string& source, Option
 // Whether this run may continue from the position in `status`.
 bool can_resume(const TargetStatus& status, const std::string& source, const Options& options);
 
-// What is known of the source of a full copy.
+// Whether this run's --replace is a decision about what the target holds now. An interrupted import is
+// run again with the flags that it had, perhaps by a supervisor, and that decides nothing.
+bool replace_is_new(const TargetStatus& status, const std::string& source, const Options& options);
+
+// What is known of a full copy and its source.
 struct Origin {
   std::string name;
-  size_t primaries = 0;     // 0: it is a file
-  bool may_shrink = false;  // the import has seen a command that may have removed most keys
+  size_t primaries = 0;      // 0: it is a file
+  bool may_shrink = false;   // the import has seen a command that may have removed most keys
+  bool may_replace = false;  // replace_is_new(), and this run has not written yet
+  bool is_later = false;     // this run has begun or resumed an import before
+  bool is_stranger = false;  // another server seems to have taken the source's address
 };
 
 // Begins the import of a full copy, and removes what it is to replace. False: nothing has been

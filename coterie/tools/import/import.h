@@ -22,7 +22,7 @@ struct Options {
   enum class Existing : uint8_t { refuse, replace, merge };  // what becomes of the target's keys
   enum class Compare : uint8_t { at_end, early, never };     // early: before following, not after
 
-  client::RedisUrl target;
+  std::vector<client::RedisUrl> target;  // some of its nodes
   Existing existing = Existing::refuse;
   Compare compare = Compare::at_end;
   bool force = false;               // go on in spite of obstacles and failed commands

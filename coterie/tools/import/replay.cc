@@ -21,6 +21,17 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> na
 
 }  // namespace
 
+Removal removal_by(Words words) {
+  if (is_one_of(words[0], {"del", "unlink", "hdel"})) return Removal::named;
+  const bool flushes_functions =
+      is_one_of(words[0], {"function"}) && words.size() > 1 &&
+      (is_one_of(words[1], {"flush"}) ||
+       (is_one_of(words[1], {"restore"}) && is_one_of(words.back(), {"flush"})));
+  return flushes_functions || is_one_of(words[0], {"flushall", "flushdb", "swapdb"})
+             ? Removal::everything
+             : Removal::nothing;
+}
+
 Replay::Replay(int64_t offset, uint64_t db, Role role, Sink sink, Report& report)
     : role_(role),
       sink_(std::move(sink)),
@@ -93,9 +104,9 @@ Result<void> Replay::pass_on(Words words) {
                             db_));
   }
   const bool empties = is_one_of(name, {"flushall", "flushdb", "swapdb"});
-  if (empties && role_.merges) {
+  if (role_.merges && removal_by(words) == Removal::everything) {
     return fail(Fault::refused,
-                fmt::format("the source has run {}, which would also hit the keys that the target "
+                fmt::format("the source has run {}, which would also hit the data that the target "
                             "had before. End the import with COTERIE IMPORT END, and begin anew",
                             readable(name)));
   }
@@ -111,7 +122,7 @@ Result<void> Replay::pass_on(Words words) {
                                                       : "is too large for one request"));
   }
   ++report_.commands;
-  if (!is_one_of(name, {"del", "unlink", "hdel"})) ++writes_;
+  if (removal_by(words) != Removal::named) ++writes_;
   if (is_long_string) return pass_on_long_string(words);
   if (is_one_of(name, {"xadd", "xtrim"}) && words.size() > 2) return pass_on_stream_write(words);
   return is_one_of(name, {"function"}) && words.size() > 1 ? pass_on_function(words) : emit(words);

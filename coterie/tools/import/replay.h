@@ -13,6 +13,10 @@
 
 namespace coterie::importer {
 
+// What a command of the stream removes. A primary passes expiry and eviction on as such commands.
+enum class Removal : uint8_t { nothing, named, everything };
+Removal removal_by(Words words);
+
 class Replay {
  public:
   // As Target::add().

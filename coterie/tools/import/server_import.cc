@@ -10,6 +10,7 @@
 #include "coterie/tools/import/feed.h"
 #include "coterie/tools/import/full_copy.h"
 #include "coterie/tools/import/import.h"
+#include "coterie/tools/import/lineage.h"
 #include "coterie/tools/import/replay.h"
 
 namespace coterie::importer {
@@ -45,6 +46,7 @@ class ServerImport {
   // These two return false if the source forbids PSYNC.
   Result<bool> open_feeds();
   Result<bool> request_feeds(const std::vector<Bookmark>& marks);
+  Result<Origin> origin_of_copies();
   // False: nothing has been written.
   Result<bool> write_copies();
   void begin_replays();
@@ -64,6 +66,9 @@ class ServerImport {
   Report report_;
   bool has_answered_ = false;  // the source, ever
   bool needs_full_copy_ = false;
+  bool replace_is_new_ = false;
+  bool has_begun_ = false;  // a full copy, or to resume
+  Lineage lineage_;
   int copies_without_catching_up_ = 0;
   Instant worked_at_;  // when the source was last read
 
@@ -80,6 +85,7 @@ Result<Report> ServerImport::run() {
   COTERIE_CHECK(target_.connect());
   COTERIE_TRY(status, target_.status());
   inherit_merge(status, name_, options_);
+  replace_is_new_ = replace_is_new(status, name_, options_);
   COTERIE_CHECK(SpoolFile::create(options_.spool_directory));
   for (std::string said;;) {
     const Result<void> done = attempt();
@@ -175,12 +181,27 @@ Result<bool> ServerImport::open_feeds() {
   COTERIE_TRY(allowed, request_feeds(marks_));
   if (!allowed || marks_.empty()) return allowed;
   if (std::ranges::none_of(feeds_, &Feed::has_full_copy)) {
-    report_.resumed = true;
+    report_.resumed = has_begun_ = true;
+    lineage_.remember(source_);
     options_.say("resuming where the import was interrupted");
     return true;
   }
   options_.say("the source cannot continue where the import was interrupted: copying all again");
   return request_feeds({});
+}
+
+Result<Origin> ServerImport::origin_of_copies() {
+  Origin origin{.name = name_,
+                .primaries = source_.primaries.size(),
+                .may_shrink = needs_full_copy_,
+                .may_replace = replace_is_new_ && !has_begun_,
+                .is_later = has_begun_};
+  COTERIE_TRY(status, target_.status());
+  if (status.source != name_ || status.shared || status.keys == 0) return origin;
+  lineage_.remember_position(status.position);
+  COTERIE_TRY(is_known, lineage_.includes(source_, target_));
+  origin.is_stranger = !is_known;
+  return origin;
 }
 
 Result<bool> ServerImport::write_copies() {
@@ -192,19 +213,24 @@ Result<bool> ServerImport::write_copies() {
   for (size_t i = 0; i < source_.primaries.size(); ++i) {
     Primary& primary = source_.primaries[i];
     worked_at_ = client::Stream::now();
-    COTERIE_TRY(file, feeds_.empty() ? copy_by_scan(primary, options_) : feeds_[i]->take_copy());
+    Findings unread;
+    COTERIE_TRY(file,
+                feeds_.empty() ? copy_by_scan(primary, options_, unread) : feeds_[i]->take_copy());
     Result<Survey> survey = survey_rdb(file.bytes(), 0, true, options_);
     if (!survey) {
       return fail(survey.error().fault, fmt::format("the copy from {} {}", primary.url().address(),
                                                     survey.error().message));
     }
+    if (i == 0) survey->obstacles.merge(unread);  // each primary has all libraries
     marks_.push_back({{}, survey->stream_db});
     copies.push_back({file, *std::move(survey)});
   }
   add_to_report(copies, report_);
-  const Origin origin{name_, source_.primaries.size(), needs_full_copy_};
+  COTERIE_TRY(origin, origin_of_copies());
   COTERIE_TRY(begun, begin_full_copy(origin, target_, options_, report_));
   if (!begun) return false;
+  has_begun_ = true;
+  lineage_.remember(source_);
   needs_full_copy_ = false;
   report_.comparison.reset();
   for (const FullCopy& copy : copies) {
@@ -219,6 +245,7 @@ void ServerImport::begin_replays() {
   const Replay::Sink sink = [this](uint64_t db, Words words, bool joined) {
     return target_.add(db, words, joined);
   };
+  if (options_.existing != Options::Existing::merge) target_.spare_others();
   replays_.reserve(feeds_.size());
   for (size_t i = 0; i < feeds_.size(); ++i) {
     const Replay::Role role{.in_cluster = feeds_.size() > 1,
@@ -301,7 +328,7 @@ Result<void> ServerImport::follow() {
     }
     const bool looks = client::Stream::now() >= look_at;
     if (!busy || looks) COTERIE_CHECK(commit());
-    if (looks) {  // which also keeps the source from closing these connections as idle
+    if (looks) {
       look_at = client::Stream::now() + seconds(1);
       COTERIE_CHECK(source_.check_layout());
       behind = 0;

@@ -75,6 +75,11 @@ Result<Source> discover_from(const client::RedisUrl& url, std::vector<client::Re
     return fail(Fault::invalid, url.address() + " is a Sentinel: name the primary that it watches");
   Source source;
   source.is_cluster = fact(facts, "cluster_enabled") == "1";
+  if (!facts.contains("cluster_enabled")) {  // a proxy may shorten INFO
+    const Result<resp::Value> slots = first.ask({"CLUSTER", "SLOTS"});
+    if (!slots && slots.error().fault != Fault::refused) return tl::unexpected(slots.error());
+    source.is_cluster = slots && !slots->elements.empty();
+  }
   if (!source.is_cluster) {
     first.slots.set();
     source.primaries.push_back(std::move(first));
@@ -106,12 +111,31 @@ Result<void> write_samples(const Samples& samples, state::rdb::Writer& out) {
   return {};
 }
 
+Result<void> write_libraries(Primary& primary, const Options& options, state::rdb::Writer& out,
+                             Findings& obstacles) {
+  constexpr size_t end_bytes = 10;  // version and checksum
+  const Result<resp::Value> libraries = primary.ask({"FUNCTION", "DUMP"});
+  if (libraries) {
+    const std::string_view payload = libraries->text;
+    if (payload.size() > end_bytes) out.raw(payload.substr(0, payload.size() - end_bytes));
+    return {};
+  }
+  if (libraries.error().fault != Fault::refused) return tl::unexpected(libraries.error());
+  options.say("functions are not copied: " + libraries.error().message);
+  const auto count = state::parse_integer(fact(primary.facts(), "number_of_libraries"));
+  if (count > 0)
+    obstacles["function libraries, because FUNCTION DUMP is refused"].count =
+        static_cast<uint64_t>(*count);
+  return {};
+}
+
 }  // namespace
 
 Result<Primary> Primary::connect(const client::RedisUrl& url, Duration patience) {
   COTERIE_TRY(channel, Channel::open(url, patience));
-  Primary primary(url, std::move(channel));
-  COTERIE_TRY(info, primary.ask({"INFO"}));
+  COTERIE_TRY(info, channel.ask({"INFO"}));
+  Primary primary(url, std::move(channel), patience);
+  COTERIE_CHECK(primary.check(info));
   primary.facts_ = info_fields(info.text);
   return primary;
 }
@@ -129,17 +153,43 @@ Result<void> Primary::check(const resp::Value& reply) const {
                               : ""));
 }
 
-Result<resp::Value> Primary::ask(std::initializer_list<std::string_view> words) {
-  COTERIE_TRY(reply, channel_.ask(words));
-  COTERIE_CHECK(check(reply));
-  return reply;
+// Cursors and places in the stream mean nothing to another process.
+Result<void> Primary::reopen() {
+  COTERIE_TRY(fresh, connect(url_, patience_));
+  if (fact(fresh.facts_, "run_id") != fact(facts_, "run_id"))
+    return fail(Fault::io, url_.address() + " was restarted");
+  channel_ = std::move(fresh.channel_);
+  db_ = 0;
+  return {};
 }
 
+Result<resp::Value> Primary::ask(std::initializer_list<std::string_view> words) {
+  Requests request;
+  request.add(words);
+  COTERIE_TRY(replies, ask_in(db_, request));
+  return std::move(replies[0]);
+}
+
+// If SELECT is refused, its reply is the only one.
+Result<std::vector<resp::Value>> Primary::try_in(uint64_t db, const Requests& requests) {
+  if (db != db_) {
+    COTERIE_TRY(selected, channel_.ask({"SELECT", std::to_string(db)}));
+    if (selected.is_error()) return std::vector<resp::Value>{std::move(selected)};
+    db_ = db;
+  }
+  return channel_.ask(requests);
+}
+
+// No request changes the source, so each may be repeated. A silent server has had its time.
 Result<std::vector<resp::Value>> Primary::ask_in(uint64_t db, const Requests& requests) {
-  if (db != db_) COTERIE_CHECK(ask({"SELECT", std::to_string(db)}));
-  db_ = db;
-  COTERIE_TRY(replies, channel_.ask(requests));
-  for (const resp::Value& reply : replies) COTERIE_CHECK(check(reply));
+  const Instant give_up_at = client::Stream::now() + patience_;
+  Result<std::vector<resp::Value>> replies = try_in(db, requests);
+  if (!replies && replies.error().fault == Fault::io && client::Stream::now() < give_up_at) {
+    COTERIE_CHECK(reopen());
+    replies = try_in(db, requests);
+  }
+  if (!replies) return replies;
+  for (const resp::Value& reply : *replies) COTERIE_CHECK(check(reply));
   return replies;
 }
 
@@ -148,13 +198,25 @@ Result<StreamPlace> Primary::place() {
   return place_in(info.text);
 }
 
+// A proxy may leave the section out of INFO, or leave it empty. Then each database that exists counts.
 Result<std::vector<uint64_t>> Primary::databases() {
-  COTERIE_TRY(info, ask({"INFO", "keyspace"}));
-  std::vector<uint64_t> numbers;
-  for (const auto& [name, text] : info_fields(info.text)) {
+  constexpr uint64_t probed_max = 1'024;
+  const Result<resp::Value> info = ask({"INFO", "keyspace"});
+  if (!info && info.error().fault != Fault::refused) return tl::unexpected(info.error());
+  std::vector<uint64_t> numbers{0};
+  bool is_listed = false;
+  for (const auto& [name, text] : info_fields(info ? info->text : "")) {
     const auto number =
         name.starts_with("db") ? state::parse_integer(name.substr(2)) : std::nullopt;
-    if (number) numbers.push_back(static_cast<uint64_t>(*number));
+    is_listed |= number.has_value();
+    if (number > 0) numbers.push_back(static_cast<uint64_t>(*number));
+  }
+  for (uint64_t db = 1; !is_listed && db < probed_max; ++db) {
+    const Result<std::vector<resp::Value>> selected = ask_in(db, {});
+    if (!selected && selected.error().fault != Fault::refused)
+      return tl::unexpected(selected.error());
+    if (!selected) break;
+    numbers.push_back(db);
   }
   return numbers;
 }
@@ -281,21 +343,14 @@ size_t Source::owner_of(std::string_view key) const {
   return 0;
 }
 
-Result<MappedFile> copy_by_scan(Primary& primary, const Options& options) {
+Result<MappedFile> copy_by_scan(Primary& primary, const Options& options, Findings& obstacles) {
   namespace rdb = state::rdb;
   COTERIE_TRY(file, SpoolFile::create(options.spool_directory));
   const bool of_valkey_9 = major_version(fact(primary.facts(), "valkey_version")) >= 9;
   rdb::Writer out;
   out.raw(rdb::file_header(of_valkey_9 ? rdb::version_of_valkey_9 : rdb::version_of_redis_8_8));
-  if (primary.has_exact_deadlines()) {  // and functions, which came with them
-    const Result<resp::Value> libraries = primary.ask({"FUNCTION", "DUMP"});
-    if (!libraries && libraries.error().fault != Fault::refused)
-      return tl::unexpected(libraries.error());
-    constexpr size_t end_bytes = 10;  // version and checksum
-    if (!libraries) options.say("functions are not copied: " + libraries.error().message);
-    if (libraries && libraries->text.size() > end_bytes)
-      out.raw(std::string_view(libraries->text).substr(0, libraries->text.size() - end_bytes));
-  }
+  if (primary.has_exact_deadlines())  // and functions, which came with them
+    COTERIE_CHECK(write_libraries(primary, options, out, obstacles));
   COTERIE_TRY(databases, primary.databases());
   for (const uint64_t db : databases) {
     out.byte(rdb::opcode_database);

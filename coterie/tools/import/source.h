@@ -27,12 +27,14 @@ struct Samples {
   int64_t time_ms = 0;  // of the server, when all had been read
 };
 
+inline constexpr size_t history_bytes = 40;
 // A place in a primary's stream of writes.
 struct StreamPlace {
   std::string history;  // its replication id
   int64_t offset = 0;
 };
 
+// If the server has closed the connection, as it may do with an idle one, a new one is opened.
 class Primary {
  public:
   static Result<Primary> connect(const client::RedisUrl& url, Duration patience);
@@ -44,7 +46,7 @@ class Primary {
 
   Result<resp::Value> ask(std::initializer_list<std::string_view> words);  // errors as faults
   Result<StreamPlace> place();
-  Result<std::vector<uint64_t>> databases();  // that have keys
+  Result<std::vector<uint64_t>> databases();  // that may have keys
   // The next keys of a database. `cursor` is "0" at the beginning, and again at the end.
   Result<std::vector<std::string>> scan(uint64_t db, std::string& cursor);
   Result<Samples> read(uint64_t db, std::span<const std::string> keys);
@@ -56,14 +58,17 @@ class Primary {
   std::bitset<state::slots> slots;  // that it owns
 
  private:
-  Primary(client::RedisUrl url, Channel channel)
-      : url_(std::move(url)), channel_(std::move(channel)) {}
+  Primary(client::RedisUrl url, Channel channel, Duration patience)
+      : url_(std::move(url)), channel_(std::move(channel)), patience_(patience) {}
+  Result<void> reopen();
+  Result<std::vector<resp::Value>> try_in(uint64_t db, const Requests& requests);
   Result<std::vector<resp::Value>> ask_in(uint64_t db, const Requests& requests);
   Result<void> check(const resp::Value& reply) const;
   Samples samples_of(std::span<const std::string> keys, std::vector<resp::Value> replies) const;
 
   client::RedisUrl url_;
   Channel channel_;
+  Duration patience_;
   InfoFields facts_;
   uint64_t db_ = 0;
 };
@@ -83,7 +88,8 @@ struct Source {
 };
 
 // An RDB file without a checksum, made with SCAN, DUMP and FUNCTION DUMP. It may have a key twice.
-Result<MappedFile> copy_by_scan(Primary& primary, const Options& options);
+// Function libraries that may not be read are added to `obstacles`.
+Result<MappedFile> copy_by_scan(Primary& primary, const Options& options, Findings& obstacles);
 
 // Of a reply of SCAN. None: it is malformed.
 std::optional<std::vector<std::string>> scanned_keys(resp::Value& reply, std::string& cursor);

@@ -1,19 +1,15 @@
 // The cluster that is imported into. Commands are gathered into steps, several of which are under way
 // at a time (docs/formats/import.md). Whatever is not answered is sent again, through any node: the
-// cluster takes each step once. Fault::outcome_unknown: no node has answered for Options::patience.
-// Nothing is sent to a node of another cluster than the one that connect() has found.
+// cluster takes each step once. The errors of TargetLink::receive() are passed on.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "coterie/tools/import/channel.h"
-#include "coterie/tools/import/import.h"
+#include "coterie/tools/import/replay.h"
+#include "coterie/tools/import/target_link.h"
 
 namespace coterie::importer {
 
@@ -22,17 +18,17 @@ struct TargetStatus {
   std::string source, position;
   uint64_t failed = 0;
   bool shared = false;
-  bool merges = false;  // the last step was sent with Options::Existing::merge
+  bool merges = false, replaces = false;  // the Options::Existing of the last step
   uint64_t keys = 0, libraries = 0, used_bytes = 0, limit_bytes = 0;
 };
 
 class Target {
  public:
-  explicit Target(const Options& options) : options_(options) {}
+  explicit Target(const Options& options) : options_(options), link_(options) {}
 
   // Fault::io: nobody answers at Options::target.
-  Result<void> connect();
-  const std::string& cluster() const { return cluster_; }               // its id; empty: not known
+  Result<void> connect() { return link_.connect(); }
+  const std::string& cluster() const { return link_.cluster(); }        // its id; empty: not known
   int64_t now_ms() const { return wall_clock_ms() + clock_ahead_ms_; }  // by its clock, about
 
   Result<TargetStatus> status();
@@ -41,6 +37,9 @@ class Target {
   // Commits, and sends no further step. The import can be resumed with begin().
   Result<void> suspend();
   Result<void> end();
+  // Until the next begin(), a step that removes something is an error if others have written to the
+  // cluster, because it might remove their writes.
+  void spare_others() { spares_others_ = true; }
 
   // Says how far the source is covered by the commands that were added. It is stored with each step.
   std::function<std::string()> position = [] { return std::string(); };
@@ -58,27 +57,23 @@ class Target {
 
  private:
   Result<void> send_step();
-  void enqueue(Requests requests);
   Result<void> await_step();
-  Result<std::vector<resp::Value>> await_oldest();
-  Result<std::vector<resp::Value>> try_oldest();
-  Result<void> reconnect();
+  Result<void> check_removal();
+  Result<std::vector<resp::Value>> exchange(std::initializer_list<std::string_view> words);
   Result<TargetStatus> ask_status(std::initializer_list<std::string_view> words);
-  void learn_of_nodes();
 
   const Options& options_;
-  std::vector<client::RedisUrl> nodes_;
-  size_t node_ = 0;  // of `nodes_`, the one that is used
-  std::optional<Channel> channel_;
-  std::string cluster_;
-  std::set<size_t> foreign_;  // those of `nodes_` that were last seen in another cluster
+  TargetLink link_;
   int64_t clock_ahead_ms_ = 0;
-  std::deque<Requests> unanswered_;
 
   std::string owner_;  // empty: no import has begun
   uint64_t step_ = 0;
   std::string words_;  // of the next step
   size_t word_count_ = 0, command_count_ = 0;
+  bool spares_others_ = false;
+  Removal removal_ = Removal::nothing;  // the widest in the next step
+  std::string removing_command_;
+  Instant removal_checked_at_;
   std::string sent_position_;
   Instant sent_at_;
   uint64_t failed_ = 0;

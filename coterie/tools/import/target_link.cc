@@ -1,0 +1,174 @@
+// See target_link.h.
+#include "coterie/tools/import/target_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "coterie/base/readable.h"
+#include "coterie/client/client.h"
+
+namespace coterie::importer {
+
+namespace {
+
+// A node answers CLUSTERDOWN after ten seconds unless it is configured otherwise.
+constexpr Duration reply_patience_max = seconds(20);
+// A password and its file are not changed at the same instant.
+constexpr Duration refusal_patience = seconds(3);
+constexpr Duration members_interval = seconds(5);
+
+// Makes the attempts of a call one after another, until one succeeds or the plan gives up.
+Result<void> carry_out(client::Router& router, const client::CallRules& rules,
+                       const std::function<Result<void>(client::RouteId)>& attempt) {
+  using Step = client::CallPlan::Step;
+  client::CallPlan plan(router, rules, client::now());
+  for (Step step = plan.next(client::now()); step.kind != Step::give_up;
+       step = plan.next(client::now())) {
+    if (step.kind == Step::wait) pause_for(step.until - client::now());
+    if (step.kind != Step::start) continue;
+    const Result<void> done = attempt(step.route);
+    if (done) {
+      plan.answered(step.attempt, client::now());
+      plan.close(client::now());
+      return {};
+    }
+    plan.failed(step.attempt, guard::Outcome::failed, done.error(), client::now());
+  }
+  plan.close(client::now());
+  return tl::unexpected(plan.error());
+}
+
+}  // namespace
+
+TargetLink::TargetLink(const Options& options)
+    : options_(options),
+      router_({.urls = options.target, .seed = client::random_bits()}, client::now()) {}
+
+Result<void> TargetLink::connect() {
+  const Result<void> opened =
+      carry_out(router_, {.kind = client::CallKind::ask, .retry_until = client::now()},
+                [this](client::RouteId route) { return open(route); });
+  if (opened) return {};
+  return fail(opened.error().fault, "the target " + opened.error().message);
+}
+
+Result<void> TargetLink::open(client::RouteId route) {
+  route_ = route;
+  foreign_.erase(route);
+  COTERIE_TRY(opened,
+              Channel::open(router_.url(route), std::min(options_.patience, reply_patience_max)));
+  channel_.emplace(std::move(opened));
+  COTERIE_CHECK(check_cluster());
+  COTERIE_CHECK(learn_members());
+  for (const Requests& requests : unanswered_) COTERIE_CHECK(channel_->send(requests.bytes));
+  return {};
+}
+
+Result<void> TargetLink::check_cluster() {
+  COTERIE_TRY(info, channel_->ask({"INFO", "coterie"}));
+  if (info.is_error() && !cluster_.empty()) {
+    return fail(is_temporary(info.text) ? Fault::io : Fault::refused,
+                fmt::format("{}: {}", channel_->address(), readable(info.text)));
+  }
+  return check_id(info_fields(info.text)["cluster"], cluster_);
+}
+
+// The router would move on to a cluster that has taken a given address, as after a restore.
+Result<void> TargetLink::check_id(const std::string& found, std::string& known) {
+  if (known.empty()) known = found;
+  if (found == known) return {};
+  if (found.empty()) return fail(Fault::io, channel_->address() + " is in no cluster");
+  foreign_.insert(route_);
+  return fail(Fault::io, channel_->address() + " belongs to another cluster now");
+}
+
+// A user who may not ask for the members depends on the given nodes.
+Result<void> TargetLink::learn_members() {
+  learn_at_ = client::after(members_interval);
+  while (survey_ != Survey::none && knows_route()) {
+    const bool by_status = survey_ == Survey::status;
+    COTERIE_TRY(reply, by_status ? channel_->ask({"COTERIE", "STATUS"})
+                                 : channel_->ask({"CLUSTER", "NODES"}));
+    if (reply.is_error() && reply.text.starts_with("NOPERM")) {
+      survey_ = by_status ? Survey::cluster_nodes : Survey::none;
+      continue;
+    }
+    const Result<client::NodeView> view =
+        by_status ? client::parse_view(reply.text) : client::parse_cluster_nodes(reply.text);
+    if (!view) break;
+    COTERIE_CHECK(check_id(view->cluster, surveyed_cluster_));
+    router_.learn(route_, *view, client::now());
+    break;
+  }
+  return {};
+}
+
+// The router forgets the address of a node that has been removed.
+bool TargetLink::knows_route() const { return std::ranges::count(router_.routes(), route_) > 0; }
+
+// An import may outlast all the members that it knew at first.
+void TargetLink::send(Requests requests) {
+  const bool learns = channel_ && unanswered_.empty() && client::now() >= learn_at_;
+  if (learns && !learn_members()) channel_.reset();
+  if (channel_ && !channel_->send(requests.bytes)) channel_.reset();
+  unanswered_.push_back(std::move(requests));
+}
+
+Result<std::vector<resp::Value>> TargetLink::read_oldest() {
+  if (!channel_) return fail(Fault::io, "the connection is closed");
+  std::vector<resp::Value> replies;
+  replies.reserve(unanswered_.front().count);
+  while (replies.size() < unanswered_.front().count) {
+    COTERIE_TRY(reply, channel_->reply());
+    if (reply.is_error() && is_temporary(reply.text)) return fail(Fault::io, readable(reply.text));
+    replies.push_back(std::move(reply));
+  }
+  unanswered_.pop_front();
+  return replies;
+}
+
+Result<std::vector<resp::Value>> TargetLink::receive() {
+  const Instant deadline = client::after(options_.patience);
+  Result<std::vector<resp::Value>> replies = read_oldest();
+  if (replies) return replies;
+  options_.say(
+      fmt::format("the target does not answer ({}): trying again", replies.error().message));
+  if (knows_route()) router_.probed(route_, client::Router::Health::silent, client::now());
+  return fail_over(deadline);
+}
+
+Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
+  const Instant refusals_count_from =
+      client::after(std::min(refusal_patience, options_.patience / 2));
+  const auto is_gone = [this] {
+    return std::ranges::all_of(router_.routes(),
+                               [this](client::RouteId one) { return foreign_.contains(one); });
+  };
+  Result<std::vector<resp::Value>> replies;
+  const auto attempt = [&](client::RouteId route) -> Result<void> {
+    const Result<void> opened = open(route);
+    replies = opened ? read_oldest() : tl::unexpected(opened.error());
+    if (replies) return {};
+    channel_.reset();
+    Error error = replies.error();
+    if (client::now() < refusals_count_from) error.fault = Fault::io;
+    if (is_gone())
+      error = {Fault::refused,
+               error.message + ". To import into that cluster, run the import again"};
+    return tl::unexpected(error);
+  };
+  const Result<void> done =
+      carry_out(router_, {.kind = client::CallKind::write, .deadline = deadline}, attempt);
+  if (done) return replies;
+  channel_.reset();
+  if (done.error().fault == Fault::refused)
+    return fail(Fault::refused, "the target " + done.error().message);
+  return fail(Fault::outcome_unknown,
+              fmt::format("the target does not answer ({}). When it is back, run the import again: "
+                          "it resumes",
+                          done.error().message));
+}
+
+}  // namespace coterie::importer

@@ -1,0 +1,57 @@
+// The connection to the cluster that is imported into. Requests are pipelined to one node. When that
+// node fails, the client library's router and call plan choose another, and all unanswered requests are
+// sent again. Nothing is sent to a node of another cluster than the one that connect() has found.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "coterie/client/call_plan.h"
+#include "coterie/tools/import/channel.h"
+#include "coterie/tools/import/import.h"
+
+namespace coterie::importer {
+
+class TargetLink {
+ public:
+  // REQUIRES: Options::target is not empty
+  explicit TargetLink(const Options& options);
+
+  // Tries each of Options::target once. Fault::io: none answers.
+  Result<void> connect();
+  const std::string& cluster() const { return cluster_; }  // its id; empty: not known
+
+  // REQUIRES: repeating the requests does no harm
+  void send(Requests requests);
+  size_t unanswered() const { return unanswered_.size(); }
+  // The replies to the oldest unanswered send(). Fault::outcome_unknown: no node has answered for
+  // Options::patience. Fault::refused: the login is refused, or the cluster is gone.
+  Result<std::vector<resp::Value>> receive();
+
+ private:
+  // How the user may ask for the members. The node logs each refusal, so it is remembered.
+  enum class Survey { status, cluster_nodes, none };
+
+  Result<void> open(client::RouteId route);
+  Result<void> check_cluster();
+  Result<void> check_id(const std::string& found, std::string& known);
+  Result<void> learn_members();
+  Result<std::vector<resp::Value>> read_oldest();
+  Result<std::vector<resp::Value>> fail_over(Instant deadline);
+  bool knows_route() const;
+
+  const Options& options_;
+  client::Router router_;
+  client::RouteId route_;  // of `channel_`
+  std::optional<Channel> channel_;
+  std::string cluster_, surveyed_cluster_;  // from INFO, and from the list of members
+  std::set<client::RouteId> foreign_;       // the routes that last led to another cluster
+  Survey survey_ = Survey::status;
+  Instant learn_at_;
+  std::deque<Requests> unanswered_;
+};
+
+}  // namespace coterie::importer

@@ -1,0 +1,208 @@
+"""An import that is left running or run twice, or whose surroundings change: docs/migration.md."""
+
+import contextlib
+import os
+import pathlib
+import pty
+import select
+import signal
+import socket
+import subprocess
+import threading
+import unittest
+
+from harness import BINARY, PATIENCE_S, free_ports, wait_until
+from importing import LIBRARY, Importer, ImportTest, contents, fill, run
+
+PERSISTENT = ("--appendonly", "yes", "--appendfsync", "always")
+
+
+def restart(server, *flags):
+    server.process.kill()
+    server.process.wait()
+    server.process = subprocess.Popen([*server.process.args, *flags], stdout=subprocess.DEVNULL)
+    wait_until(lambda: run(server.client, "DBSIZE"), "redis-server to answer again")
+
+
+def has_unfinished_import(target):
+    return run(target, "COTERIE IMPORT STATUS")[0][1] != b""
+
+
+class LeftRunning(ImportTest):
+    def setUp(self):
+        super().setUp()
+        self.node, self.source = self.cluster(1)[1], self.redis(*PERSISTENT)
+        self.client = self.target(self.node)
+        run(self.source.client, "MSET a old b old c old")
+
+    def follow(self, *flags):
+        return Importer(self, self.source.url, self.node, "--follow", *flags).wait_following()
+
+    def assert_stops(self, importer, cause):
+        code, report = importer.result()
+        self.assertEqual(code, 1, report)
+        self.assertIn(cause, report.get("error") or report["refusals"][0])
+
+    def test_replace_covers_only_the_first_copy(self):
+        run(self.client, "SET trial 1")
+        importer = self.follow("--replace")
+        restart(self.source)
+        importer.wait_following(2)
+        run(self.client, "SET order 1")
+        restart(self.source)
+        self.assert_stops(importer, "would delete what others have written")
+        self.assert_stops(Importer(self, self.source.url, self.node, "--follow", "--replace"), "COTERIE IMPORT END")
+        self.assertEqual(run(self.client, "EXISTS order", "COTERIE IMPORT END"), [1, b"OK"])
+        self.imported(Importer(self, self.source.url, self.node, "--replace").result())
+        self.assertEqual(contents(self.client), contents(self.source.client))
+
+    def test_replace_can_be_added_to_an_interrupted_import(self):
+        self.follow().kill()
+        run(self.client, "SET trial 1")
+        restart(self.source)
+        self.imported(Importer(self, self.source.url, self.node, "--replace").result())
+        self.assertEqual(contents(self.client), contents(self.source.client))
+
+    def test_a_flush_of_the_old_server_spares_the_clients_data(self):
+        for command in ("FLUSHALL", "FLUSHDB", "SWAPDB 0 1", "FUNCTION FLUSH"):
+            run(self.source.client, ("FUNCTION", "LOAD", "REPLACE", LIBRARY), "SET a old")
+            importer = self.follow("--replace", "--force")
+            run(self.client, "SET order 1")
+            run(self.source.client, command)
+            self.assert_stops(importer, "others have written")
+            self.assertEqual(run(self.client, "EXISTS order", "FCALL answer 0", "COTERIE IMPORT END"), [1, 42, b"OK"])
+
+    def test_expiry_in_the_old_server_spares_a_renewed_key(self):
+        importer = self.follow()
+        run(self.source.client, "DEL c")
+        wait_until(lambda: run(self.client, "EXISTS c") == [0], "a deletion to arrive")
+        run(self.client, "SET a renewed")
+        run(self.source.client, "SET b later")
+        wait_until(lambda: run(self.client, "GET b") == [b"later"], "a write to arrive")
+        run(self.source.client, "MULTI", "SET a old PX 1", "DEL a", "EXEC")
+        self.assert_stops(importer, "--merge")
+        self.assertEqual(run(self.client, "GET a"), [b"renewed"])
+        self.assertTrue(self.imported(Importer(self, self.source.url, self.node, "--merge").result())["resumed"])
+
+    def test_a_merge_does_not_bring_old_values_back(self):
+        importer = self.follow("--merge", "--force")
+        run(self.client, "SET a new")
+        restart(self.source)
+        self.assert_stops(importer, "would overwrite")
+        self.assertEqual(run(self.client, "GET a"), [b"new"])
+
+    def test_another_server_at_the_address_of_the_source_is_not_copied(self):
+        other = self.redis()
+        run(other.client, "MSET a 1 w 1 x 1 y 1 z 1")
+        importer = self.follow("--replace")
+        restart(self.source, "--appendonly", "no", "--dir", pathlib.Path(self.saved(other)).parent)
+        self.assert_stops(importer, "does not seem to be the one")
+        self.assert_stops(Importer(self, self.source.url, self.node, "--follow", "--replace"), "does not seem to be the one")
+        self.assertEqual(run(self.client, "DBSIZE", "GET a"), [3, b"old"])
+
+    def test_an_import_that_was_ended_does_not_begin_again(self):
+        importer = self.follow("--replace")
+        importer.process.send_signal(signal.SIGSTOP)
+        run(self.client, "COTERIE IMPORT END", "FLUSHALL")
+        restart(self.source)
+        importer.process.send_signal(signal.SIGCONT)
+        self.assert_stops(importer, "was ended")
+        self.assertEqual(run(self.client, "DBSIZE"), [0])
+
+    def test_a_hangup_ends_the_import_unless_it_is_ignored(self):
+        importer = self.follow()
+        importer.process.send_signal(signal.SIGHUP)
+        self.imported(importer.result())
+        self.assertFalse(has_unfinished_import(self.client))
+
+        importer = Importer(self, self.source.url, self.node, "--follow", "--replace", started_by=["nohup"]).wait_following()
+        importer.process.send_signal(signal.SIGHUP)
+        for count in range(1, 20):
+            run(self.source.client, "INCR count")
+            wait_until(lambda: run(self.client, "GET count") == [b"%d" % count], "a write to arrive")
+        self.assertTrue(has_unfinished_import(self.client))
+
+    def test_closing_the_terminal_ends_the_import(self):
+        terminal, its_end = pty.openpty()
+        process = subprocess.Popen(["setsid", "--ctty", BINARY, "import", "--from", self.source.url, "--url", self.node.url(), "--follow"],
+                                   stdin=its_end, stdout=its_end, stderr=its_end)
+        self.addCleanup(process.kill)
+        os.close(its_end)
+        shown = b""
+        while b"commands applied" not in shown:
+            self.assertTrue(select.select([terminal], [], [], PATIENCE_S)[0], shown)
+            shown += os.read(terminal, 1_000)
+        os.close(terminal)
+        self.assertEqual(process.wait(PATIENCE_S), 74)  # the report cannot be printed
+        self.assertFalse(has_unfinished_import(self.client))
+
+    def test_passwords_are_read_again_and_a_wrong_one_ends_the_import(self):
+        file = self.folder / "password"
+
+        def set_password(password):
+            for client in self.client, self.source.client:
+                run(client, f"ACL SETUSER mover on resetpass >{password} ~* &* +@all", "CLIENT KILL USER mover")
+
+        file.write_text("first")
+        set_password("first")
+        importer = self.follow("--user", "mover", "--password-file", file, "--from-user", "mover", "--from-password-file", file)
+        file.write_text("second")
+        set_password("second")
+        run(self.source.client, "SET a new")
+        wait_until(lambda: run(self.client, "GET a") == [b"new"], "a write to arrive")
+        run(self.client, "ACL DELUSER mover")
+        run(self.source.client, "SET a newer")
+        self.assert_stops(importer, "WRONGPASS")
+
+
+class Sources(ImportTest):
+    def relay_that_hides_databases(self, port):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
+
+        def copy(source, sink):
+            with source, contextlib.suppress(OSError):
+                while data := source.recv(1 << 16):
+                    sink.sendall(data.replace(b"\r\ndb", b"\r\nxx"))
+
+        def accept():
+            with contextlib.suppress(OSError):
+                while True:
+                    ends = listener.accept()[0], socket.create_connection(("127.0.0.1", port))
+                    for pair in ends, ends[::-1]:
+                        threading.Thread(target=copy, args=pair, daemon=True).start()
+
+        threading.Thread(target=accept, daemon=True).start()
+        return f"redis://127.0.0.1:{listener.getsockname()[1]}"
+
+    def test_databases_that_info_does_not_list_are_copied(self):
+        node, source = self.cluster(1)[1], self.redis()
+        fill(source.client)
+        report = self.imported(Importer(self, self.relay_that_hides_databases(source.port), node, "--scan").result())
+        self.assertEqual(report["comparison"]["keys"], 17)
+        self.assertEqual(contents(self.target(node)), contents(source.client))
+
+    def test_a_connection_that_was_closed_as_idle_costs_no_new_attempt(self):
+        node, source = self.cluster(1)[1], self.redis("--repl-diskless-sync-delay", 3)
+        run(source.client, "SET k v", "CONFIG SET timeout 1")
+        importer = Importer(self, source.url, node)
+        self.assertEqual(self.imported(importer.result())["full_copies"], 1)
+        self.assertNotIn("trying again", importer.said())
+
+    def test_functions_that_cannot_be_read_are_an_obstacle(self):
+        node, source = self.cluster(1)[1], self.redis()
+        run(source.client, ("FUNCTION", "LOAD", LIBRARY), "SET k v", "ACL SETUSER default -function")
+        code, report = Importer(self, source.url, node, "--scan").result()
+        self.assertEqual((code, [one["count"] for one in report["left_out"]]), (1, [1]), report)
+        self.imported(Importer(self, source.url, node, "--scan", "--force").result())
+
+    def test_the_first_node_that_answers_is_used(self):
+        node, source = self.cluster(1)[1], self.redis()
+        run(source.client, "SET k v")
+        subprocess.run([BINARY, "import", "--from", source.url, "--url", f"redis://127.0.0.1:{free_ports(1)[0]},{node.url()}"], check=True,
+                       capture_output=True, timeout=PATIENCE_S)
+        self.assertEqual(node.client().get("k"), "v")
+
+
+if __name__ == "__main__":
+    unittest.main()
