@@ -11,7 +11,7 @@ endif()
 
 coterie_module(process DIR tools/process UNITY USES coterie_base)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl)
-coterie_module(object_store DIR tools/object_store UNITY USES coterie_base coterie_hashing PkgConfig::CURL)
+coterie_module(object_store DIR tools/object_store UNITY USES coterie_base coterie_hashing Boost::json OpenSSL::Crypto PkgConfig::CURL)
 coterie_module(backup DIR tools/backup UNITY USES coterie_node coterie_net coterie_compression coterie_client coterie_object_store
                coterie_encryption TEST_USES coterie_sim coterie_shard)
 coterie_module(import DIR tools/import UNITY USES coterie_client coterie_resp coterie_state)

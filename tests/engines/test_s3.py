@@ -105,6 +105,16 @@ class WithMinIO(WithAnyServer, ClusterTest):
         self.environment["AWS_SECRET_ACCESS_KEY"] = "wrong"
         self.back_up(code=1, says="Check AWS_ACCESS_KEY_ID")
 
+    def test_a_profile_assumes_a_role(self):
+        self.node_with_data()
+        config = self.node.cluster.directory / "config"
+        config.write_text(f"[profile keys]\naws_access_key_id = {s3_servers.KEY}\naws_secret_access_key = {s3_servers.SECRET}\n"
+                          "[profile backup]\nrole_arn = arn:aws:iam::0:role/backup\nsource_profile = keys\n")
+        self.environment.update(AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="", AWS_PROFILE="backup", AWS_CONFIG_FILE=str(config),
+                                AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_ENDPOINT_URL_STS=self.environment["AWS_ENDPOINT_URL"])
+        self.back_up()
+        self.assert_restores()
+
     def test_more_objects_than_one_page_lists(self):
         prefix = f"{BUCKET}/many"
         new = self.cluster(1, start=False)

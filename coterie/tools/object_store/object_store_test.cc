@@ -11,6 +11,7 @@
 #include <gmock/gmock.h>
 
 #include "coterie/tools/object_store/s3_settings.h"
+#include "coterie/tools/object_store/s3_signature.h"
 #include "coterie/tools/object_store/s3_xml.h"
 
 namespace coterie::object_store {
@@ -118,8 +119,7 @@ TEST_F(DirectoryStores, NameAFileThatIsInTheWay) {
 
 Result<S3Settings> settings_with(std::string_view location,
                                  std::map<std::string, std::string> variables) {
-  variables.insert({{"AWS_ACCESS_KEY_ID", "id\r\n"}, {"AWS_SECRET_ACCESS_KEY", "secret\n"}});
-  return s3_settings(location, [&](const char* name) { return variables[name]; });
+  return s3_settings(location, [variables](const char* name) mutable { return variables[name]; });
 }
 
 TEST(S3Addresses, AreReadAsAwsToolsReadThem) {
@@ -127,7 +127,7 @@ TEST(S3Addresses, AreReadAsAwsToolsReadThem) {
       settings_with("s3://data/a/b/", {{"AWS_DEFAULT_REGION", "eu-west-1"}}).value();
   EXPECT_EQ(aws.bucket_url, "https://data.s3.eu-west-1.amazonaws.com");
   EXPECT_EQ(aws.prefix, "a/b/");
-  EXPECT_EQ(aws.access_key + aws.secret_key, "idsecret");
+  EXPECT_EQ(aws.sts_url, "https://sts.eu-west-1.amazonaws.com");
   EXPECT_EQ(settings_with("s3://a.b", {}).value().bucket_url,
             "https://s3.us-east-1.amazonaws.com/a.b");
   EXPECT_EQ(
@@ -136,9 +136,56 @@ TEST(S3Addresses, AreReadAsAwsToolsReadThem) {
   for (const char* wrong : {"s3://", "s3:///a", "s3://host:9000/data", "s3://data/../other"})
     EXPECT_FALSE(settings_with(wrong, {})) << wrong;
   EXPECT_FALSE(settings_with("s3://data", {{"AWS_ENDPOINT_URL", "host:9000"}}));
-  EXPECT_FALSE(settings_with("s3://data", {{"AWS_SESSION_TOKEN", "a\r\nHost: other"}}));
-  EXPECT_THAT(settings_with("s3://data", {{"AWS_ACCESS_KEY_ID", ""}}).error().message,
-              HasSubstr("set AWS_ACCESS_KEY_ID"));
+}
+
+TEST(S3Addresses, DependOnThePartitionAndTheStyle) {
+  const auto url = [](const std::map<std::string, std::string>& variables) {
+    return settings_with("s3://data", variables).value().bucket_url;
+  };
+  const S3Settings china = settings_with("s3://data", {{"AWS_REGION", "cn-north-1"}}).value();
+  EXPECT_EQ(china.bucket_url, "https://data.s3.cn-north-1.amazonaws.com.cn");
+  EXPECT_EQ(china.sts_url, "https://sts.cn-north-1.amazonaws.com.cn");
+  EXPECT_EQ(url({{"AWS_ENDPOINT_URL", "https://oss-cn-hangzhou.aliyuncs.com"}}),
+            "https://data.oss-cn-hangzhou.aliyuncs.com");
+  EXPECT_EQ(
+      url({{"AWS_ENDPOINT_URL", "http://host:9000"}, {"COTERIE_S3_ADDRESSING_STYLE", "virtual"}}),
+      "http://data.host:9000");
+  EXPECT_EQ(url({{"COTERIE_S3_ADDRESSING_STYLE", "path"}}),
+            "https://s3.us-east-1.amazonaws.com/data");
+  EXPECT_FALSE(settings_with("s3://data", {{"COTERIE_S3_ADDRESSING_STYLE", "other"}}));
+}
+
+TEST(S3Parts, AreEqualUntilTheirNumberNearsTheLimit) {
+  const S3Settings usual = settings_with("s3://data", {}).value();
+  uint64_t total = 0;
+  for (size_t i = 0; i < S3Settings::parts_max; ++i) {
+    ASSERT_EQ(usual.bytes_of_part(i) == 8u << 20, i < 9'000) << i;
+    ASSERT_LE(usual.bytes_of_part(i), uint64_t{5} << 30);
+    total += usual.bytes_of_part(i);
+  }
+  EXPECT_GT(total, uint64_t{1'300} << 30);
+  EXPECT_EQ(settings_with("s3://data", {{"AWS_ENDPOINT_URL", "https://a.r2.cloudflarestorage.com"}})
+                .value()
+                .bytes_of_part(8'999),
+            64u << 20);
+  EXPECT_EQ(settings_with("s3://data", {{"COTERIE_S3_PART_MIB", "100"}}).value().bytes_of_part(0),
+            100u << 20);
+  for (const char* wrong : {"4", "5121", "many"})
+    EXPECT_FALSE(settings_with("s3://data", {{"COTERIE_S3_PART_MIB", wrong}})) << wrong;
+}
+
+// The example "GET Bucket (List Objects)" of S3's manual on Signature Version 4.
+TEST(S3Signatures, AgreeWithTheManual) {
+  HttpRequest request{.url = "https://examplebucket.s3.amazonaws.com:443/",
+                      .query = {{"prefix", "J"}, {"max-keys", "2"}}};
+  sign_request(request, {"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"},
+               "us-east-1", "s3", 1'369'353'600);
+  EXPECT_THAT(
+      request.headers.back(),
+      HasSubstr("Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
+  EXPECT_EQ(query_text({{"token", "a+b/c= d"}, {"uploads", ""}}),
+            "token=a%2Bb%2Fc%3D%20d&uploads=");
+  EXPECT_EQ(content_md5(""), "1B2M2Y8AsgTpgAmY7PhCfg==");
 }
 
 TEST(S3Documents, ThatAreIncompleteOrForeignAreNoListing) {

@@ -1,15 +1,14 @@
-// Signed HTTP requests to one S3 bucket, made with libcurl. A request is repeated a few times if the
-// connection breaks or the server reports a failure of its own.
+// Signed HTTP requests to one S3 bucket. A request is repeated a few times if the connection breaks or
+// the server reports a failure of its own, and once if the credentials are refused and can be renewed.
 #pragma once
 
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/object_store/s3_settings.h"
+#include "coterie/tools/object_store/s3_credentials.h"
 
 namespace coterie::object_store {
 
@@ -19,19 +18,14 @@ struct S3Request {
   std::map<std::string, std::string> query{};
   std::vector<std::string> headers{};  // "Name: value"
   std::string_view body{};
+  Duration time_limit{};  // as in HttpRequest
 };
 
-struct S3Response {
-  long status = 0;
-  std::string etag;
-  std::string content_range;
-  std::string body;
-};
+using S3Response = HttpResponse;
 
 class S3Client {
  public:
   explicit S3Client(S3Settings settings);
-  ~S3Client();
   S3Client(const S3Client&) = delete;
   S3Client& operator=(const S3Client&) = delete;
 
@@ -44,9 +38,11 @@ class S3Client {
  private:
   struct Attempt;
   Attempt attempt(const S3Request& request);
+  Attempt attempt_as(const AwsCredentials& credentials, const S3Request& request);
 
   S3Settings settings_;
-  std::unique_ptr<void, void (*)(void*)> curl_;  // keeps its connection between requests
+  HttpClient http_;
+  CredentialCache credentials_;
 };
 
 }  // namespace coterie::object_store

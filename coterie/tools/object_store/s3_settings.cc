@@ -3,17 +3,18 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include <fmt/format.h>
+
+#include "coterie/base/written_number.h"
+#include "coterie/tools/object_store/s3_http.h"
 
 namespace coterie::object_store {
 
 namespace {
 
-std::string_view without_outer(std::string_view text, std::string_view characters) {
-  text.remove_prefix(std::min(text.find_first_not_of(characters), text.size()));
-  return text.substr(0, text.find_last_not_of(characters) + 1);
-}
+constexpr uint64_t part_mib_min = 5, part_mib_max = 5 << 10;
 
 bool is_host_label(std::string_view text, std::string_view also) {
   return !text.empty() && std::all_of(text.begin(), text.end(), [&](char c) {
@@ -22,33 +23,93 @@ bool is_host_label(std::string_view text, std::string_view also) {
   });
 }
 
-Result<std::string> url_of_bucket(const S3Settings& settings, std::string_view endpoint) {
-  if (endpoint.empty()) {
-    // AWS' certificate does not cover the host name of a bucket that has a dot in its name.
-    if (is_host_label(settings.bucket, ""))
-      return fmt::format("https://{}.s3.{}.amazonaws.com", settings.bucket, settings.region);
-    return fmt::format("https://s3.{}.amazonaws.com/{}", settings.region, settings.bucket);
+// The first of some variables that is set, or else a setting of the profile.
+class SettingReader {
+ public:
+  // Keys in the environment need not belong to the server or the region of the default profile.
+  explicit SettingReader(const Variables& variables) : variables_(variables) {
+    const std::string name = named_aws_profile(variables);
+    if (name.empty() && !aws_variable(variables, "AWS_ACCESS_KEY_ID").empty()) return;
+    profile_ = read_aws_profiles(variables)[name.empty() ? "default" : name];
   }
-  if ((!endpoint.starts_with("http://") && !endpoint.starts_with("https://")) ||
-      endpoint.find_first_of("@?# ") != std::string_view::npos)
-    return fail(Fault::invalid,
-                "AWS_ENDPOINT_URL must be https://HOST[:PORT] or http://HOST[:PORT]");
-  return fmt::format("{}/{}", without_outer(endpoint, "/"), settings.bucket);
+
+  std::string get(std::initializer_list<const char*> names, const char* in_profile = "") {
+    for (const char* name : names) {
+      if (std::string value = aws_variable(variables_, name); !value.empty()) return value;
+    }
+    return profile_[in_profile];
+  }
+
+ private:
+  const Variables& variables_;
+  AwsProfile profile_;
+};
+
+std::string_view aws_domain_of(std::string_view region) {
+  constexpr std::pair<std::string_view, std::string_view> partitions[] = {
+      {"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},
+      {"us-iso-", "c2s.ic.gov"},      {"us-isob-", "sc2s.sgov.gov"},
+      {"us-isof-", "csp.hci.ic.gov"}, {"eu-isoe-", "cloud.adc-e.uk"}};
+  for (const auto& [start, domain] : partitions) {
+    if (region.starts_with(start)) return domain;
+  }
+  return "amazonaws.com";
+}
+
+Result<std::string> url_of_bucket(const S3Settings& settings, SettingReader& reader) {
+  const std::string given = reader.get({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
+  COTERIE_TRY(endpoint,
+              checked_endpoint(given.empty() ? fmt::format("https://s3.{}.{}", settings.region,
+                                                           aws_domain_of(settings.region))
+                                             : given,
+                               "AWS_ENDPOINT_URL"));
+  std::string style = reader.get({"COTERIE_S3_ADDRESSING_STYLE"}, "s3.addressing_style");
+  if (style.empty() || style == "auto") {
+    // A certificate does not cover the host name of a bucket that has a dot in its name.
+    const bool has_bucket_hosts = given.empty() || host_of(endpoint).ends_with(".aliyuncs.com");
+    style = has_bucket_hosts && is_host_label(settings.bucket, "") ? "virtual" : "path";
+  }
+  if (style == "path") return fmt::format("{}/{}", endpoint, settings.bucket);
+  if (style == "virtual") return endpoint.insert(endpoint.find("://") + 3, settings.bucket + ".");
+  return fail(
+      Fault::invalid,
+      "COTERIE_S3_ADDRESSING_STYLE, or addressing_style in the profile, must be auto, path or "
+      "virtual");
+}
+
+// R2 refuses parts that grow, so it gets large ones from the beginning.
+Result<uint64_t> first_part_mib(const S3Settings& settings, SettingReader& reader) {
+  const std::string given = reader.get({"COTERIE_S3_PART_MIB"});
+  if (given.empty())
+    return host_of(settings.bucket_url).ends_with(".r2.cloudflarestorage.com") ? 64u : 8u;
+  const uint64_t mib = read_whole_number(given).value_or(0);
+  if (mib >= part_mib_min && mib <= part_mib_max) return mib;
+  return fail(Fault::invalid, fmt::format("COTERIE_S3_PART_MIB must be a number from {} to {}",
+                                          part_mib_min, part_mib_max));
 }
 
 }  // namespace
 
-Result<S3Settings> s3_settings(std::string_view location,
-                               const std::function<std::string(const char*)>& variable) {
-  // A value that came from a file often ends with a line break.
-  const auto setting = [&](const char* name, const char* otherwise = nullptr) {
-    std::string value(without_outer(variable(name), " \t\r\n"));
-    if (value.empty() && otherwise != nullptr)
-      value = without_outer(variable(otherwise), " \t\r\n");
-    return value;
-  };
+uint64_t S3Settings::bytes_of_part(size_t index) const {
+  constexpr size_t equal_parts = 9'000, parts_of_later_size = 100;
+  const size_t doublings =
+      index < equal_parts ? 0 : 1 + (index - equal_parts) / parts_of_later_size;
+  return std::min(first_part_bytes << doublings, part_mib_max << 20);
+}
+
+Result<std::string> checked_endpoint(std::string_view url, std::string_view setting) {
+  url = url.substr(0, url.find_last_not_of('/') + 1);
+  if ((!url.starts_with("http://") && !url.starts_with("https://")) ||
+      url.find_first_of("@?# \t\r\n") != std::string_view::npos)
+    return fail(Fault::invalid,
+                fmt::format("{} must be https://HOST[:PORT] or http://HOST[:PORT]", setting));
+  return std::string(url);
+}
+
+Result<S3Settings> s3_settings(std::string_view location, const Variables& variables) {
   const std::string_view path = location.substr(std::string_view("s3://").size());
   S3Settings settings;
+  settings.variables = variables;
   settings.bucket = path.substr(0, path.find('/'));
   if (!is_host_label(settings.bucket, "._") || settings.bucket.front() == '.')
     return fail(Fault::invalid,
@@ -61,22 +122,22 @@ Result<S3Settings> s3_settings(std::string_view location,
       return fail(Fault::invalid,
                   fmt::format("the prefix in an s3:// address may not contain {}", part));
   }
-  settings.region = setting("AWS_REGION", "AWS_DEFAULT_REGION");
+  SettingReader reader(variables);
+  settings.region = reader.get({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region");
   if (settings.region.empty()) settings.region = "us-east-1";
   if (!is_host_label(settings.region, "_"))
     return fail(Fault::invalid, "AWS_REGION must be the name of a region, such as eu-west-1");
-  settings.access_key = setting("AWS_ACCESS_KEY_ID");
-  settings.secret_key = setting("AWS_SECRET_ACCESS_KEY");
-  settings.session_token = setting("AWS_SESSION_TOKEN");
-  if (settings.access_key.empty() || settings.secret_key.empty())
-    return fail(Fault::invalid,
-                "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment to use s3://");
-  if ((settings.access_key + settings.session_token).find_first_of("\r\n") != std::string::npos)
-    return fail(Fault::invalid,
-                "AWS_ACCESS_KEY_ID and AWS_SESSION_TOKEN may not contain a line break");
-  settings.ca_file = setting("AWS_CA_BUNDLE", "SSL_CERT_FILE");
-  COTERIE_TRY(url, url_of_bucket(settings, setting("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")));
-  settings.bucket_url = std::move(url);
+  settings.ca_file = reader.get({"AWS_CA_BUNDLE"}, "ca_bundle");
+  if (settings.ca_file.empty()) settings.ca_file = reader.get({"SSL_CERT_FILE"});
+  COTERIE_TRY(bucket_url, url_of_bucket(settings, reader));
+  settings.bucket_url = std::move(bucket_url);
+  std::string sts = reader.get({"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, "endpoint_url");
+  if (sts.empty())
+    sts = fmt::format("https://sts.{}.{}", settings.region, aws_domain_of(settings.region));
+  COTERIE_TRY(sts_url, checked_endpoint(sts, "AWS_ENDPOINT_URL_STS"));
+  settings.sts_url = std::move(sts_url);
+  COTERIE_TRY(mib, first_part_mib(settings, reader));
+  settings.first_part_bytes = mib << 20;
   return settings;
 }
 

@@ -18,10 +18,9 @@ namespace coterie::object_store {
 
 namespace {
 
-constexpr size_t s3_part_bytes = 8u << 20;
-// An upload has at most 10,000 parts. Parts that double after every thousand reach S3's largest
-// object.
-constexpr size_t s3_parts_of_one_size = 1'000;
+constexpr size_t s3_range_bytes = 8u << 20;
+// A server that completes an upload may send next to nothing for minutes.
+constexpr Duration completion_time_max = seconds(900);
 // S3 cannot tell whether an upload's writer is alive. None takes this long.
 constexpr std::time_t upload_seconds_max = std::time_t{24} * 3'600;
 
@@ -37,8 +36,11 @@ class S3Writer final : public ObjectWriter {
 
   Result<void> append(std::string_view bytes) override {
     while (!bytes.empty() && state_) {
-      const size_t room = (s3_part_bytes << (etags_.size() / s3_parts_of_one_size)) - part_.size();
-      if (room == 0) state_ = upload_part();
+      const size_t room = client_.settings().bytes_of_part(etags_.size()) - part_.size();
+      if (room == 0) {
+        state_ = upload_part();
+        part_.clear();
+      }
       part_ += bytes.substr(0, room);
       bytes.remove_prefix(std::min(room, bytes.size()));
     }
@@ -52,16 +54,42 @@ class S3Writer final : public ObjectWriter {
       return {};
     }
     COTERIE_CHECK(upload_part());
-    COTERIE_CHECK(client_.send("write", {.method = "POST",
-                                         .key = key_,
-                                         .query = {{"uploadId", upload_}},
-                                         .body = s3_completion(etags_)}));
+    const Result<S3Response> completed = client_.send("write", {.method = "POST",
+                                                                .key = key_,
+                                                                .query = {{"uploadId", upload_}},
+                                                                .body = s3_completion(etags_),
+                                                                .time_limit = completion_time_max});
+    if (!completed && (completed.error().fault != Fault::not_found || !is_stored()))
+      return failure_of_upload(completed.error());
     upload_.clear();
     return {};
   }
 
  private:
+  // The server does not know the upload, which is no missing input of the caller's.
+  static tl::unexpected<Error> failure_of_upload(const Error& error) {
+    return fail(error.fault == Fault::not_found ? Fault::io : error.fault, error.message);
+  }
+
+  // A try whose answer was lost may have completed the upload. An older object of the same name must
+  // not pass for it, so the size and the last bytes are compared.
+  bool is_stored() {
+    const size_t count = std::min(part_.size(), s3_range_bytes);
+    const std::string range = fmt::format("{}-{}", uploaded_bytes_ - count, uploaded_bytes_ - 1);
+    const Result<S3Response> end =
+        client_.send("read", {.key = key_, .headers = {"Range: bytes=" + range}});
+    return end && end->content_range == fmt::format("bytes {}/{}", range, uploaded_bytes_) &&
+           end->body == std::string_view(part_).substr(part_.size() - count);
+  }
+
   Result<void> upload_part() {
+    if (etags_.size() == S3Settings::parts_max) {
+      return fail(
+          Fault::no_space,
+          fmt::format(
+              "cannot write s3://{}/{}: it needs more than {} parts. Raise COTERIE_S3_PART_MIB",
+              client_.settings().bucket, key_, S3Settings::parts_max));
+    }
     if (upload_.empty()) {
       COTERIE_TRY(begun, client_.send("write",
                                       {.method = "POST", .key = key_, .query = {{"uploads", ""}}}));
@@ -73,17 +101,19 @@ class S3Writer final : public ObjectWriter {
         .key = key_,
         .query = {{"partNumber", std::to_string(etags_.size() + 1)}, {"uploadId", upload_}},
         .body = part_};
-    COTERIE_TRY(stored, client_.send("write", request));
-    etags_.push_back(std::move(stored.etag));
-    part_.clear();
+    Result<S3Response> stored = client_.send("write", request);
+    if (!stored) return failure_of_upload(stored.error());
+    etags_.push_back(std::move(stored->etag));
+    uploaded_bytes_ += part_.size();
     return {};
   }
 
   S3Client& client_;
   std::string key_;
-  std::string part_;    // not sent yet
+  std::string part_;    // not sent yet, or the last one
   std::string upload_;  // the id of the multipart upload, while there is one
   std::vector<std::string> etags_;
+  uint64_t uploaded_bytes_ = 0;
   Result<void> state_;  // after an error bytes are missing, so it stays
 };
 
@@ -103,7 +133,7 @@ class S3Reader final : public ObjectReader {
   Result<void> fetch() {
     S3Request request{
         .key = key_,
-        .headers = {fmt::format("Range: bytes={}-{}", offset_, offset_ + s3_part_bytes - 1)}};
+        .headers = {fmt::format("Range: bytes={}-{}", offset_, offset_ + s3_range_bytes - 1)}};
     if (!etag_.empty()) request.headers.push_back("If-Match: " + etag_);
     COTERIE_TRY(response, client_.send("read", request));
     if (response.status == 416) response.body.clear();

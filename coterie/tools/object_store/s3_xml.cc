@@ -45,8 +45,22 @@ std::string xml_text(const XmlTree& element, const char* name) {
 
 }  // namespace
 
+std::string S3Refusal::quoted() const {
+  return code.empty() ? "" : fmt::format(" {:?}", code + ": " + message);
+}
+
+std::map<std::string, std::string> parse_sts_credentials(std::string_view xml,
+                                                         const std::string& action) {
+  const std::string path = fmt::format("{0}Response.{0}Result.Credentials", action);
+  std::map<std::string, std::string> fields;
+  for (const auto& [name, element] : xml_root(xml, path.c_str()).value_or(XmlTree()))
+    fields[name] = element.data();
+  return fields;
+}
+
 S3Refusal parse_s3_refusal(std::string_view xml) {
-  const Result<XmlTree> root = xml_root(xml, "Error");
+  Result<XmlTree> root = xml_root(xml, "Error");
+  if (!root) root = xml_root(xml, "ErrorResponse.Error");
   if (!root) return {};
   return {xml_text(*root, "Code").substr(0, 100), xml_text(*root, "Message").substr(0, 300)};
 }

@@ -2,6 +2,7 @@
 // server; a document that is not the expected one is Fault::io.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,8 +15,14 @@ namespace coterie::object_store {
 struct S3Refusal {
   std::string code;  // empty: the document reports no error
   std::string message;
+
+  std::string quoted() const;  // for a message, after a space. Empty without a code
 };
-S3Refusal parse_s3_refusal(std::string_view xml);
+S3Refusal parse_s3_refusal(std::string_view xml);  // also of STS
+
+// The elements of the Credentials in STS' answer to `action`, by name. Empty: it has none.
+std::map<std::string, std::string> parse_sts_credentials(std::string_view xml,
+                                                         const std::string& action);
 
 struct S3Listing {
   std::vector<ObjectInfo> objects;   // the names are whole keys
