@@ -10,6 +10,25 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "Look at the node's process and log. The alert also fires while a node loads its data, and if the login of Prometheus is refused."
 
+      - alert: CoterieClusterDown
+        expr: max by (job) (up{job=~".*coterie.*"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          description: "Start the nodes. If they run, check the network and the login of Prometheus."
+
+      # A pod without an address is no target, so it has no `up` either.
+      - alert: CoterieClusterMissing
+        expr: >-
+          count by (job) (last_over_time(up{job=~".*coterie.*"}[1d])) unless count by (job) (up{job=~".*coterie.*"})
+          or absent_over_time(up{job=~".*coterie.*"}[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus finds no node of {{ or $labels.job "any cluster" }}'
+          description: "Look for pods that are pending or gone, and check the service discovery. If you have retired the cluster, silence the alert for a day."
+
       - alert: CoterieNoLeader
         expr: max by (job) (coterie_has_leader) == 0
         for: 30s

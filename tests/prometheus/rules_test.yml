@@ -5,6 +5,7 @@ tests:
   - name: replicas that differ
     interval: 1m
     input_series:
+      - &scraped {series: 'up{job="coterie",instance="a"}', values: 1x10000}
       - {series: 'coterie_divergence{job="coterie",instance="a"}', values: 0 0 1}
       - {series: 'coterie_divergence{job="coterie",instance="b"}', values: 0 0 0}
     promql_expr_test:
@@ -12,6 +13,35 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2m
         exp_samples: [{labels: '{alertname="CoterieDivergence"}', value: 1}]
+
+  - name: a total outage is critical, whether its targets stay or not, and beside a healthy cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coterie-down",instance="a"}', values: 1x5 0x60}
+      - {series: 'up{job="coterie-down",instance="b"}', values: 1x5 0x60}
+      - {series: 'up{job="coterie-gone",instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="coterie-moved",instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="coterie-moved",instance="b"}', values: _x6 1x60}
+      - {series: 'up{job="coterie-degraded",instance="a"}', values: 1x5 0x60}
+      - {series: 'up{job="coterie-degraded",instance="b"}', values: 1x65}
+      - {series: 'up{job="another",instance="a"}', values: 1x5 stale}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 7m, exp_samples: []}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="CoterieClusterDown", job="coterie-down"}', value: 1}
+          - {labels: '{alertname="CoterieClusterMissing", job="coterie-gone"}', value: 1}
+
+  - name: a Prometheus that has never found a node says so
+    alert_rule_test:
+      - alertname: CoterieClusterMissing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: Prometheus finds no node of any cluster
+              description: Look for pods that are pending or gone, and check the service discovery. If you have retired the cluster, silence the alert for a day.
 
   - name: a restart and an election wake nobody
     interval: 15s
@@ -25,6 +55,7 @@ tests:
   - name: the majority is at risk with two of three or three of five voters, but not with four of five or one of one
     interval: 1m
     input_series:
+      - *scraped
       - {series: 'coterie_voters{job="2/3"}', values: 3+0x6}
       - {series: 'coterie_voters{job="3/5"}', values: 5+0x6}
       - {series: 'coterie_voters{job="4/5"}', values: 5+0x6}
@@ -45,6 +76,7 @@ tests:
   - name: writes that a full backlog refuses are failing requests, but a client's own mistakes are not
     interval: 1m
     input_series:
+      - *scraped
       - {series: 'coterie_errors_total{job="coterie",code="BACKLOGFULL"}', values: 0+1x8}
       - {series: 'coterie_errors_total{job="coterie",code="WRONGTYPE"}', values: 0+1x8}
     promql_expr_test:
@@ -55,6 +87,7 @@ tests:
   - name: a daily backup may be two hours late
     interval: 5m
     input_series:
+      - *scraped
       - {series: 'coterie_last_backup_timestamp_seconds{job="coterie"}', values: 1+0x330}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 26h, exp_samples: []}
@@ -65,6 +98,7 @@ tests:
   - name: a certificate for five hours is due in its last hour
     interval: 5m
     input_series:
+      - *scraped
       - {series: 'coterie_certificate_start_timestamp_seconds{port="clients"}', values: 0+0x60}
       - {series: 'coterie_certificate_expiry_timestamp_seconds{port="clients"}', values: 18000+0x60}
     promql_expr_test:
@@ -76,6 +110,7 @@ tests:
   - name: a group has a leader if any node hears it, and one without a leader is not also short of copies or locked
     interval: 1m
     input_series:
+      - *scraped
       - {series: 'coterie_group_leader{job="coterie",instance="a",group="2"}', values: 0+0x12}
       - {series: 'coterie_group_leader{job="coterie",instance="b",group="2"}', values: 3+0x12}
       - {series: 'coterie_group_leader{job="coterie",instance="a",group="3"}', values: 0+0x12}
@@ -98,6 +133,7 @@ tests:
   - name: old locks, a stuck move, and a mismatch that is reported for an hour
     interval: 1m
     input_series:
+      - *scraped
       - {series: 'coterie_group_leader{job="coterie",group="2"}', values: 1+0x80}
       - {series: 'coterie_group_oldest_lock_seconds{job="coterie",group="2"}', values: 0 30 30+60x10 0+0x70}
       - {series: 'coterie_shard_move_stalled_seconds{job="coterie"}', values: 0+60x12 0+0x70}

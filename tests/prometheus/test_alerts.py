@@ -132,9 +132,9 @@ class Faults(ClusterTest):
         self.silent(*ALERTS - {"NoBackup", "UpgradeUnfinished"} - (set() if self.mounted else {"DiskNearlyFull"}), node=self.victim)
         for step in (self.upgrade_and_back_up, self.fill_memory, self.use_up_clients, self.spoil_certificates, self.drain, self.fill_a_disk,
                      self.elect_again_and_again, self.lose_the_majority, self.slow_down_a_disk, self.shard, self.query_the_dashboard, self.lint,
-                     self.lose_copies):
+                     self.lose_copies, self.lose_all_nodes):
             step()
-        made_up = {"Divergence", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck"}
+        made_up = {"ClusterMissing", "Divergence", "GroupOldLocks", "GroupMismatches", "ShardMoveStuck"}
         self.assertEqual(ALERTS - self.fired, made_up | (set() if self.mounted else {"DiskNearlyFull", "DiskFull", "ReplicaLagging"}))
 
     def upgrade_and_back_up(self):
@@ -266,6 +266,11 @@ class Faults(ClusterTest):
         self.fires("GroupShortOfCopies")
         self.nodes[2].kill()
         self.fires("GroupNoLeader")
+
+    def lose_all_nodes(self):
+        self.silent("ClusterDown", "ClusterMissing")
+        self.nodes[1].kill()
+        self.fires("ClusterDown")
 
     def lint(self):
         for node in self.nodes.nodes:
