@@ -219,7 +219,7 @@ class TlsTest(ClusterTest):
         self.logged(node, "it was not finished within 300 ms; nothing had arrived")
 
     def test_unfinished_handshakes_do_not_lock_clients_out(self):
-        node = self.node("--tls-handshake-timeout", "100s", started_by=["prlimit", "--nofile=256"])  # room for 16
+        node = self.node("--tls-handshake-timeout", "100s", "--maxclients", "8", started_by=["prlimit", "--nofile=256"])  # room for 16 + 8
         slow = self.enterContext(socket.create_connection(("127.0.0.1", node.resp_port), PATIENCE_S, source_address=("127.0.0.2", 0)))
         hello, client = client_hello(), node.client()
         for begun in b"", hello[:1], hello:
@@ -228,10 +228,34 @@ class TlsTest(ClusterTest):
             self.ping(self.secure(node.resp_port))
         self.ping(self.enterContext(self.authority.client_context().wrap_socket(slow, server_hostname="localhost")))
         counts = client.info("tls")
-        self.assertLessEqual(counts["tls_handshakes_unfinished"], 16)
+        self.assertLessEqual(counts["tls_handshakes_unfinished"], 16 + 8)
         self.assertEqual(counts["tls_handshakes_failed"] + counts["tls_handshakes_unfinished"], 180)
         self.logged(node, "made room for a new one")
         self.assertLessEqual(node.log_text().count("TLS handshake with"), 20)
+
+    def test_a_pool_opens_at_once_however_late_its_client_answers(self):
+        node = self.node("--tls-handshake-timeout", "100s", started_by=["prlimit", "--nofile=512"])  # 32 of them for handshakes
+        client, context = node.client(), self.authority.client_context()
+        pool = [self.enterContext(context.wrap_socket(self.plain(node.resp_port), server_hostname="localhost", do_handshake_on_connect=False))
+                for _ in range(200)]
+        wait_until(lambda: sum(client.info("tls")[f"tls_handshakes_{what}"] for what in ("unfinished", "failed")) == len(pool), "all to be accepted")
+        for connection in pool:
+            connection.setblocking(False)
+            with contextlib.suppress(ssl.SSLWantReadError):
+                connection.do_handshake()
+        for connection in pool:
+            connection.settimeout(PATIENCE_S)
+            self.ping(connection)
+        self.assertEqual(client.info("tls")["tls_handshakes_failed"], 0)
+
+    def test_handshakes_borrow_no_more_places_than_the_memory_allows(self):
+        node = self.node("--tls-handshake-timeout", "100s", "--memory-limit", "128mb", started_by=["prlimit", "--nofile=512"])
+        client = node.client()
+        client.ping()
+        for _ in range(200):
+            self.plain(node.resp_port)
+        wait_until(lambda: client.info("tls")["tls_handshakes_failed"] == 200 - 32 - 128, "the excess to be displaced")
+        self.assertEqual(client.info("tls")["tls_handshakes_unfinished"], 32 + 128)
 
     def test_costly_handshakes_do_not_hold_up_other_clients_or_the_leader(self):
         cluster = self.cluster(3, self.authority.issue("server", rsa_bits=3072).flags(), start=False)

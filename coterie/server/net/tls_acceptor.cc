@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -74,7 +75,8 @@ void TlsAcceptor::clear() {
 }
 
 void TlsAcceptor::add(Descriptor socket, const Endpoint& remote) {
-  if (pending_.size() >= port_.unfinished_max) make_room();
+  const size_t lent = owner_.free_places ? std::min(owner_.free_places(), port_.borrowed_max) : 0;
+  if (pending_.size() >= port_.unfinished_max + lent) make_room();
   auto owned = std::make_unique<Pending>(*this, remote);
   Pending& pending = *owned;
   pending_.emplace(pending.id, std::move(owned));
@@ -181,10 +183,13 @@ void TlsAcceptor::make_room() {
   const auto is_unanswered = [&](const Pending& pending) {
     return pending.stage == Pending::Stage::fresh ? !port_.holds_listener : pending.unanswered();
   };
+  // Only the oldest, so that borrowed places do not make this slower.
+  const auto begin = pending_.begin();
+  const auto end = std::next(begin, static_cast<ptrdiff_t>(port_.unfinished_max));
   // A few are silent only because they have just connected.
   const auto unanswered = static_cast<size_t>(
-      std::ranges::count_if(pending_, [&](const auto& one) { return is_unanswered(*one.second); }));
-  const bool many_unanswered = unanswered > pending_.size() / 4;
+      std::count_if(begin, end, [&](const auto& one) { return is_unanswered(*one.second); }));
+  const bool many_unanswered = unanswered > port_.unfinished_max / 4;
   const auto blame = [&](const auto& one) {
     const Pending& pending = *one.second;
     const bool fresh = pending.stage == Pending::Stage::fresh;
@@ -192,7 +197,7 @@ void TlsAcceptor::make_room() {
                       pending.host->second, many_unanswered && is_unanswered(pending),
                       fresh || !pending.queued);
   };
-  give_up(*std::ranges::max_element(pending_, {}, blame)->second,
+  give_up(*std::ranges::max_element(begin, end, {}, blame)->second,
           fmt::format("it was one of {} unfinished handshakes, and made room for a new one",
                       pending_.size()));
 }

@@ -5,6 +5,8 @@
 //   at most half of the loop's time, and lengthen a turn by one slice and one signature at most.
 //   Ports that share this budget take turns.
 // - While many handshakes wait for their slice, new connections stay in the kernel's queue.
+// - Unfinished handshakes have a share of the descriptors, and borrow those that their owner does not
+//   use. So a pool that fits into the owner's limit can open at once.
 // - At the limit of unfinished handshakes, a new connection displaces one that keeps us waiting:
 //   from the address that has the most, a silent one before one that has begun, the oldest first.
 #pragma once
@@ -45,6 +47,7 @@ struct TlsPort {
   // a peer's attempt: without holding, every connection is accepted, and the excess is displaced.
   bool holds_listener = true;
   size_t unfinished_max = 1'024;  // at least 2
+  size_t borrowed_max = 0;        // further ones, while Owner::free_places allows them
   Duration timeout = seconds(10);
   Duration slice = milliseconds(1);
   // When the next slice may begin. Ports that point to the same instant share one budget.
@@ -69,6 +72,7 @@ class TlsAcceptor {
     bool checks_certificate_itself = false;
     TcpListener::Log log;
     std::function<void(Accepted)> on_accepted;  // may call clear(), but not destroy the acceptor
+    std::function<size_t()> free_places = {};   // for further connections; null: it lends none
   };
 
   // All references outlive the acceptor. `listener` is the source of the sockets, and is held back

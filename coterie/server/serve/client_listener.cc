@@ -110,7 +110,11 @@ Result<void> ClientListener::Impl::start(const std::string& address, world::TlsP
             .what = "a client",
             .plaintext_reply = tls_only,
             .log = [this](LogLevel level, const std::string& line) { world_.log(level, line); },
-            .on_accepted = std::bind_front(&Impl::add_client, this)});
+            .on_accepted = std::bind_front(&Impl::add_client, this),
+            .free_places =
+                [this] {
+                  return limits_.clients_max - std::min(limits_.clients_max, clients_.size());
+                }});
   }
   listener_.accept(std::bind_front(&Impl::on_accepted, this));
   return {};

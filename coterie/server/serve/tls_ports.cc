@@ -7,10 +7,14 @@
 #include <fmt/format.h>
 
 #include "coterie/server/serve/node_audit.h"
+#include "coterie/server/serve/system_memory.h"
 
 namespace coterie::server {
 
 namespace {
+
+// A handshake takes up to 64 KiB, and anybody can begin one: together they get a sixteenth.
+constexpr uint64_t memory_for_each_handshake = uint64_t{16} * (64 << 10);
 
 const char* mode_name(const world::TlsPort& port) {
   return port.accepts_plaintext ? "optional" : "required";
@@ -38,6 +42,9 @@ TlsPorts::TlsPorts(world::NetWorld& world, const ServeOptions& options,
   clients_ = http_ = *options.tls_port;
   clients_->pause_until = http_->pause_until = std::make_shared<Instant>();
   clients_->unfinished_max = shares.client_handshakes;
+  const uint64_t memory =
+      options.memory_limit_bytes > 0 ? options.memory_limit_bytes : system_memory_limit().bytes;
+  clients_->borrowed_max = memory / memory_for_each_handshake;
   http_->unfinished_max = shares.http_handshakes;
   if (!clients_->accepts_plaintext) return;
   world.log(world::LogLevel::warning,
