@@ -210,7 +210,8 @@ int work_on_queue(Arguments arguments) {
       "and "
       "COTERIE_PLANNED_TIME.\nAfter TERM or INT it takes no more jobs, and exits with 0 "
       "when its commands have ended. A second signal stops them, and gives their jobs back.\nExit "
-      "codes: 69 no node answers at the start; 126 or 127 the command cannot be run.");
+      "codes: 69 no node answers at the start; 77 the login is refused; 126 or 127 the command "
+      "cannot be run.");
   std::vector<std::string> command = take_child_command(arguments);
   if (const std::optional<int> code = verb.parse(arguments)) return *code;
   if (command.empty()) return report_usage(verb.who(), "a command must follow --");

@@ -19,6 +19,7 @@
 #include "cli/recipes/service_template.h"
 #include "cli/recipes/signals.h"
 #include "coterie/base/readable.h"
+#include "coterie/client/login.h"
 
 namespace coterie::cli {
 
@@ -131,7 +132,7 @@ class ServiceWatch {
     if (const Result<void> begun = read_first_list(); !begun && signals_.received() == 0)
       return report_recipe_error(service_watch_name, begun.error(), order_.json);
     Duration backoff;
-    for (bool first = true; signals_.received() == 0; first = false) {
+    for (bool first = true; signals_.received() == 0 && !refusal_; first = false) {
       const Result<void> published = output_.publish(order_.text_for(watcher_.instances()));
       const bool unwritten = !published && published.error().fault == Fault::io;
       if (!published && (order_.once || (unwritten && (first || order_.output.empty()))))
@@ -150,6 +151,7 @@ class ServiceWatch {
              await_change(std::min(client::now() + order_.settle, latest)))
         continue;
     }
+    if (refusal_) return report_recipe_error(service_watch_name, *refusal_, order_.json);
     return signals_.end_like_signal();
   }
 
@@ -171,6 +173,10 @@ class ServiceWatch {
   bool await_change(std::optional<Instant> deadline) {
     while (signals_.received() == 0 && (!deadline || client::now() < *deadline)) {
       const Result<bool> changed = watcher_.next({deadline, signals_.stop()});
+      if (!changed && client::is_refused_login(changed.error())) {
+        refusal_ = changed.error();
+        break;
+      }
       note_contact(changed);
       if (changed) return *changed;
     }
@@ -188,6 +194,7 @@ class ServiceWatch {
   WatchOutput output_;
   Signals signals_;
   Instant silent_until_ = {INT64_MIN};
+  std::optional<Error> refusal_;  // of the login: waiting would not help
 };
 
 Result<void> check_watch_output(const ServiceWatchOrder& order, const std::string& template_file) {

@@ -50,7 +50,10 @@ Result<std::vector<RedisUrl>> with_settings_of_first(const std::vector<RedisUrl>
                               one.address(), given[0].address()));
     }
     RedisUrl url = given[0].at(one);
-    if (!one.login().empty()) std::tie(url.user, url.password) = std::tie(one.user, one.password);
+    if (!one.login().empty()) {
+      std::tie(url.user, url.password, url.password_file) =
+          std::tie(one.user, one.password, one.password_file);
+    }
     if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
   }
   return urls;

@@ -3,8 +3,15 @@
 
 namespace coterie::client {
 
+bool is_refused_login(const Error& error) {
+  const auto says = [&](const char* code) { return error.message.find(code) != std::string::npos; };
+  return error.fault == Fault::refused && (says("WRONGPASS ") || says("NOAUTH "));
+}
+
 Login::Login(const RedisUrl& url)
-    : command_(url.login()), password_(url.password), has_name_(!url.user.empty()) {}
+    : command_(url.login()),
+      password_(command_.empty() ? "" : command_.back()),
+      has_name_(!url.user.empty()) {}
 
 void Login::take(const resp::Value& reply) {
   command_.clear();

@@ -8,6 +8,9 @@
 
 namespace coterie::client {
 
+// Whether a call has failed because no node accepts the user or the password.
+bool is_refused_login(const Error& error);
+
 // A server that has no users is given the password alone, whatever name the URL has. Where users
 // exist, a mistyped or deleted name must not lead to the rights of the default user.
 class Login {

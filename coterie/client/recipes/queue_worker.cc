@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/client/login.h"
 #include "coterie/client/recipes/queue_attempt.h"
 
 namespace coterie::recipes {
@@ -198,7 +199,8 @@ class QueueWorker::Run {
 
   // An outcome can be sent twice, because the first one ends the attempt.
   void try_again_later(Lock& lock, const Error& error, std::vector<Ended> reports) {
-    if (was_answered_ && options_.on_problem && !(reports.empty() && stop_.stop_requested()))
+    const bool is_final = !was_answered_ || client::is_refused_login(error);
+    if (!is_final && options_.on_problem && !(reports.empty() && stop_.stop_requested()))
       options_.on_problem(error);
     std::erase_if(reports, [&](Ended& one) {
       if (one.state.empty() && error.fault == Fault::outcome_unknown) one.may_be_known = true;
@@ -210,7 +212,7 @@ class QueueWorker::Run {
       return true;
     });
     lock.lock();
-    if (!was_answered_) failure_ = error;
+    if (is_final) failure_ = error;
     ended_.insert(ended_.begin(), std::make_move_iterator(reports.begin()),
                   std::make_move_iterator(reports.end()));
     paused_until_ = take_at_ = client::now() + std::min(options_.ttl / 4, seconds(1));

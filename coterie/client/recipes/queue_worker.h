@@ -58,7 +58,8 @@ class QueueWorker {
       : queue_(std::move(queue)), handler_(std::move(handler)), options_(std::move(options)) {}
 
   // Works until it is asked to stop. It then takes no more jobs, and returns when all handlers have
-  // returned. It fails if its first request fails; later it waits for the cluster to come back.
+  // returned. It fails if its first request fails, or its login is refused. Otherwise it waits for the
+  // cluster to come back.
   Result<void> run(std::stop_token stop = {}) const;
 
  private:
