@@ -38,6 +38,7 @@ Result<client::Client> client_of_to_flag(const PipeFlags& given) {
     if (!given.to_password_file.empty()) {
       COTERIE_TRY(password, read_password_file(given.to_password_file));
       url.password = password.text;
+      url.password_file = given.to_password_file;
     }
     url.ca_file = given.to_ca_file;
     url.cert_file = given.to_cert_file;
