@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/data_directory.h"
+
 namespace coterie::cli {
 
 namespace {
@@ -35,11 +37,15 @@ std::string text_from(const json::value& value, const char* name) {
   return std::string(value.at(name).as_string());
 }
 
-// A node's data: a folder named by a number.
-bool is_node_folder(const fs::path& path) {
-  const std::string name = path.filename().string();
-  return fs::is_directory(path) && !name.empty() &&
-         std::all_of(name.begin(), name.end(), [](char c) { return c >= '0' && c <= '9'; });
+bool is_node_number(const std::string& name) {
+  return !name.empty() && name.find_first_not_of("0123456789") == std::string::npos;
+}
+
+tl::unexpected<Error> node_still_runs(const fs::path& folder) {
+  return fail(Fault::refused,
+              fmt::format("a node is running in {}: stop it first. `coterie down` stops those that "
+                          "`coterie up` has started",
+                          folder.string()));
 }
 
 }  // namespace
@@ -76,15 +82,32 @@ Result<void> ClusterFolder::remove_data() {
   std::error_code error;
   std::vector<fs::path> ours{root_ / "up.json"};
   for (const auto& entry : fs::directory_iterator(root_, error)) {
-    if (is_node_folder(entry.path())) ours.push_back(entry.path());
+    if (!is_node_number(entry.path().filename()) || !is_data_directory(entry.path())) continue;
+    if (is_in_use(entry.path())) return node_still_runs(entry.path());
+    ours.push_back(entry.path());
   }
   for (const auto& entry : fs::directory_iterator(root_ / "logs", error)) {
-    if (entry.path().extension() == ".log") ours.push_back(entry.path());
+    const std::string stem = entry.path().stem();
+    if (entry.path().extension() == ".log" && (stem == "up" || is_node_number(stem)))
+      ours.push_back(entry.path());
   }
   for (const fs::path& path : ours) {
     fs::remove_all(path, error);
     if (error)
       return fail(Fault::io, fmt::format("cannot remove {}: {}", path.string(), error.message()));
+  }
+  return {};
+}
+
+Result<void> ClusterFolder::check_node_folders(uint64_t nodes) const {
+  for (uint64_t node = 1; node <= nodes; ++node) {
+    const fs::path folder = data_of(node);
+    if (is_in_use(folder)) return node_still_runs(folder);
+    std::error_code error;
+    if (fs::is_empty(folder, error) || error || is_data_directory(folder)) continue;
+    return fail(Fault::io, fmt::format("{} holds something other than a node's data: name another "
+                                       "folder with --data",
+                                       folder.string()));
   }
   return {};
 }

@@ -69,8 +69,12 @@ class ClusterFolder {
   // Makes the folders and takes the lock, which is held as long as this object (and what was forked
   // from it) runs. Fault::refused: another supervisor holds it.
   Result<void> open();
-  // Removes the nodes' data and logs, and nothing else. REQUIRES: open
+  // Removes the nodes' data and logs, and nothing else. Fault::refused: a node runs in one of the
+  // directories, and nothing was removed. REQUIRES: open
   Result<void> remove_data();
+  // Whether so many nodes can start. Fault::refused: a node runs in one of their directories.
+  // Fault::io: one holds other files, which remove_data() would later take with it.
+  Result<void> check_node_folders(uint64_t nodes) const;
 
   // Fault::not_found: no cluster was ever started here.
   Result<ClusterRecord> read() const;

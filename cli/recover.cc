@@ -1,10 +1,12 @@
 // coterie recover: what one survivor of a lost majority holds, and how to go on with it.
 #include <cstdio>
+#include <filesystem>
 #include <string>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/data_directory.h"
 #include "cli/exit_codes.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
@@ -20,11 +22,21 @@ namespace {
 
 constexpr int64_t clock_tolerance_ms = 5'000;
 
-int refuse_to_recover(const Error& error) {
+int refuse_to_recover(const Error& error, int if_invalid = exit_data) {
   fmt::print(stderr, "coterie recover: {}\n", error.message);
-  return error.fault == Fault::refused     ? exit_unavailable
-         : error.fault == Fault::not_found ? exit_no_input
-                                           : exit_software;
+  switch (error.fault) {
+    case Fault::refused:
+      return exit_unavailable;
+    case Fault::not_found:
+      return exit_no_input;
+    case Fault::io:
+    case Fault::no_space:
+      return exit_input_output;
+    case Fault::timed_out:
+      return exit_try_later;
+    default:
+      return if_invalid;
+  }
 }
 
 void print(const node::DirectoryReport& report) {
@@ -66,13 +78,12 @@ void declare_key_flags(Flags& flags, ServeSettings& settings) {
   }
 }
 
-// Null: none were given, and the directory needs none.
-Result<std::shared_ptr<const store::Keyring>> keys_for(const std::string& data,
-                                                       const ServeSettings& settings) {
-  server::ServeOptions options;
-  COTERIE_CHECK(parse_encryption(settings, options));
-  COTERIE_CHECK(encryption::check_directory_keys(data, options.keys.get()));
-  return options.keys;
+// Before the directory is opened, which would create it.
+Result<void> check_survivor(const std::string& data, const store::Keyring* keys) {
+  if (std::error_code error; !std::filesystem::exists(data, error) && !error)
+    return fail(Fault::not_found, fmt::format("there is no directory {}", data));
+  COTERIE_CHECK(check_node_replaces_nothing(data));
+  return encryption::check_directory_keys(data, keys);
 }
 
 int force(world::NetWorld& world, node::ForceNewCluster& survivor) {
@@ -137,8 +148,11 @@ int recover(Arguments arguments) {
     fmt::print(stderr, "coterie recover: name the data directory with --data\n");
     return exit_usage;
   }
-  const auto keys = keys_for(data, key_settings);
-  if (!keys) return refuse_to_recover(keys.error());
+  server::ServeOptions with_keys;
+  if (const Result<void> read = parse_encryption(key_settings, with_keys); !read)
+    return refuse_to_recover(read.error(), exit_usage);
+  if (const Result<void> fits = check_survivor(data, with_keys.keys.get()); !fits)
+    return refuse_to_recover(fits.error());
   world::NetOptions options;
   options.self = NodeId(1);
   options.data_dir = data;
@@ -146,7 +160,7 @@ int recover(Arguments arguments) {
   auto opened = world::NetWorld::open(options);
   if (!opened) return refuse_to_recover(opened.error());
   world::NetWorld& world = **opened;
-  node::ForceNewCluster survivor(world, *keys, &compression::zstd_codec());
+  node::ForceNewCluster survivor(world, with_keys.keys, &compression::zstd_codec());
   const auto report = survivor.look();
   if (!report) return refuse_to_recover(report.error());
   print(*report);

@@ -19,8 +19,9 @@ constexpr Duration patience_with_node = seconds(10);
 void stop_orphan(const NodeRecord& node) {
   if (!process::send_signal(node.process, SIGTERM)) return;
   process::send_signal(node.process, SIGCONT);
-  if (!process::wait_for_end(node.process, patience_with_node))
-    process::send_signal(node.process, SIGKILL);
+  if (process::wait_for_end(node.process, patience_with_node)) return;
+  process::send_signal(node.process, SIGKILL);
+  process::wait_for_end(node.process, patience_with_node);
 }
 
 }  // namespace
@@ -45,10 +46,17 @@ int down(Arguments arguments) {
   }
   // What the supervisor has started last is in the record it left.
   const Result<ClusterRecord> left = folder.read();
+  bool all_ended = true;
   for (const NodeRecord& node : left ? left->nodes : record->nodes) {
     found |= process::is_alive(node.process);
     stop_orphan(node);
+    if (!process::is_alive(node.process)) continue;
+    all_ended = false;
+    fmt::print(stderr,
+               "coterie down: node {} (pid {}) is still running: it may belong to another user\n",
+               node.id, node.process.pid);
   }
+  if (!all_ended) return exit_no;
   fmt::print("{}\n", found ? "stopped" : "nothing was running");
   return exit_done;
 }

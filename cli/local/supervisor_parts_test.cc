@@ -88,14 +88,15 @@ TEST_F(Folder, HasOneSupervisorAtATime) {
 TEST_F(Folder, RemovesItsOwnAndNothingElse) {
   ClusterFolder folder(path_);
   ASSERT_TRUE(folder.open());
-  for (const char* name : {"1", "22", "mine", "1a"})
+  for (const char* name : {"1", "22", "mine", "1a", "2024"})
     std::filesystem::create_directory(path_ + "/" + name);
-  for (const char* name : {"logs/1.log", "up.json", "notes.txt", "3", "1/data"})
+  for (const char* name : {"logs/1.log", "logs/shop.log", "up.json", "notes.txt", "3", "1/.lock",
+                           "22/.lock", "mine/.lock", "2024/invoice"})
     std::ofstream(path_ + "/" + name) << "x";
   ASSERT_TRUE(folder.remove_data());
   for (const char* gone : {"1", "22", "logs/1.log", "up.json"})
     EXPECT_FALSE(std::filesystem::exists(path_ + "/" + gone)) << gone;
-  for (const char* kept : {"mine", "1a", "notes.txt", "3", "logs"})
+  for (const char* kept : {"mine", "1a", "notes.txt", "3", "logs/shop.log", "2024/invoice"})
     EXPECT_TRUE(std::filesystem::exists(path_ + "/" + kept)) << kept;
 }
 

@@ -34,6 +34,11 @@ int refuse(const std::string& why, int code) {
   return code;
 }
 
+int refuse_folder(const Error& error) {
+  return refuse(error.message,
+                error.fault == Fault::refused ? exit_unavailable : exit_cannot_create);
+}
+
 // The number of nodes was decided when the cluster was bootstrapped.
 Result<void> settle_number_of_nodes(const ClusterFolder& folder, UpOptions& options) {
   const Result<ClusterRecord> before = folder.read();
@@ -183,11 +188,13 @@ int up(Arguments arguments) {
   }
   if (options.fresh) {
     if (const Result<void> removed = folder.remove_data(); !removed)
-      return refuse(removed.error().message, exit_cannot_create);
+      return refuse_folder(removed.error());
   }
   if (const Result<void> settled = settle_number_of_nodes(folder, options); !settled) {
     return refuse(settled.error().message, exit_usage);
   }
+  if (const Result<void> free = folder.check_node_folders(options.nodes); !free)
+    return refuse_folder(free.error());
   if (const Result<void> prepared = prepare_tls(folder, options); !prepared)
     return refuse(prepared.error().message, exit_cannot_create);
   return options.detach ? supervise_detached(folder, options) : supervise(folder, options, [] {});

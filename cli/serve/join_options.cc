@@ -71,6 +71,7 @@ Result<client::RedisUrl> parse_join_url(const std::string& text, const ServeSett
     if (!password)
       return fail(password.error().fault, "--join-password-file: " + password.error().message);
     url->password = password->text;
+    url->password_file = path;
   }
   if (url->password.empty() && url->user.empty()) url->password = options.password;
   if (!url->use_tls) return url;
@@ -81,6 +82,17 @@ Result<client::RedisUrl> parse_join_url(const std::string& text, const ServeSett
   url->cert_file = settings.join_cert_file;
   url->key_file = settings.join_key_file;
   return url;
+}
+
+Result<void> check_set_aside(const std::string& value, bool joins) {
+  if (value == "false" || (value == "true" && !joins)) return {};
+  if (value == "true") {
+    return fail(Fault::invalid,
+                "--set-aside-when-removed and --join exclude each other: a node that was removed "
+                "would add itself again");
+  }
+  return fail(Fault::invalid, fmt::format("--set-aside-when-removed: '{}' is not one of true|false",
+                                          readable(value)));
 }
 
 }  // namespace
@@ -139,6 +151,7 @@ Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& opt
   if (options.read_replica && urls.empty())
     return fail(Fault::invalid, "--read-replica needs --join URL, the cluster that it copies");
   const bool joins = !urls.empty();
+  COTERIE_CHECK(check_set_aside(settings.set_aside_when_removed, joins));
   if (joins) options.join = std::make_shared<JoinByClientPort>(std::move(urls));
   options.peers_may_be_remote = settings.insecure_network == "true" ||
                                 (options.peer_credentials && !options.peer_tls_optional);

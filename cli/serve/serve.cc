@@ -1,4 +1,5 @@
 // coterie serve: one node.
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <map>
@@ -6,10 +7,14 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/data_directory.h"
 #include "cli/exit_codes.h"
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
+#include "coterie/base/written_text.h"
+#include "coterie/server/encryption/key_source.h"
+#include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::cli {
 
@@ -49,6 +54,50 @@ void declare(Flags& flags, ServeSettings& settings, Switches& switches) {
       flags.text(name, setting.value, settings.*setting.member, setting.help);
     }
   }
+  for (const state::ClusterSetting& parameter : state::cluster_setting_table()) {
+    const auto is_its_row = [&](const ServeSetting& row) { return parameter.name == row.name; };
+    if (std::ranges::any_of(serve_settings, is_its_row)) continue;
+    flags.text(fmt::format("--{}", parameter.name), "VALUE",
+               settings.parameters[std::string(parameter.name)],
+               "as with CONFIG SET; applies to the whole cluster");
+  }
+}
+
+// What flags have set is taken out of `from_file`.
+void apply_flags(const Flags& flags, const ServeSettings& given, ServeSettings& settings,
+                 Settings& from_file) {
+  for (const ServeSetting& setting : serve_settings) {
+    if (!flags.given(fmt::format("--{}", setting.name))) continue;
+    settings.*setting.member = given.*setting.member;
+    from_file.erase(setting.name);
+  }
+  for (const auto& [name, value] : given.parameters) {
+    if (!flags.given("--" + name)) continue;
+    settings.parameters[name] = value;
+    from_file.erase(name);
+  }
+}
+
+int finish_check(const server::ServeOptions& options) {
+  if (const auto fits = encryption::check_directory_keys(options.data, options.keys.get()); !fits)
+    return refuse_to_serve(fits.error(), exit_data);
+  fmt::print("the configuration is good: node {} of {}, data in {}\n", options.node,
+             options.cluster.empty() ? size_t{1} : options.cluster.size(), options.data);
+  return exit_done;
+}
+
+int run_node(const server::ServeOptions& options, bool sets_aside) {
+  const int code = server::run_server(options);
+  if (code != server::exit_removed || !sets_aside) return code;
+  if (const Result<std::string> kept = set_aside(options.data)) {
+    fmt::print(stderr,
+               "coterie serve: its data are now in {}, which you may delete. At its next start the "
+               "node is empty, and waits to be added\n",
+               *kept);
+  } else {
+    fmt::print(stderr, "coterie serve: {}\n", kept.error().message);
+  }
+  return code;
 }
 
 }  // namespace
@@ -86,29 +135,24 @@ int serve(Arguments arguments) {
     }
     apply_config(from_file, settings);
   }
-  for (const ServeSetting& setting : serve_settings) {
-    if (!flags.given(fmt::format("--{}", setting.name))) continue;
-    settings.*setting.member = given.*setting.member;
-    from_file.erase(setting.name);
-  }
+  apply_flags(flags, given, settings, from_file);
   std::string remark;
   Result<server::ServeOptions> options = check_serve_settings(settings, &remark);
   if (!options) return refuse_to_serve(with_place(options.error(), from_file), wrong);
   if (!remark.empty()) fmt::print(stderr, "coterie serve: warning: {}\n", remark);
   for (const std::string& warning : peer_tls_warnings(*options))
     fmt::print(stderr, "coterie serve: warning: {}\n", warning);
-  if (check_only) {
-    fmt::print("the configuration is good: node {} of {}, data in {}\n", options->node,
-               options->cluster.empty() ? size_t{1} : options->cluster.size(), options->data);
-    return exit_done;
-  }
+  if (const Result<void> own = check_node_replaces_nothing(options->data); !own)
+    return refuse_to_serve(own.error(), exit_data);
+  if (check_only) return finish_check(*options);
   if (!config_path.empty()) {
     options->node_parameters.config_file = config_path;
     options->node_parameters.rewrite_file = [config_path](const auto& values) {
       return rewrite_config_file(config_path, values);
     };
   }
-  return server::run_server(*options);
+  return run_node(*options,
+                  in_lower_case(without_blanks(settings.set_aside_when_removed)) == "true");
 }
 
 }  // namespace coterie::cli

@@ -45,6 +45,8 @@ constexpr ServeSetting serve_setting_rows[] = {
     {"join-key-file", &ServeSettings::join_key_file, "FILE", "the private key of that certificate"},
     {"read-replica", &ServeSettings::read_replica, "",
      "with --join: the node gets all data and serves clients, but does not vote"},
+    {"set-aside-when-removed", &ServeSettings::set_aside_when_removed, "",
+     "a node that was removed renames --data before it exits, so that it can be added again"},
     {"listen", &ServeSettings::listen, "HOST:PORT", "the address for clients"},
     {"http", &ServeSettings::http, "HOST:PORT",
      "the address for health checks, /status.json, /metrics and /console, or `off`"},
@@ -271,12 +273,14 @@ ServeSettings without_slips(ServeSettings settings) {
         &ServeSettings::request_timeout, &ServeSettings::election_timeout,
         &ServeSettings::maxclients, &ServeSettings::io_threads, &ServeSettings::io_uring,
         &ServeSettings::disk_io, &ServeSettings::log_level, &ServeSettings::log_format,
-        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network})
+        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
+        &ServeSettings::set_aside_when_removed})
     settings.*value = without_blanks(settings.*value);
   for (std::string ServeSettings::*word :
        {&ServeSettings::http, &ServeSettings::fsync, &ServeSettings::disk_io,
         &ServeSettings::io_uring, &ServeSettings::log_level, &ServeSettings::log_format,
-        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network})
+        &ServeSettings::enable_debug_command, &ServeSettings::insecure_network,
+        &ServeSettings::set_aside_when_removed})
     settings.*word = in_lower_case(settings.*word);
   return settings;
 }

@@ -28,6 +28,7 @@ struct ServeSettings {
   std::string join_cert_file;
   std::string join_key_file;
   std::string read_replica = "false";
+  std::string set_aside_when_removed = "false";
   std::string listen = "127.0.0.1:7379";
   std::string http = "127.0.0.1:7479";
   std::string cluster_port;
@@ -80,7 +81,7 @@ struct ServeSettings {
   std::string feature_level_max;
   std::string snapshot_compression;
   std::string read_leases;
-  std::map<std::string, std::string> parameters;  // others of CONFIG SET, from the file
+  std::map<std::string, std::string> parameters;  // the others of CONFIG SET
   std::string requirepass;
   std::string requirepass_file;
   std::string aclfile;

@@ -191,6 +191,26 @@ class EncryptionTest(ClusterTest):
         up_to_date(node.start("--encryption-key-file", key_file(node, new_key()), "--encryption-previous-key-file", str(old)))
         self.assertEqual(wait_until(lambda: node.client().get("key"), "the data"), MARKER)
 
+    def test_a_key_that_does_not_fit_fails_the_check_and_a_recovery_as_it_fails_a_node(self):
+        node = self.cluster(1, start=False)[1]
+        right, wrong = (node.cluster.directory / name for name in ("right.key", "wrong.key"))
+        for path in right, wrong:
+            path.write_bytes(os.urandom(32))
+        node.start("--encryption-key-file", right)
+        wait_until(lambda: node.client().set("key", MARKER), "a write")
+        self.assertEqual(node.terminate(), 0)
+        for command in ["serve", "--check-config"], ["recover"]:
+            for flags, code in ([], 65), (["--encryption-key-file", wrong], 65), (["--encryption-key-file", right], 0):
+                done = subprocess.run([BINARY, *command, "--data", node.data, *flags], capture_output=True, text=True)
+                self.assertEqual(done.returncode, code, done.args)
+
+    def test_the_manuals_first_command_keeps_a_key(self):
+        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/encryption.md").read_text()
+        command = re.search(r"^    (.*>node\.key\))$", manual, re.MULTILINE)[1]
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        first, second = (subprocess.check_output(["sh", "-c", f"{command}; cat node.key"], cwd=folder) for _ in range(2))
+        self.assertEqual((len(first), second), (65, first))
+
     def test_the_manuals_recipe_for_a_rotation_keeps_a_key_of_any_form(self):
         manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/encryption.md").read_text()
         recipe = re.search(r"^ +\($.*?^ +\)$", manual, re.MULTILINE | re.DOTALL).group()

@@ -1,5 +1,7 @@
 """Replicated settings, keyspace notifications, eviction and client-side caching, through different nodes of a cluster."""
 
+import pathlib
+import re
 import subprocess
 import unittest
 
@@ -49,6 +51,18 @@ class Settings(ClusterTest):
         self.assertEqual([client.info()[name] for name in counters], [1, 1])
         client.config_resetstat()
         self.assertEqual([client.info()[name] for name in counters], [0, 0])
+
+    def test_every_cluster_parameter_is_a_flag_that_overrides_the_file(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/parameters.md").read_text().split("\n## ")[1]
+        names = {name for row in re.findall(r"^\| (`.*?`) \|", page, re.MULTILINE) for name in re.findall("`(.*?)`", row)}
+        self.assertIn("once-retention", names)
+        self.assertEqual(names - set(re.findall(r"--([\w-]+)", subprocess.check_output([BINARY, "serve", "--help"], text=True))), set())
+        node = self.cluster(1, start=False)[1]
+        config = node.cluster.directory / "coterie.toml"
+        config.write_text("lfu-log-factor = 3\nlfu-decay-time = 4\n")
+        node.start("--config", config, "--acl-pubsub-default", "allchannels", "--lfu-log-factor", "7")
+        for name, value in ("acl-pubsub-default", "allchannels"), ("lfu-log-factor", "7"), ("lfu-decay-time", "4"):
+            wait_for_value(node, name, value)
 
     def test_keys_that_are_read_at_a_follower_are_not_evicted(self):
         cluster = self.cluster(flags=["--maxmemory", "500kb", "--maxmemory-policy", "allkeys-lfu"])
