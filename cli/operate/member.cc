@@ -43,7 +43,7 @@ struct MemberOrder {
   std::vector<uint64_t> nodes;
   std::string address;
   std::map<NodeId, world::HostPort> wanted;  // for set
-  bool read_replica = false, dry_run = false, wait = false;
+  bool read_replica = false, dry_run = false, wait = false, before_restart = false;
   Duration timeout;
 };
 
@@ -87,6 +87,8 @@ Result<void> parse_member_operands(std::vector<std::string> operands, MemberOrde
     order.nodes.push_back(*id);
   }
   if (order.read_replica && order.action != "add") return wrong("--read-replica is only for add");
+  if (order.before_restart && order.action != "set")
+    return wrong("--before-restart is only for set");
   if (order.nodes.size() == 2 && order.nodes[0] == order.nodes[1]) {
     return wrong(
         "NEW needs an id of its own. To keep the id, start that node with an empty --data and "
@@ -283,6 +285,40 @@ class MemberRun {
                             stay / 2 + 1, stay, up));
   }
 
+  // Ids alone would fit any cluster.
+  Result<void> check_list_is_of_this_cluster(const MemberList& before) const {
+    const ListedMember* elsewhere = nullptr;
+    for (const auto& [node, address] : order_.wanted) {
+      const ListedMember* member = before.find(node.value);
+      if (member == nullptr) continue;
+      if (member->peer.empty() || member->peer == address.text()) return {};
+      elsewhere = member;
+    }
+    if (elsewhere == nullptr) return {};
+    return fail(
+        Fault::invalid,
+        fmt::format("the list seems to be that of another cluster: none of its addresses is "
+                    "that of the member with the same id. Node {} is at {}. Check --url, or "
+                    "write the addresses as `coterie member list` shows them",
+                    elsewhere->node, elsewhere->peer));
+  }
+
+  // A restart that begins at the highest id waits for each node, and does not look at lower ones.
+  Result<void> check_restart_meets_down_nodes_first(const MemberList& before) const {
+    const ListedMember* down = nullptr;
+    for (const auto& [node, address] : order_.wanted) {
+      const ListedMember* member = before.find(node.value);
+      if (member == nullptr) continue;
+      if (member->state == "down") down = member;
+      if (member->state != "up" || down == nullptr) continue;
+      return fail(Fault::invalid,
+                  fmt::format("node {} is down, and a rolling restart would stop node {} as well: "
+                              "bring it back first",
+                              down->node, node));
+    }
+    return {};
+  }
+
   // It does not wait for the new nodes, which are usually started afterwards. Read replicas stay.
   // Nodes that are down go first, because each of them raises the number of votes that are needed.
   Result<void> set(const MemberList& before) {
@@ -294,6 +330,8 @@ class MemberRun {
       return order_.wanted.contains(NodeId(one.node)) || one.role == "read-replica";
     });
     COTERIE_CHECK(check_voters_that_stay(before));
+    if (!surplus.empty()) COTERIE_CHECK(check_list_is_of_this_cluster(before));
+    if (order_.before_restart) COTERIE_CHECK(check_restart_meets_down_nodes_first(before));
     for (const auto& [node, address] : order_.wanted) {
       if (before.find(node.value) != nullptr) continue;
       COTERIE_CHECK(change({"ADD", address.text()}, node.value, "added"));
@@ -365,6 +403,9 @@ int manage_members(Arguments arguments) {
   const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
   flags.on("--read-replica", order.read_replica, "add: the node gets the data, but does not vote");
   flags.on("--wait", order.wait, "add: wait until the node has started and caught up");
+  flags.on("--before-restart", order.before_restart,
+           "set: refuse if a restart from the highest id down would stop a node while another is "
+           "down");
   flags.on("--dry-run", order.dry_run, "check whether the change is possible, and change nothing");
   flags.text("--timeout", "TIME", timeout,
              "how long to wait for a node to start and catch up, or to hand over its replicas");

@@ -222,6 +222,48 @@ class Members(ClusterTest):
         self.assert_refused(cluster.member("set", f"{dead.number}={dead.peer_address()}", at=leader), "voters that stay")
         self.assertEqual(sorted(listed(cluster)), [1, 2, 3])
 
+    def test_set_removes_nobody_from_another_cluster(self):
+        cluster, other = self.cluster(3), self.cluster(2, start=False)
+        self.assert_refused(cluster.member("set", other.addresses()), "another cluster")
+        self.assertEqual(voters(cluster), [1, 2, 3])
+
+    def test_set_before_a_restart_allows_only_the_highest_nodes_to_be_down(self):
+        cluster = self.cluster(3)
+        for number, code in (2, 1), (3, 0):
+            cluster[number].kill()
+            cluster.wait_ready()
+            wait_until(lambda: [one["node"] for one in listed(cluster).values() if one["state"] != "up"] == [number], "the node to be missed")
+            done = cluster.member("set", cluster.addresses(), "--before-restart")
+            self.assertEqual((done.returncode, "node 2 is down" in done.stderr), (code, bool(code)), done.stderr)
+            cluster[number].start()
+            cluster.wait_ready()
+
+    def test_a_removed_node_sets_its_data_aside_and_returns_only_when_it_is_added(self):
+        cluster = self.cluster(3, ["--set-aside-when-removed"])
+        node, everybody = cluster[3], cluster.addresses()
+        for was_down in False, True:
+            cluster[1].client().set("round", str(was_down))
+            if was_down:
+                node.kill()
+                cluster.wait_ready()
+            done = cluster.member("set", everybody.rpartition(",")[0])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            if was_down:
+                self.assertEqual(cluster.member("set", everybody).returncode, 0)
+                node.start()
+            self.assertEqual(node.wait_exit(), EXIT_REMOVED)
+            [aside] = cluster.directory.glob("3.removed-*")
+            self.assertEqual((node.data.exists(), (aside / "identity").exists()), (False, True))
+            shutil.rmtree(aside)
+            node.start()
+            if not was_down:
+                wait_until(lambda: "waiting to be added" in node.status()["not_ready_reason"], "the node to wait")
+                self.assertEqual(sorted(listed(cluster)), [1, 2])
+                self.assertEqual(cluster.member("set", everybody).returncode, 0)
+            self.assertEqual(cluster.wait_joined(node).client().get("round"), str(was_down))
+        both = subprocess.run([BINARY, "serve", "--check-config", "--set-aside-when-removed", "--join", node.url()], capture_output=True, text=True)
+        self.assertEqual((both.returncode, "exclude each other" in both.stderr), (64, True))
+
     def test_what_cannot_work_is_refused_with_the_reason(self):
         cluster = self.cluster(3)
         leader = cluster.leader()
