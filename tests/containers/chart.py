@@ -14,7 +14,7 @@ import urllib.request
 import yaml
 
 from runtime import SOURCE, Host, run, skip_program
-from harness import wait_until
+from harness import EXIT_REMOVED, wait_until
 
 CHART = SOURCE / "dist/helm/coterie"
 TOOLS = pathlib.Path(os.environ.get("COTERIE_KUBERNETES", "missing"))
@@ -129,7 +129,11 @@ class Release:
 
     def wait_ready(self, ordinals=None):
         for ordinal in ordinals or list(self.pods):
-            wait_until(lambda: not self.pods[ordinal].running() or self.probe(ordinal, "readinessProbe") == 200, f"pod {ordinal} to be ready", 60, 0.1)
+            for may_restart in True, False:
+                wait_until(lambda: not self.pods[ordinal].running() or self.probe(ordinal, "readinessProbe") == 200, f"pod {ordinal} to be ready", 60, 0.1)
+                # A pod may learn only at its return that it was removed.
+                if may_restart and not self.pods[ordinal].running() and self.pods[ordinal].wait() == EXIT_REMOVED:
+                    self.start_pod(ordinal)
             assert self.pods[ordinal].running(), f"pod {ordinal} has ended"
         return self
 

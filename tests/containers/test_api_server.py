@@ -24,7 +24,8 @@ EVERYTHING = {
     "podLabels": {"team": "shop"},
     "storage": {"className": "fast"},
     "networkPolicy": {"from": [{"podSelector": {"matchLabels": {"app": "shop"}}}]},
-    "backup": {"enabled": True, "keySecret": "key", "s3": {"url": "s3://bucket/db", "secret": "s3", "caSecret": "s3-ca"}},
+    "backup": {"enabled": True, "keySecret": "key", "s3": {"url": "s3://bucket/db", "secret": "s3", "caSecret": "s3-ca"},
+               "serviceAccount": {"create": True, "annotations": {"eks.amazonaws.com/role-arn": "role"}}},
 }
 
 
@@ -42,9 +43,19 @@ class Rendering(WithFolder):
     def test_wrong_values_are_refused_by_name(self):
         for values, name in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"), ({"replicas": 10}, "replicas"),
                              ({"shards": -1}, "shards"), ({"settings": {"cluster": "1=a:1"}}, "cluster"),
-                             ({"tls": {"enabled": True}}, "tls.serverSecret"), ({"backup": {"enabled": True, "s3": {"url": "s3://b"}}}, "s3.secret")):
+                             ({"tls": {"enabled": True}}, "tls.serverSecret"), ({"updateStrategy": "Recreate"}, "updateStrategy"),
+                             ({"backup": {"enabled": True, "serviceAccount": {"annotations": {"a": "b"}}}}, "serviceAccount.create")):
             with self.subTest(name), self.assertRaisesRegex(AssertionError, f"(?s)Error.*{name}"):
                 render(self.folder, values)
+
+    def test_the_backup_can_use_a_role_instead_of_a_secret(self):
+        for account, name, created in ({"create": True}, f"{RELEASE}-coterie-backup", True), ({"name": "mine"}, "mine", False), ({}, None, False):
+            objects = render(self.folder, {"backup": {"enabled": True, "s3": {"url": "s3://bucket/db", "region": "north"}, "serviceAccount": account}})
+            pod = only(objects, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+            self.assertEqual(pod.get("serviceAccountName"), name)
+            self.assertEqual((pod["containers"][0].get("envFrom"), pod["containers"][0]["env"]), (None, [{"name": "AWS_REGION", "value": "north"}]))
+            self.assertEqual([one["metadata"]["name"] for one in objects if one["kind"] == "ServiceAccount"], [name] * created)
+            self.assertNotIn("serviceAccountName", only(objects, "StatefulSet")["spec"]["template"]["spec"])
 
     def test_shards_bring_a_hook_and_restart_no_pod(self):
         plain, sharded = render(self.folder, {}), render(self.folder, {"replicas": 12, "shards": 8})
@@ -120,6 +131,65 @@ class AtAnApiServer(WithFolder):
 
     def get(self, what):
         return json.loads(self.kubectl("get", what, "-o", "json"))
+
+    def uids(self, kind):
+        return {one["metadata"]["name"]: one["metadata"]["uid"] for one in self.get(kind)["items"] if "deletionTimestamp" not in one["metadata"]}
+
+    def install_with_controllers(self):
+        self.start(TOOLS / "kube-controller-manager", f"--kubeconfig={self.folder}/kubeconfig", "--secure-port=0", "--leader-elect=false",
+                   "--controllers=statefulset,garbagecollector,pvc-protection")
+        helm(self.folder, "install", RELEASE, CHART)
+        self.wait_for_pods(3)
+
+    def wait_for_pods(self, count):
+        wait_until(lambda: len(self.uids("pods")) == count, f"{count} pods", 120, 0.5)
+
+    def set_ready(self, *states):
+        """The kubelet's part. The pods have been in these states for longer than minReadySeconds."""
+        for ordinal, ready in enumerate(states):
+            status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": "2020-01-01T00:00:00Z"}]}
+            self.kubectl("patch", f"pod/{RELEASE}-coterie-{ordinal}", "--subresource=status", "--type=merge", "-p", json.dumps({"status": status}))
+
+    def test_scaling_to_zero_and_back_keeps_the_claims(self):
+        self.install_with_controllers()
+        claims = self.uids("pvc")
+        for count in 0, 3:
+            self.kubectl("scale", f"statefulset/{RELEASE}-coterie", f"--replicas={count}")
+            self.wait_for_pods(count)
+            self.assertEqual([one for claim in self.get("pvc")["items"] for one in claim["metadata"].get("ownerReferences", [])], [])
+        self.assertEqual((len(claims), self.uids("pvc")), (3, claims))
+
+    def test_an_upgrade_stops_no_pod_while_another_is_down(self):
+        def upgrade(clients, **values):
+            return helm(self.folder, "upgrade", RELEASE, CHART, values={"settings": {"maxclients": clients}, **values})
+
+        def replaced():
+            """When the controller has seen the upgrade."""
+            wait_until(lambda: (one := self.get(f"statefulset/{RELEASE}-coterie"))["status"]["observedGeneration"] == one["metadata"]["generation"],
+                       "the controller", 60, 0.5)
+            self.wait_for_pods(3)
+            return sorted(int(name[-1]) for name, _ in before.items() - self.uids("pods").items())
+
+        self.install_with_controllers()
+        before = self.uids("pods")
+        self.set_ready(False, True, True)
+        self.assertRaisesRegex(AssertionError, "coterie-0 is not ready", upgrade, 5000)
+        helm(self.folder, "upgrade", RELEASE, CHART, values={"backup": {"enabled": True}})  # it restarts no pod
+
+        # The repair, as docs/kubernetes.md describes it.
+        self.assertIn("NO POD IS RESTARTED", upgrade(5000, updateStrategy="OnDelete"))
+        self.assertEqual(replaced(), [])
+        self.kubectl("delete", f"pod/{RELEASE}-coterie-0")
+        self.assertEqual(replaced(), [0])
+        self.assertRaisesRegex(AssertionError, "coterie-0 is not ready", upgrade, 5000)
+        self.set_ready(True)
+        upgrade(5000)
+        wait_until(lambda: replaced() == [0, 2], "the restart to begin", 60, 0.5)
+
+        # A wrong setting has halted the restart at the highest pod. Its correction begins there too.
+        before = self.uids("pods")
+        upgrade(6000)
+        wait_until(lambda: replaced() == [2], "the pod that is not ready to be replaced", 60, 0.5)
 
     def test_install_scale_and_change_everything(self):
         name, values = f"{RELEASE}-coterie", {"storage": EVERYTHING["storage"], "backup": {"enabled": True}}

@@ -35,6 +35,13 @@ class TheImage(ImageTest):
         self.assertEqual({file.stat().st_uid for file in mounts[0][0].iterdir()}, {self.image.user})
         self.assertIn("--from", self.assert_succeeds(self.site.start(host, ["restore", "--help"])))
 
+    def test_schedules_have_time_zones(self):
+        [target] = self.image.config["Volumes"]
+        host = Host("alone")
+        self.site.start(host, mounts=[(self.site.image_volume("data", target), target, True)])
+        wait_until(lambda: self.site.start(host, ["status", "--ready"]).wait() == 0, "the node to be ready", step_s=0.1)
+        self.assertIn("T09:00:00+05:30", self.assert_succeeds(self.site.start(host, ["cron", "preview", "0 9 * * *", "--time-zone", "Asia/Kolkata"])))
+
     def test_both_archive_formats_describe_the_same_image(self):
         seen = [json.loads(run("skopeo", "inspect", "--config", f"{kind}:{self.image.archive}")) for kind in ("oci-archive", "docker-archive")]
         self.assertEqual(seen[0], seen[1])

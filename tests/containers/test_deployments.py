@@ -14,7 +14,7 @@ import unittest
 import redis
 
 from runtime import SOURCE, Host, ImageTest, enter_own_namespaces, run
-from chart import DOMAIN, RELEASE, TOOLS, Release, only, require_tools, tool_environment
+from chart import DOMAIN, RELEASE, TOOLS, Release, hooks, only, require_tools, tool_environment
 from certificates import Authority
 from harness import BINARY, Background, wait_until
 
@@ -142,6 +142,7 @@ class Chart(ImageTest):
         release.wait_ready().upgrade(replicas=4)
         self.wait_for_voters(release, 4)
         self.assertEqual(self.client(release, 3).get("count"), str(len(counts) + 1))
+        self.assertEqual(len(list(self.folder.glob(f"claim-data-{NAME}-3/data.removed-*"))), 1)
 
     def test_wiped_pods_never_start_another_cluster(self):
         release = Release(self.site, {**PATIENT, "replicas": 1}).install()
@@ -181,6 +182,14 @@ class Chart(ImageTest):
         wait_until(lambda: self.status(release, 0)["leader"] is None, "the loss of the majority")
         with self.assertRaisesRegex(subprocess.SubprocessError, "majority"):
             release.upgrade(replicas=1)
+
+    def test_the_hook_stops_a_rollback_that_would_have_two_pods_down(self):
+        release = Release(self.site, PATIENT).install()
+        release.delete_pod(1)
+        wait_until(lambda: self.status(release, 0)["leader"] in (1, 3) and "down" in str(self.client(release, 0).execute_command("COTERIE MEMBER LIST")),
+                   "the pod to be missed")
+        with self.assertRaisesRegex(subprocess.SubprocessError, "node 2 is down"):
+            release.run_job(only(hooks(release.objects, "pre-rollback"), "Job")["spec"])
 
     def test_shared_certificates_metrics_and_a_backup_to_s3(self):
         minio = pathlib.Path(os.environ.get("COTERIE_MINIO", "missing"))

@@ -14,6 +14,10 @@ membersHook:
   enabled: true
   deadlineSeconds: 280
 
+# RollingUpdate: a change restarts the pods one by one, and is refused if that would stop a pod while another is not ready.
+# OnDelete: a pod gets a change only when you delete it.
+updateStrategy: RollingUpdate
+
 # The data groups of a sharded cluster (docs/sharding.md). 0: the cluster is not sharded. A hook adds groups, and never removes one.
 shards: 0
 # Opens port 7429, at which Cluster clients see the shards.
@@ -98,10 +102,19 @@ backup:
   s3:
     # s3://BUCKET/PREFIX. Empty: the backups go to a volume.
     url: ""
-    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL as needed.
+    # AWS_REGION and AWS_ENDPOINT_URL, unless the Secret has them.
+    region: ""
+    endpoint: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the job uses the role of its service account or of its machine.
     secret: ""
     # A Secret with the key `ca.crt`, if the server's certificate is from a private authority.
     caSecret: ""
+  serviceAccount:
+    create: false
+    # Empty: the CronJob's name if the chart creates the account, and otherwise the namespace's default account.
+    name: ""
+    # Such as eks.amazonaws.com/role-arn.
+    annotations: {}
   volume:
     # Empty: the chart creates a claim, which outlives the release.
     existingClaim: ""

@@ -34,6 +34,11 @@ app.kubernetes.io/component: node
 {{ .Values.tls.enabled | ternary "rediss" "redis" }}
 {{- end -}}
 
+{{/* With --reuse-values, a release of an older chart lacks the newer values. */}}
+{{- define "coterie.updateStrategy" -}}
+{{ .Values.updateStrategy | default "RollingUpdate" }}
+{{- end -}}
+
 {{- define "coterie.passwordSecret" -}}
 {{ .Values.passwordSecret | default (include "coterie.name" .) | quote }}
 {{- end -}}

@@ -1,6 +1,24 @@
 {{- if .Values.backup.enabled }}
 {{- $name := printf "%s-backup" (include "coterie.name" .) }}
 {{- $place := .Values.backup.s3.url | default "/var/backups/coterie/data" }}
+{{- $account := .Values.backup.serviceAccount | default dict }}
+{{- $accountName := $account.name | default ($account.create | default false | ternary $name "") }}
+{{- $variables := dict "AWS_REGION" .Values.backup.s3.region "AWS_ENDPOINT_URL" .Values.backup.s3.endpoint }}
+{{- $_ := set $variables "AWS_CA_BUNDLE" (and .Values.backup.s3.caSecret "/etc/coterie/s3/ca.crt") }}
+{{- if $account.create }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ quote $accountName }}
+  labels: {{- include "coterie.labels" . | nindent 4 }}
+  {{- with $account.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+---
+{{- else if $account.annotations }}
+{{- fail "backup.serviceAccount.annotations needs backup.serviceAccount.create" }}
+{{- end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -20,6 +38,9 @@ spec:
             app.kubernetes.io/component: backup
         spec:
           {{- include "coterie.pod" . | nindent 10 }}
+          {{- with $accountName }}
+          serviceAccountName: {{ quote . }}
+          {{- end }}
           restartPolicy: Never
           containers:
             - name: backup
@@ -33,13 +54,17 @@ spec:
                 {{- if .Values.backup.keySecret }}
                 - --key-file=/etc/coterie/backup/key
                 {{- end }}
-              {{- if .Values.backup.s3.url }}
+              {{- if and .Values.backup.s3.url .Values.backup.s3.secret }}
               envFrom:
-                - secretRef: {name: {{ required "backup.s3.url needs backup.s3.secret" .Values.backup.s3.secret | quote }}}
+                - secretRef: {name: {{ quote .Values.backup.s3.secret }}}
               {{- end }}
-              {{- if .Values.backup.s3.caSecret }}
+              {{- if values $variables | compact }}
               env:
-                - {name: AWS_CA_BUNDLE, value: /etc/coterie/s3/ca.crt}
+                {{- range $variable, $value := $variables }}
+                {{- if $value }}
+                - {name: {{ $variable }}, value: {{ quote $value }}}
+                {{- end }}
+                {{- end }}
               {{- end }}
               resources: {{- .Values.backup.resources | default .Values.resources | toYaml | nindent 16 }}
               volumeMounts:

@@ -31,6 +31,9 @@ spec:
             - member
             - set
             - {{ include "coterie.cluster" . | quote }}
+            {{- if eq (include "coterie.updateStrategy" .) "RollingUpdate" }}
+            - --before-restart
+            {{- end }}
             - --url={{ include "coterie.scheme" . }}://{{ $name }}-0.{{ $name }}-nodes.{{ include "coterie.domain" . }}:7379
             {{- include "coterie.loginArguments" . | nindent 12 }}
           resources:

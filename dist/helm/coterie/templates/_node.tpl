@@ -1,0 +1,143 @@
+{{/* The template of the nodes' pods. Any change of it restarts them. */}}
+{{- define "coterie.nodePod" -}}
+{{- $name := include "coterie.name" . -}}
+{{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" -}}
+metadata:
+  labels: {{- merge (include "coterie.nodeLabels" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
+  annotations: {{- merge (dict "checksum/settings" (toJson .Values.settings | sha256sum)) .Values.podAnnotations | toYaml | nindent 4 }}
+spec:
+  {{- include "coterie.pod" . | nindent 2 }}
+  {{- with .Values.priorityClassName }}
+  priorityClassName: {{ quote . }}
+  {{- end }}
+  terminationGracePeriodSeconds: 60
+  affinity:
+    podAntiAffinity:
+      {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "coterie.nodeLabels" . | fromYaml)) }}
+      {{- if eq .Values.spread.machines "required" }}
+      requiredDuringSchedulingIgnoredDuringExecution: {{- list $apart | toYaml | nindent 8 }}
+      {{- else }}
+      preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $apart) | toYaml | nindent 8 }}
+      {{- end }}
+  topologySpreadConstraints:
+    - topologyKey: {{ .Values.spread.zoneLabel | quote }}
+      maxSkew: 1
+      whenUnsatisfiable: {{ eq .Values.spread.zones "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      labelSelector:
+        matchLabels: {{- include "coterie.nodeLabels" . | nindent 10 }}
+  containers:
+    - name: coterie
+      {{- include "coterie.container" . | nindent 6 }}
+      env:
+        - name: POD
+          valueFrom:
+            fieldRef: {fieldPath: metadata.name}
+        # Empty unless Kubernetes copies the label from the machine to the pod.
+        - name: ZONE
+          valueFrom:
+            fieldRef: {fieldPath: "metadata.labels['{{ .Values.spread.zoneLabel }}']"}
+      args:
+        - serve
+        - --config=/etc/coterie/settings/coterie.toml
+        - --node=auto
+        - --zone
+        - $(ZONE)
+        - --listen={{ .Values.listenAddress }}:7379
+        - --http={{ .Values.listenAddress }}:7479
+        - --peer-listen={{ .Values.listenAddress }}:7579
+        {{- if .Values.clusterPort }}
+        - --cluster-port=7429
+        {{- end }}
+        - --data=/var/lib/coterie/data
+        - --set-aside-when-removed
+        - --requirepass-file=/etc/coterie/password/password
+        - --http-auth=yes
+        {{- if .Values.tls.enabled }}
+        {{- $stem := .Values.tls.perPod | ternary "$(POD)" "tls" }}
+        - --tls-cert-file=/etc/coterie/server/{{ $stem }}.crt
+        - --tls-key-file=/etc/coterie/server/{{ $stem }}.key
+        - --tls-peer-cert-file=/etc/coterie/peer/{{ $stem }}.crt
+        - --tls-peer-key-file=/etc/coterie/peer/{{ $stem }}.key
+        - --tls-peer-ca-cert-file=/etc/coterie/peer/ca.crt
+        {{- else }}
+        - --insecure-network
+        {{- end }}
+        {{- if .Values.encryptionSecret }}
+        - --encryption-key-file=/etc/coterie/encryption/key
+        {{- end }}
+      ports:
+        - {name: redis, containerPort: 7379}
+        - {name: http, containerPort: 7479}
+        - {name: peer, containerPort: 7579}
+        {{- if .Values.clusterPort }}
+        - {name: cluster, containerPort: 7429}
+        {{- end }}
+      # A restart helps neither a node that reads its data nor one that waits for a majority: only readiness asks /readyz.
+      startupProbe:
+        httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        failureThreshold: {{ div .Values.probes.startupSeconds 2 }}
+      livenessProbe:
+        httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: {{ div .Values.probes.livenessSeconds 10 }}
+      readinessProbe:
+        httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        timeoutSeconds: 5
+        failureThreshold: 3
+      # The Service stops sending new clients before the node stops accepting them.
+      lifecycle:
+        preStop:
+          sleep: {seconds: 5}
+      resources: {{- toYaml .Values.resources | nindent 8 }}
+      volumeMounts:
+        - {name: data, mountPath: /var/lib/coterie}
+        - {name: settings, mountPath: /etc/coterie/settings, readOnly: true}
+        {{- include "coterie.clientMounts" . | nindent 8 }}
+        {{- if .Values.tls.enabled }}
+        - {name: peer, mountPath: /etc/coterie/peer, readOnly: true}
+        {{- end }}
+        {{- if .Values.encryptionSecret }}
+        - {name: encryption, mountPath: /etc/coterie/encryption, readOnly: true}
+        {{- end }}
+  # Mode 288 is 0440.
+  volumes:
+    - name: settings
+      configMap: {name: {{ $name }}}
+    - name: password
+      secret: {secretName: {{ include "coterie.passwordSecret" . }}, defaultMode: 288}
+    {{- if .Values.tls.enabled }}
+    - name: server
+      secret: {secretName: {{ required "tls.enabled needs tls.serverSecret" .Values.tls.serverSecret | quote }}, defaultMode: 288}
+    - name: peer
+      secret: {secretName: {{ required "tls.enabled needs tls.peerSecret" .Values.tls.peerSecret | quote }}, defaultMode: 288}
+    {{- end }}
+    {{- with .Values.encryptionSecret }}
+    - name: encryption
+      secret: {secretName: {{ quote . }}, defaultMode: 288}
+    {{- end }}
+{{- end -}}
+
+{{/*
+Fails if a rolling restart would stop a pod while another is not ready. With parallel pods, Kubernetes goes down from the highest pod and waits
+for each, but does not look at lower ones. So the pods that are not ready must be the highest.
+*/}}
+{{- define "coterie.checkRestart" -}}
+{{- $name := include "coterie.name" .chart -}}
+{{- $down := "" -}}
+{{- range $ordinal := until (int (min .running .chart.Values.replicas)) -}}
+{{- $podName := printf "%s-%d" $name $ordinal -}}
+{{- $pod := lookup "v1" "Pod" $.chart.Release.Namespace $podName -}}
+{{- $ready := false -}}
+{{- range dig "status" "conditions" list $pod -}}
+{{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) -}}
+{{- end -}}
+{{- if or (not $ready) (dig "metadata" "deletionTimestamp" "" $pod) -}}
+{{- $down = $podName -}}
+{{- else if $down -}}
+{{- fail (printf "%s is not ready, and this upgrade would stop %s as well. Bring it back first. If the upgrade is the repair, add --set updateStrategy=OnDelete, and delete that pod afterwards" $down $podName) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
