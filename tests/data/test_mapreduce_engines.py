@@ -82,6 +82,15 @@ class Engines(JobTest):
         self.check_killed_driver("--engine", "slurm")
         wait_until(lambda: subprocess.check_output(["squeue", "-h"], env=self.environment) == b"", "an empty queue", PATIENCE_S, step_s=0.2)
 
+    @unittest.skipUnless(IS_ISOLATED and slurm.is_installed(), "needs Slurm, and the right to create a network namespace")
+    def test_steps_share_the_memory_of_a_slurm_allocation(self):
+        self.environment.update(self.enterContext(slurm.running(self.folder / "slurm")))
+        self.started_by = ["salloc", "--quiet", "--ntasks=2", "--mem=500M"]
+        # Each of the first two tasks goes on only when the other has begun.
+        meeting = "touch began.$mapreduce_task_partition; timeout 20 sh -c 'until [ -e began.0 -a -e began.1 ]; do sleep 0.1; done' || exit 9; "
+        for name, options in ("shared", []), ("divided", ["--engine-option=--mem-per-cpu=200M"]):
+            self.run_job(*self.job(meeting), "--engine", "slurm", "--workers", 2, "--attempts", 1, *options, output=name)
+
     def test_an_engine_that_is_not_installed(self):
         self.assertIn("see --python", self.fails(69, *self.job(), "--engine", "dask", "--python", "no-such-python"))
         self.write("bare", b'#!/bin/sh\nexec /usr/bin/python3 -S -E "$@"\n')

@@ -17,6 +17,16 @@ namespace coterie::map_reduce {
 
 namespace {
 
+// A step inherits the job's --mem, and other steps on its machine wait while it holds that memory.
+// With --mem=0 it may use all of the job's memory, and holds none.
+bool would_hold_memory_of_job(const std::vector<std::string>& srun_options) {
+  const auto sets_memory = [](const std::string& option) {
+    return option == "--mem" || option.starts_with("--mem=") || option.starts_with("--mem-per-");
+  };
+  return std::getenv("SLURM_MEM_PER_NODE") != nullptr &&
+         std::ranges::none_of(srun_options, sets_memory);
+}
+
 class ProcessEngine : public Engine {
  public:
   explicit ProcessEngine(const EngineOptions& options)
@@ -27,7 +37,10 @@ class ProcessEngine : public Engine {
     if (is_slurm_) {
       command_ = {"srun", "--nodes=1", "--ntasks=1", "--job-name=coterie-mapreduce"};
       // Within an allocation, each step would otherwise take all of it.
-      if (std::getenv("SLURM_JOB_ID") != nullptr) command_.emplace_back("--exact");
+      if (std::getenv("SLURM_JOB_ID") != nullptr) {
+        command_.emplace_back("--exact");
+        if (would_hold_memory_of_job(options.options)) command_.emplace_back("--mem=0");
+      }
       command_.insert(command_.end(), options.options.begin(), options.options.end());
     }
     command_.insert(command_.end(), {options.program, "mapreduce", "task"});
