@@ -127,9 +127,9 @@ class Drill(ClusterTest):
         self.finish(importer)
 
     def grow_to_five(self):
-        for number in 4, 5:
-            self.old.join(flags=["--zone", ZONES[number]])
-        wait_until(lambda: self.voters(self.entry) == [1, 2, 3, 4, 5], "five voters")
+        for node in [self.old.new_node(flags=["--zone", ZONES[number]]).start() for number in (4, 5)]:
+            self.coterie("member", "add", node.number, node.peer_address(), "--wait", "--url", self.entry.url())
+        self.assertIn("Voters: 5.", self.coterie("member", "list", "--url", self.entry.url()))
         self.old.wait_ready()
 
     def drain_a_zone(self):

@@ -1,18 +1,23 @@
-"""Runs the commands of docs/security.md as they stand there, but for ports and host names, and checks that the clusters are secured."""
+"""Runs the commands of docs/security.md, and those of docs/members.md that add a node, as they stand there but for ports and host names.
+Checks that the clusters are secured."""
 
 import json
 import os
 import pathlib
 import re
+import ssl
 import subprocess
 import tempfile
 import unittest
+import urllib.error
+import urllib.request
 
 import redis
 
 from harness import BINARY, PATIENCE_S, files_below, free_ports, free_ports_for_up, wait_until
 
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "security.md").read_text()
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+SSH = 'ssh() { mkdir -p "$1"; (cd "$1"; "${@:2}"); }\n'
 
 
 class SecurityPage(unittest.TestCase):
@@ -22,8 +27,8 @@ class SecurityPage(unittest.TestCase):
         (self.folder / "bin" / "coterie").symlink_to(os.path.abspath(BINARY))
         self.environment = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}"}
 
-    def commands(self, heading):
-        block = re.search(f"^## {heading}\n.*?^```sh\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)[1]
+    def commands(self, heading, page="security.md"):
+        block = re.search(f"^## {heading}\n.*?^```sh\n(.*?)^```", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)[1]
         commands = block.replace("\\\n", " ").splitlines()
         self.assertLessEqual(len(commands), 5)
         return commands
@@ -34,7 +39,10 @@ class SecurityPage(unittest.TestCase):
         self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}{done.stderr}")
         return done.stdout
 
-    def assert_secured(self, host, port, authority, data):
+    def assert_secured(self, host, port, http_port, authority, data):
+        for page in "status.json", "metrics", "console.json":
+            with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
+                urllib.request.urlopen(f"https://{host}:{http_port}/{page}", context=ssl.create_default_context(cafile=authority), timeout=PATIENCE_S)
         self.assertRaises(redis.RedisError, redis.Redis(host, port, socket_timeout=5).ping)
         options = {"ssl": True, "ssl_ca_certs": str(authority), "ssl_check_hostname": True, "socket_timeout": 15}
         self.assertRaises(redis.AuthenticationError, redis.Redis(host, port, **options).ping)
@@ -55,7 +63,7 @@ class SecurityPage(unittest.TestCase):
         for request in ("SCAN 0", "RANDOMKEY", "CLUSTER GETKEYSINSLOT 0 1", "FUNCTION FLUSH", "SCRIPT FLUSH", "FENCE app:r 1 SET app:k v"):
             self.assertIn("NOPERM", self.shell(f"{as_app} {request}"), request)
         data = self.folder / "coterie-data"
-        self.assert_secured("127.0.0.1", port, data / "certs" / "ca.crt", data)
+        self.assert_secured("127.0.0.1", port, port + 100, data / "certs" / "ca.crt", data)
         wait_until(lambda: "setuser" in (data / "logs" / "1.audit").read_text().lower(), "the new user in the audit log")
 
         connect = re.search("^Connect with: (.*)", said[2], re.MULTILINE)[1]
@@ -65,21 +73,50 @@ class SecurityPage(unittest.TestCase):
         everything = "".join(said) + self.shell("coterie logs") + (data / "up.json").read_text()
         self.assertNotIn((self.folder / "password").read_text().strip(), everything)
 
-    def test_on_three_machines(self):
-        """Each machine is a folder and a loopback address, and scp copies into the folder."""
-        clients, peers = free_ports(2)
-        *preparation, serve = (re.sub(r"node(\$?\w)\.example", r"127.0.0.\1", command).replace("7379", str(clients)).replace("7579", str(peers))
-                               for command in self.commands("On three machines"))
-        self.shell('scp() { local to=${!#}; mkdir "${to%:}"; cp "${@:1:$#-1}" "${to%:}"; }\n' + "\n".join(preparation))
-        for number in "123":
+        self.shell("coterie down")
+        for command in self.commands("On one machine"):
+            self.shell(command.replace("coterie up", f"coterie up --port {port}").replace("7379", str(port)))
+        self.assertEqual(self.shell(f"{connect} GET marker-key"), "marker-value\n")
+
+    def test_on_three_machines_and_a_fourth(self):
+        """Each machine is a folder and a loopback address, and ssh runs its command in the folder."""
+        clients, peers, http = free_ports(3)
+
+        def on_loopback(*block):
+            *preparation, serve = (re.sub(r"node(\$?\w)\.example", r"127.0.0.\1", command).replace("7379", str(clients)).replace("7579", str(peers))
+                                   for command in self.commands(*block))
+            return SSH + "\n".join(preparation), serve
+
+        def start(serve, number):
             machine = self.folder / f"127.0.0.{number}"
             self.assertEqual(list(machine.rglob("*ca.key")), [])
-            node = subprocess.Popen(["bash", "-c", f"exec {serve} --http off"], cwd=machine, env={**self.environment, "N": number}, stderr=subprocess.DEVNULL)
+            node = subprocess.Popen(["bash", "-c", f"exec {serve} --http {machine.name}:{http}"], cwd=machine, env={**self.environment, "N": number},
+                                    stderr=subprocess.DEVNULL)
             self.addCleanup(node.wait)
             self.addCleanup(node.kill)
-        status = [BINARY, "status", "--url", f"rediss://127.0.0.2:{clients}", "--cacert", "certs/ca.crt", "--password-file", "password"]
-        wait_until(lambda: subprocess.run(status, cwd=self.folder, capture_output=True).returncode == 0, "all nodes to be ready", step_s=0.1)
-        self.assert_secured("127.0.0.3", clients, self.folder / "certs" / "ca.crt", self.folder / "127.0.0.3" / "coterie-data")
+
+        def check(number):
+            host = f"127.0.0.{number}"
+            status = [BINARY, "status", "--url", f"rediss://{host}:{clients}", "--cacert", "certs/ca.crt", "--password-file", "password"]
+            wait_until(lambda: all(subprocess.run(status + more, cwd=self.folder, capture_output=True).returncode == 0 for more in ([], ["--ready"])),
+                       "all nodes to be ready", step_s=0.1)
+            self.assert_secured(host, clients, http, self.folder / "certs" / "ca.crt", self.folder / host / "coterie-data")
+            self.assertTrue((self.folder / host / "audit.log").exists())
+
+        preparation, serve = on_loopback("On three machines")
+        self.shell(preparation)
+        secrets = files_below(self.folder / "127.0.0.1")
+        # Once more, and then with new secrets, as from another folder.
+        self.shell(f"set +e; {preparation}\nmkdir other; cd other; ln -s ../127.0.0.? .\n{preparation}\ntrue")
+        self.assertEqual(files_below(self.folder / "127.0.0.1"), secrets)
+        for number in "123":
+            start(serve, number)
+        check("3")
+
+        preparation, serve = on_loopback("Add a node", "members.md")
+        self.shell(preparation)
+        start(serve, "4")
+        check("4")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,15 @@
 """Logins with signed tokens, and logins over HTTP, on real nodes."""
 
 import contextlib
+import functools
+import http.server
 import json
+import os
+import pathlib
+import re
 import signal
 import subprocess
+import threading
 import time
 import unittest
 
@@ -146,6 +152,35 @@ class Tokens(TokenTest):
         publish(self.keys)
         node.send(signal.SIGHUP)
         self.assertEqual(new.read(), "")
+
+    def test_the_manuals_script_follows_a_provider(self):
+        node = self.start()
+        provider = node.cluster.directory / "provider"
+        provider.mkdir()
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=provider)))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/tokens.md").read_text()
+        script = re.search("^```sh\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)[1]
+
+        def fetch():
+            return subprocess.run(["sh", "-c", script, "fetch", f"http://127.0.0.1:{server.server_port}/keys", self.keys], env={"PATH": os.environ["PATH"]},
+                                  capture_output=True).returncode
+
+        kept, before = self.logged_in(node), self.keys.read_text()
+        self.assertNotEqual(fetch(), 0)
+        for answer in "", "<html>maintenance</html>", '{"error": "busy"}', '{"keys": []}':
+            (provider / "keys").write_text(answer)
+            self.assertNotEqual(fetch(), 0, answer)
+        self.assertEqual(self.keys.read_text(), before)
+        publish(provider / "keys", public_key("P-256"), public_key("P-256 new"))
+        self.assertEqual(fetch(), 0)
+        new = Wire(self, node)
+        wait_until(lambda: new.ask("AUTH", "alice", token("alice", "P-256 new")) == "+OK", "the new key")
+        self.assertEqual(kept.ask("PING"), "+PONG")
+        file = self.keys.stat().st_ino
+        self.assertEqual((fetch(), self.keys.stat().st_ino), (0, file))
+        self.assertEqual(list(self.keys.parent.glob("jwks.json.*")), [])
 
     def test_a_flood_of_bad_signatures_holds_up_nobody(self):
         node = self.start(public_key("P-384"), flags=["--failed-login-rate-per-address", "0"])
