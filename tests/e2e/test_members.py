@@ -10,6 +10,7 @@ import unittest
 import redis
 
 import harness
+import secured
 from harness import BINARY, EXIT_REMOVED, Background, ClusterTest, free_ports, wait_until
 
 
@@ -79,6 +80,16 @@ class Members(ClusterTest):
         survivor.kill()
         cluster.wait_ready([survivor.start()])
         self.assertEqual(survivor.client().get("before"), "kept")
+
+    def test_a_node_that_cannot_join_a_single_node_with_tls_names_the_missing_flag(self):
+        cluster = self.cluster(1, start=False)
+        second = cluster.new_node()
+        authority = secured.use_tls(cluster) / "ca.crt"
+        second.joins, second.flags = cluster[1].url(), ["--join-ca-cert-file", str(authority)]
+        cluster.wait_ready([cluster[1].start()])
+        second.start()
+        wait_until(lambda: all(text in second.log_text() for text in ("restart it with --peer-listen", "cannot reach node 1")), "the advice")
+        self.assertIn("cannot reach node 1, which has no peer address", second.log_text())
 
     def test_a_node_that_was_started_alone_opens_its_peer_port_on_demand(self):
         cluster = self.cluster(1, start=False)

@@ -77,6 +77,7 @@ void OutgoingLink::begin_attempt() {
 void OutgoingLink::attempt() {
   use_address(next_address_);
   begin_attempt();
+  if (address_.empty()) return give_up("a node that runs alone may need --peer-listen");
   const Result<HostPort> target = parse_host_port(address_);
   if (!target) return give_up(target.error().message);
   if (const std::optional<Endpoint> numeric = Endpoint::numeric(*target)) {
@@ -334,9 +335,9 @@ void OutgoingLink::give_up(const std::string& reason) {
   if (!was_up) ++attempts_failed_;
   if (attempts_failed_ > 1) replaced_ = {};  // the first may have met the peer's own reload
   // Before disconnect(), because `reason` may belong to the session.
-  const std::string complaint =
-      was_up ? fmt::format("lost the connection to node {} at {}: {}", peer_, address_, reason)
-             : fmt::format("cannot reach node {} at {}: {}", peer_, address_, reason);
+  const std::string where = address_.empty() ? ", which has no peer address" : " at " + address_;
+  const std::string complaint = fmt::format(
+      "{} node {}{}: {}", was_up ? "lost the connection to" : "cannot reach", peer_, where, reason);
   disconnect();
   if (std::exchange(complaints_[address_], complaint) != complaint)
     loop_.log(was_up ? LogLevel::warning : LogLevel::info, complaint);
