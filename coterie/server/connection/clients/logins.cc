@@ -88,9 +88,18 @@ bool Logins::default_has_no_password() const {
   return users().default_user()->rules.nopass && services_.settings().password.empty();
 }
 
-bool Logins::is_open_to(std::string_view remote) const {
+bool Logins::is_default_open_to(std::string_view remote) const {
   return default_has_no_password() && users().default_user()->rules.on &&
-         !is_protected_from(services_.settings(), remote) && !users_pending();
+         !is_protected_from(services_.settings(), remote);
+}
+
+bool Logins::is_open_to(std::string_view remote) const {
+  return is_default_open_to(remote) && !users_pending();
+}
+
+bool Logins::may_need_no_auth(const Client& client) const {
+  return is_default_open_to(client.info().remote) ||
+         (users_pending() && !client.socket().certificate_user.empty());
 }
 
 bool Logins::is_closed_to(std::string_view remote) const {

@@ -75,6 +75,10 @@ class Logins {
   // The node has started, and has reason to think that there are users which it does not know yet.
   // Nobody can log in.
   bool users_pending() const;
+  std::string users_unknown_error() const;  // the reply meanwhile
+  // Whether a client that is not logged in may turn out to need no AUTH when its request is admitted.
+  // Its input is parsed without the limits for unauthenticated clients.
+  bool may_need_no_auth(const Client& client) const;
 
   // What the commands of this client carry to the state.
   state::Caller caller(const ClientInfo& client) const {
@@ -116,7 +120,7 @@ class Logins {
   bool is_catching_up() const;  // since its start, and the cluster is in reach
   bool is_never_behind() const;
   bool can_refresh() const;
-  std::string users_unknown_error() const;
+  bool is_default_open_to(std::string_view remote) const;  // by the users that the node knows
   void begin_refresh();
   void end_refresh();
   bool has_announcements() const;

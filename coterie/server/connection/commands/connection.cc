@@ -179,8 +179,9 @@ Outcome run_hello(LocalCall& call) {
     if (login.stopped()) return login.held ? Outcome::held : call.refuse(login.error);
   }
   if (!info.authenticated) {
-    call.reply.error(hello_needs_auth_error);
-    return Outcome::done;
+    const Logins& logins = call.services.logins();
+    if (logins.users_pending()) return call.refuse(logins.users_unknown_error());
+    return call.refuse(hello_needs_auth_error);
   }
   if (request.has_name) info.name = request.name;
   info.protocol = protocol;
