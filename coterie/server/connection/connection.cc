@@ -17,6 +17,17 @@
 
 namespace coterie::server {
 
+namespace {
+
+// A request that is too large before AUTH may be fine once the node knows the users.
+std::string parsing_error(const Logins& logins, const std::string& error) {
+  if (logins.users_pending() && error.find("unauthenticated") != error.npos)
+    return logins.users_unknown_error();
+  return "ERR " + error;
+}
+
+}  // namespace
+
 void Connection::turn_away(std::string_view error) {
   outbox_.add(reply_error(error), info_.protocol);
   ending_ = closed_ = true;
@@ -105,6 +116,7 @@ void Connection::process() {
       input_waits_ = parser_.waiting_bytes() > 0;
       break;
     }
+    if (!info_.authenticated) parser_.set_authenticated(services_.logins().may_need_no_auth(*this));
     const auto found = parser_.next();
     if (found == resp::RequestParser::Outcome::incomplete) {
       input_waits_ = !admit_incomplete(services_, *this);
@@ -112,7 +124,7 @@ void Connection::process() {
     }
     if (found == resp::RequestParser::Outcome::malformed) {
       ++services_.counters().protocol_errors;
-      pipeline_.answer(reply_error("ERR " + parser_.error()));
+      pipeline_.answer(reply_error(parsing_error(services_.logins(), parser_.error())));
       ending_ = true;
       break;
     }
