@@ -78,6 +78,14 @@ class Audit(ClusterTest):
         self.assertNotRegex(node.audit.read_text(), f"{SECRET}|eyJ")
         self.assertEqual(node.audit.stat().st_mode & 0o777, 0o600)
 
+    def test_a_script_is_recorded_under_the_user_who_has_sent_it(self):
+        node = self.start()
+        wire = Wire(self, node)
+        wire.ask("ACL", "SETUSER", "alice", "on", f">{SECRET}", "~*", "+@all")
+        wire.ask("AUTH", "alice", SECRET)
+        wire.ask("EVENTUAL", "EVAL", "return redis.call('flushall')", "0")
+        self.assertEqual(self.expect(node, command="FLUSHALL", within="script").get("user"), "alice")
+
     def test_certificates_and_keys(self):
         node = self.cluster(1, start=False)[1]
         folder = node.cluster.directory

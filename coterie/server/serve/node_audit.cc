@@ -261,10 +261,15 @@ void NodeAudit::answered(const Client& client, uint64_t sequence, std::string_vi
   record(commands[0], outcome_of_reply(reply), reply);
 }
 
-void NodeAudit::executed_in_script(const Client* client, const state::ObservedCall& call,
-                                   std::string_view reply) {
+void NodeAudit::executed_in_script(const Client* client, uint32_t user,
+                                   const state::ObservedCall& call, std::string_view reply) {
   if (!is_audited(call.command, call.args)) return;
-  const Actor actor = client != nullptr ? actor_of(*client) : Actor{};
+  Actor actor = client != nullptr ? actor_of(*client) : Actor{};
+  // The connection may have logged in as somebody else since. The state also knows the newest users.
+  const state::State* state = services_->gateway().local_state();
+  const bool has_users = state != nullptr && state->users() != nullptr;
+  const state::Users& users = has_users ? *state->users() : state::Users::initial();
+  if (const state::Account* account = users.find(user)) actor.user = account->name;
   record({&call.command, audited_arguments(call.command, call.args), actor, call.db, "script"},
          outcome_of_reply(reply), reply);
 }

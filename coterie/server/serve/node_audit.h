@@ -60,7 +60,7 @@ class NodeAudit final : public Audit {
   std::string_view queueing(const Client& client, const state::CommandDefinition& command,
                             std::span<const std::string_view> words) override;
   void answered(const Client& client, uint64_t sequence, std::string_view reply) override;
-  void executed_in_script(const Client* client, const state::ObservedCall& call,
+  void executed_in_script(const Client* client, uint32_t user, const state::ObservedCall& call,
                           std::string_view reply) override;
   void left(const Client& client) override;
   void refused(std::string_view remote, std::string_view user, std::string_view setting) override;

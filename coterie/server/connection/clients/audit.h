@@ -42,9 +42,10 @@ class Audit {
                                     std::span<const std::string_view> words) = 0;
   // The reply with this number in the client's ReplyQueue is known.
   virtual void answered(const Client& client, uint64_t sequence, std::string_view reply) = 0;
-  // A script of this node has executed a command. `client` is null if it has left.
-  virtual void executed_in_script(const Client* client, const state::ObservedCall& call,
-                                  std::string_view reply) = 0;
+  // A script of this node has executed a command. `client` is null if it has left, or if the script
+  // comes from the backlog of EVENTUAL. `user`: the id that the request carries.
+  virtual void executed_in_script(const Client* client, uint32_t user,
+                                  const state::ObservedCall& call, std::string_view reply) = 0;
   // The client's unanswered commands may or may not be executed.
   virtual void left(const Client& client) = 0;
 

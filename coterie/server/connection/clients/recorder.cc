@@ -145,7 +145,7 @@ void Recorder::end(ObservedCall& call, std::string_view reply) {
     const bool failed = reply.starts_with('-');
     count(call, failed);
     if (settings_.audit != nullptr && is_from_script(call)) [[unlikely]]
-      settings_.audit->executed_in_script(requester(), call, reply);
+      settings_.audit->executed_in_script(requester(), origin().user, call, reply);
     if (failed || !inner_error_.empty()) [[unlikely]] {
       if (failed && inner_error_of_ == &call) inner_error_.clear();
       note_inner_error(failed ? reply.substr(1) : std::string_view{});
