@@ -1,6 +1,7 @@
 // See dispatch.h. The rules about order are in clients/pipeline.h.
 #include "coterie/server/connection/dispatch.h"
 
+#include <algorithm>
 #include <memory>
 
 #include <fmt/format.h>
@@ -24,8 +25,22 @@ bool counts_receivers_here(Services& services, const CommandDefinition& command)
   return publishes(command) && !services.subscription_reports().in_use();
 }
 
+// Whether a local command shows or resets what the commands before it have done to the data or to the
+// statistics. A transaction without commands for the log may hold such a command.
+bool observes_earlier_commands(const Client& client, const CommandDefinition& command) {
+  if (command.has(state::flag_runs_transaction))
+    return client.transaction().commands() > 0 && !client.transaction().has_state_commands();
+  constexpr std::string_view prefixes[] = {
+      "info",    "memory|",        "slowlog|",       "latency|",        "config|resetstat",
+      "acl|log", "coterie|status", "coterie|quotas", "coterie|backlog", "lastsave"};
+  return std::ranges::any_of(prefixes,
+                             [&](std::string_view one) { return command.name.starts_with(one); });
+}
+
 Outcome dispatch_locally(Services& services, Client& client, const CommandDefinition& command,
                          Words words) {
+  if (client.pipeline().waiting() && observes_earlier_commands(client, command))
+    return Outcome::held;
   ReplyBuilder reply;
   LocalCall call{services, client, words, reply};
   if (run_recorded(command, call) == Outcome::held) return Outcome::held;
