@@ -257,6 +257,13 @@ std::vector<Parameter> parameters_without_effect() {
       without_effect("max-new-connections-per-cycle", "10", syntax::integer(1, INT32_MAX)),
       without_effect("maxmemory-eviction-tenacity", "10", syntax::integer(0, 100)),
       without_effect("repl-backlog-size", "1048576", syntax::bytes(1)),
+      without_effect("rdbcompression", "yes", syntax::yes_or_no),
+      without_effect("stop-writes-on-bgsave-error", "no", syntax::yes_or_no),
+      without_effect("aof-use-rdb-preamble", "yes", syntax::yes_or_no),
+      without_effect("auto-aof-rewrite-percentage", "100", syntax::integer(0, INT32_MAX)),
+      without_effect("auto-aof-rewrite-min-size", "67108864", size),
+      without_effect("no-appendfsync-on-rewrite", "no", syntax::yes_or_no),
+      without_effect("tcp-keepalive", "300", syntax::integer(0, INT32_MAX)),
       without_effect("sanitize-dump-payload", "yes", syntax::one_of(sanitize)),
       {"save", {}, [](const Settings& s) { return remembered(s, "save", ""); }, set_save},
   };
