@@ -210,7 +210,7 @@ Result<std::vector<StreamId>> check_group_read(Execution& x, const ReadRequest& 
   std::vector<StreamId> ids;
   for (size_t i = 0; i < request.keys.size(); ++i) {
     auto found = find_stream(x, request.keys[i]);
-    if (x.serving_key() && found.value_or(nullptr) == nullptr)
+    if (x.serving_key() && found.value_or(nullptr) == nullptr && x.feature_level() < 10)
       return refuse("UNBLOCKED the stream key no longer exists");
     COTERIE_TRY(stream, std::move(found));
     const StreamGroup* group = stream == nullptr ? nullptr : stream->groups.find(*request.group);

@@ -128,7 +128,7 @@ TEST_F(Streams, AConsumerStopsWaitingWhenItsStreamOrGroupGoes) {
     ask(line);
     if (line == "PEXPIRE s 5") driver_.stamp(driver_.now_ms + 5);
     const std::string error = answer(consumer);
-    EXPECT_TRUE(error.starts_with(ask("TYPE s") == "stream" ? "NOGROUP" : "UNBLOCKED"))
+    EXPECT_TRUE(error.starts_with(ask("TYPE s") == "string" ? "WRONGTYPE" : "NOGROUP"))
         << line << ": " << error;
   }
 }
