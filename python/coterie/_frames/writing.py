@@ -115,7 +115,9 @@ def job(client: Client, schema: Any, *, key: str, prefix: Name, type: str, merge
     if type not in ("hash", "json"):
         raise ValueError(f"type is 'hash' or 'json', not {type!r}")
     _check_columns(schema, key)
-    writing = Writing(access_of(client), object_key("frame", os.urandom(12).hex()), key, to_bytes(prefix), type == "json", merge)
+    # With the prefix in its name, the rules of a user can allow its own jobs and no others.
+    job_key = object_key("frame", to_bytes(prefix) + os.urandom(12).hex().encode())
+    writing = Writing(access_of(client), job_key, key, to_bytes(prefix), type == "json", merge)
 
     def renew(deadline: float) -> Steps[bool]:
         return bool((yield from client.calls.write(("PEXPIRE", writing.job_key, _JOB_TTL_MS), deadline)))
