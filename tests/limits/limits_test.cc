@@ -307,18 +307,18 @@ Group data() {
         "longer than clients keep retrying"},
        {"`ONCE`: stored replies of all clients",
         bytes(Limits::once_bytes_max) + ", or the memory for names if that is less",
-        "the replies of the longest-idle client are dropped; a client that takes more than half "
-        "loses its own first",
+        "the user who has the most loses the replies of its longest-idle client; a client that "
+        "takes more than half loses its own first",
         "they are in memory and in snapshots"},
        {"`ONCE`: clients with stored replies",
         count(Limits::once_clients_max) +
             ", or as many as fit into a sixteenth of the memory limit",
-        "the replies of the longest-idle client are dropped",
+        "the user who has the most loses the replies of its longest-idle client",
         "they are in memory and in snapshots"},
        {"`ONCE`: memory for client names",
         bytes(static_cast<uint64_t>(defaults.once_memory)) + ", 11 to 19 bytes each",
         fmt::format("the oldest name is forgotten if it is older than {} s. Otherwise a new name "
-                    "gets `ONCEFULL`",
+                    "gets `ONCEFULL`, once its user's [reserve](clients.md#once) is used up",
                     defaults.once_retention),
         "set by `once-memory` and `once-retention`; at most a quarter of the memory limit"},
        {"`ONCE`: a client's name", bytes(Limits::once_client_bytes_max), "refused",
@@ -414,8 +414,9 @@ Group changes() {
   return {
       "Feeds and views",
       "",
-      {{"[feeds](feeds.md)", count(state::Feeds::feeds_max), "`FEED CREATE` is refused",
-        "each write is compared with all of them"},
+      {{"[feeds](feeds.md)",
+        count(state::Feeds::feeds_max) + ", and a quarter of that for one restricted user",
+        "`FEED CREATE` is refused", "each write is compared with all of them"},
        {"prefixes of a feed", count(Feed::prefixes_max), "`FEED CREATE` is refused", "the same"},
        {"the name or a prefix of a feed", bytes(Feed::name_bytes_max), "`FEED CREATE` is refused",
         "the same"},

@@ -1,6 +1,7 @@
-// The planted bug of feeds that needs a restore. Whole clusters on trial find the others.
+// The planted bugs that need a restore, or several users beside feeds or large replies. Whole clusters on trial find the others.
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/changes/feed_test_util.h"
+#include "coterie/server/state/testing/tenant_driver.h"
 
 namespace coterie::state {
 namespace {
@@ -23,6 +24,22 @@ TEST(FeedMutants, RepeatedIdsAfterARestoreAreFound) {
   EXPECT_TRUE(reader_learns_of_restore());
   ASSERT_TRUE(choose_mutant("feed-repeats-ids-after-restore"));
   EXPECT_FALSE(reader_learns_of_restore());
+  choose_mutant("");
+}
+
+TEST(FeedMutants, AFeedThatIsOpenToAnotherUserIsFound) {
+  TenantDriver right, wrong;
+  EXPECT_FALSE(reads_feed_of_other_user(right));
+  ASSERT_TRUE(choose_mutant("tenant-feed-read-unchecked"));
+  EXPECT_TRUE(reads_feed_of_other_user(wrong));
+  choose_mutant("");
+}
+
+TEST(FeedMutants, AReplyThatAnotherUserDisplacesIsFound) {
+  TenantDriver right, wrong;
+  EXPECT_TRUE(keeps_reply_beside_large_ones(right));
+  ASSERT_TRUE(choose_mutant("tenant-once-has-no-shares"));
+  EXPECT_FALSE(keeps_reply_beside_large_ones(wrong));
   choose_mutant("");
 }
 

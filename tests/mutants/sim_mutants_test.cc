@@ -83,6 +83,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("backup-"); });
   // Nor is a feed restored: feed_mutants_test.cc.
   std::erase(names, "feed-repeats-ids-after-restore");
+  // Nor do its users have feeds, or fill the table of ONCE: feed_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("tenant-"); });
   // Nor does it shard a cluster unasked: shard_mutants_test.cc and shard_feed_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("shard-"); });
   // Nor does it run a pipe: pipe_mutants_test.cc.

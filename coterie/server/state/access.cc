@@ -8,6 +8,7 @@
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/user_changes.h"
@@ -79,8 +80,9 @@ std::string error_in_transaction(const Permission& permission) {
 }
 
 bool refuse_for_account(const StateData& state, const Account* account,
-                        const CommandDefinition& command, std::span<const std::string_view> args,
-                        DeniedRequest::Context context, ReplyBuilder& reply) {
+                        const CommandDefinition& command, uint8_t db,
+                        std::span<const std::string_view> args, DeniedRequest::Context context,
+                        ReplyBuilder& reply) {
   if (account == nullptr) {
     reply.error(deleted_user_error);
     return true;
@@ -89,9 +91,11 @@ bool refuse_for_account(const StateData& state, const Account* account,
   const bool internal = command.kind == CommandClass::internal;
   const CommandDefinition* checked = internal ? sent_as(command, args) : &command;
   if (checked == nullptr) return false;
-  const Permission permission =
+  Permission permission =
       check_permission(account->rules, internal ? administration_table() : command_table(),
                        *checked, args, state.feature_level);
+  if (permission.allowed() && !internal)
+    permission = check_feed_permission(state, account->id, command, db, args);
   if (permission.allowed()) return false;
   const DeniedRequest denied = denied_request(permission, *account, *checked, context);
   reply.error(denied.error);
@@ -105,10 +109,10 @@ DeniedRequest denied_request(const Permission& permission, const Account& accoun
                              const CommandDefinition& command, DeniedRequest::Context context) {
   using Reason = DeniedRequest::Reason;
   using enum DeniedRequest::Context;
-  const Denial denial = permission.denial;
-  return {.reason = denial == Denial::key       ? Reason::key
-                    : denial == Denial::channel ? Reason::channel
-                                                : Reason::command,
+  const std::string_view reason = denial_reason(permission);
+  return {.reason = reason == "key"       ? Reason::key
+                    : reason == "channel" ? Reason::channel
+                                          : Reason::command,
           .context = context,
           .user = account.name,
           .object = std::string(permission.object),
@@ -119,7 +123,7 @@ DeniedRequest denied_request(const Permission& permission, const Account& accoun
 }
 
 bool refuse_request(const StateData& state, Caller caller, const CommandDefinition& command,
-                    std::span<const std::string_view> args, ReplyBuilder& reply) {
+                    uint8_t db, std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (command.kind == CommandClass::internal && command.number != number::exec &&
       sent_as(command, args) == nullptr)
     return false;
@@ -128,20 +132,21 @@ bool refuse_request(const StateData& state, Caller caller, const CommandDefiniti
     reply.error(void_login_error);
     return true;
   }
-  return refuse_for_account(state, account, command, args, DeniedRequest::Context::toplevel, reply);
+  return refuse_for_account(state, account, command, db, args, DeniedRequest::Context::toplevel,
+                            reply);
 }
 
 bool refuse_command(const StateData& state, uint32_t user, const CommandDefinition& command,
-                    std::span<const std::string_view> args, DeniedRequest::Context context,
-                    ReplyBuilder& reply) {
-  return refuse_for_account(state, state.users->find(user), command, args, context, reply);
+                    uint8_t db, std::span<const std::string_view> args,
+                    DeniedRequest::Context context, ReplyBuilder& reply) {
+  return refuse_for_account(state, state.users->find(user), command, db, args, context, reply);
 }
 
 std::optional<Reply> refuse_read(const State& state, Caller caller,
-                                 const CommandDefinition& command,
+                                 const CommandDefinition& command, uint8_t db,
                                  std::span<const std::string_view> args) {
   ReplyBuilder reply(0);
-  if (!refuse_request(state.data(), caller, command, args, reply)) return std::nullopt;
+  if (!refuse_request(state.data(), caller, command, db, args, reply)) return std::nullopt;
   return reply.take();
 }
 

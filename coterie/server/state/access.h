@@ -30,15 +30,15 @@ DeniedRequest denied_request(const Permission& permission, const Account& accoun
 //
 // For a request as a whole: its login must not be void. Of a transaction that is all.
 bool refuse_request(const StateData& state, Caller caller, const CommandDefinition& command,
-                    std::span<const std::string_view> args, ReplyBuilder& reply);
+                    uint8_t db, std::span<const std::string_view> args, ReplyBuilder& reply);
 // For a command of a transaction, or one that has waited.
 bool refuse_command(const StateData& state, uint32_t user, const CommandDefinition& command,
-                    std::span<const std::string_view> args, DeniedRequest::Context context,
-                    ReplyBuilder& reply);
+                    uint8_t db, std::span<const std::string_view> args,
+                    DeniedRequest::Context context, ReplyBuilder& reply);
 
 // The same for a read that does not go through the log. REQUIRES: state.users() != nullptr
 std::optional<Reply> refuse_read(const State& state, Caller caller,
-                                 const CommandDefinition& command,
+                                 const CommandDefinition& command, uint8_t db,
                                  std::span<const std::string_view> args);
 
 }  // namespace coterie::state

@@ -23,6 +23,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/offers.h"
@@ -225,7 +226,7 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
   if (state_.users != nullptr && command != nullptr) {
     const Caller caller = request.caller();
     if (!COTERIE_MUTANT("acl-write-checked-by-connection-only") &&
-        refuse_request(state_, caller, *command, args_, reply))
+        refuse_request(state_, caller, *command, request.db(), args_, reply))
       return reply.take();
     user_ = caller.user;
   }

@@ -146,7 +146,7 @@ bool refuse_import_step(const StateData& state, uint32_t user,
   bool out_of_memory = is_out_of_memory(state);
   for (const ImportedCommand& one : commands) {
     if (one.command == nullptr) continue;
-    if (state.users != nullptr && refuse_command(state, user, *one.command, one.args(),
+    if (state.users != nullptr && refuse_command(state, user, *one.command, one.db, one.args(),
                                                  DeniedRequest::Context::toplevel, reply))
       return true;
     if (one.command->name == "flushall") out_of_memory = false;

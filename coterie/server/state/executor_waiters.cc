@@ -189,8 +189,8 @@ void Executor::refuse_revoked_waiters() {
                             waiter.session == observer->own_session});
     }
     ReplyBuilder reply(0);
-    if (refuse_command(state_, command.caller().user, *command_by_number(command.command()), args,
-                       DeniedRequest::Context::toplevel, reply))
+    if (refuse_command(state_, command.caller().user, *command_by_number(command.command()),
+                       waiter.db, args, DeniedRequest::Context::toplevel, reply))
       refused.emplace_back(waiter, reply.take());
     return true;
   });
@@ -279,6 +279,11 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
   COTERIE_ASSERT(definition != nullptr);
   std::vector<std::string_view> args;
   command->args(args);
+  // Its key may have become a feed since it began to wait.
+  if (const Permission permission =
+          check_feed_permission(state_, command->caller().user, *definition, waiter.db, args);
+      !permission.allowed())
+    return answer(waiter, reply_error(permission_error(permission)));
   ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));
   if (state_.activity != nullptr) state_.activity->origin = {waiter.session, waiter.number};
   Execution::Context serving = context(*definition);

@@ -95,11 +95,10 @@ struct SavedTables {
 // The default user's clients keep the names that they have always had, unless one looks like this.
 std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
                               std::string& room) {
-  constexpr std::string_view mark = "\xff\xfeuser\xfe\xff";
-  if (user == 0 && (feature_level < feature_level_of_users || !client.starts_with(mark)))
+  if (user == 0 && (feature_level < feature_level_of_users || !client.starts_with(once_user_mark)))
     return client;
   if (COTERIE_MUTANT("acl-once-shared-by-users")) return client;
-  room = fmt::format("{}{}:{}", mark, user, client);
+  room = fmt::format("{}{}:{}", once_user_mark, user, client);
   return room;
 }
 
@@ -270,7 +269,8 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
     if (!error.empty()) return reply.error(error);
   }
   if (state_.users != nullptr && !COTERIE_MUTANT("acl-exec-not-checked-again") &&
-      refuse_command(state_, user_, *command, args, DeniedRequest::Context::multi, reply))
+      refuse_command(state_, user_, *command, queued.db(), args, DeniedRequest::Context::multi,
+                     reply))
     return;
   if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before) &&
       needs_memory(*command, args, state_.feature_level) &&
@@ -316,7 +316,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     if (!error.empty()) return reply.error(error);
   }
   std::optional<OnceRetention> retention;
-  if (state_.feature_level >= feature_level_of_fingerprints) retention = once_retention(state_);
+  if (state_.feature_level >= feature_level_of_fingerprints)
+    retention = once_retention(state_, count_users(state_.users));
   if (retention && !state_.once.has_room_for(client, state_.now_ms, *retention)) {
     return reply.error(
         "ONCEFULL not executed: the table of client names is full, and none of them may be "

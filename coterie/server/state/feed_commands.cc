@@ -10,7 +10,7 @@
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/request_keys.h"
-#include "coterie/server/state/users.h"
+#include "coterie/server/state/feed_access.h"
 
 namespace coterie::state {
 
@@ -78,26 +78,11 @@ Result<void> parse_rule(const Execution& x, Feed& feed) {
   return {};
 }
 
-bool reads_all_with(const acl::Selector& selector, std::string_view prefix) {
-  const auto covers = [&](const acl::Pattern& pattern) {
-    const std::string_view text = pattern.text();
-    return acl::grants(pattern.access, acl::Access::read) && text.ends_with('*') &&
-           text.find_first_of("*?[\\") == text.size() - 1 &&
-           prefix.starts_with(text.substr(0, text.size() - 1));
-  };
-  return selector.all_keys || std::ranges::any_of(selector.keys, covers);
-}
-
-// Otherwise a feed would give its creator the data of others.
-Result<void> check_reads_prefixes(Execution& x, const Feed& feed) {
-  if (x.state().users == nullptr) return {};
-  const Account* account = x.state().users->find(x.context().user);
-  for (const std::string& prefix : feed.prefixes) {
-    const auto reads = [&](const acl::Selector& one) { return reads_all_with(one, prefix); };
-    if (account == nullptr ||
-        !(reads(account->rules.root) || std::ranges::any_of(account->rules.selectors, reads)))
-      return refuse("NOPERM this user may not read every key that has the feed's prefixes");
-  }
+Result<void> check_room_for(const StateData& state, const Feed& feed) {
+  if (state.feeds != nullptr && state.feeds->all.size() >= Feeds::feeds_max)
+    return refuse(fmt::format("ERR there are {} feeds already: drop one", Feeds::feeds_max));
+  if (feed.owner && !has_share_for_feed(state, *feed.owner))
+    return refuse("ERR this user has its share of the cluster's feeds: drop one of its feeds");
   return {};
 }
 
@@ -107,14 +92,19 @@ Result<void> feed_create(Execution& x) {
   feed.db = x.db();
   feed.name = x.arg(0).substr(0, Feed::name_bytes_max + 1);
   COTERIE_CHECK(parse_rule(x, feed));
-  COTERIE_CHECK(check_reads_prefixes(x, feed));
+  const uint32_t user = x.context().user;
+  if (!may_read_prefixes(x.state(), user, feed))
+    return refuse(permission_error({Denial::feed_prefixes}));
   if (old != nullptr && old->prefixes != feed.prefixes)
     return refuse("EXISTS this feed has other prefixes: drop it first, or choose another name");
+  if (old != nullptr && !may_manage_feed(x.state(), user, feed) &&
+      (old->max_bytes != feed.max_bytes || old->whole_bytes != feed.whole_bytes))
+    return refuse(permission_error({Denial::feed_owner}));
   if (old == nullptr) {
     if (x.find(x.arg(0)) != nullptr)
       return refuse("EXISTS a key of that name exists: delete it, or choose another name");
-    if (x.state().feeds != nullptr && x.state().feeds->all.size() >= Feeds::feeds_max)
-      return refuse(fmt::format("ERR there are {} feeds already: drop one", Feeds::feeds_max));
+    feed.owner = owner_of_new_feed(x.state(), user);
+    COTERIE_CHECK(check_room_for(x.state(), feed));
   }
   StateData& state = x.state_for_write();
   if (old == nullptr) feed.epoch = next_feed_epoch(state);
@@ -137,11 +127,13 @@ void feed_drop(Execution& x) {
 
 void feed_list(Execution& x) {
   if (x.state().feeds == nullptr) return x.reply().array(0);
-  const std::vector<Feed>& all = x.state().feeds->all;
-  x.reply().array(static_cast<size_t>(std::ranges::count(all, x.db(), &Feed::db)));
-  for (const Feed& feed : all) {
-    if (feed.db == x.db()) x.reply().bulk(feed.name);
+  std::vector<std::string_view> names;
+  for (const Feed& feed : x.state().feeds->all) {
+    if (feed.db == x.db() && may_read_feed(x.state(), x.context().user, feed))
+      names.push_back(feed.name);
   }
+  x.reply().array(names.size());
+  for (const std::string_view name : names) x.reply().bulk(name);
 }
 
 Result<void> feed_info(Execution& x) {

@@ -9,6 +9,7 @@
 #include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 
@@ -76,7 +77,7 @@ Reply GroupExecutor::run_step(const Step& step) {
     if (state_.once.ask(once->client, once->number, state_.now_ms).fate == OnceTable::Fate::fresh &&
         !COTERIE_MUTANT("shard-once-not-kept")) {
       state_.once.keep(once->client, once->number, Payload::copy_of(once->reply.view()),
-                       state_.now_ms, once_retention(state_));
+                       state_.now_ms, once_retention(state_, count_users(state_.users)));
     }
   } else if (const auto* fence = std::get_if<FenceStep>(&step)) {
     const uint64_t token = std::max(fence->token, state_.fences.threshold(fence->resource).token);

@@ -16,8 +16,10 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/script_memory.h"
+#include "coterie/server/state/script_pubsub.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
@@ -74,6 +76,7 @@ class StateHost final : public script::Host {
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
         may_grow_(may_grow),
+        user_(execution.context().user),
         account_(restricted_account(state_, execution.context().user)) {}
 
   Answer call(Words words, uint64_t steps_left) override {
@@ -87,6 +90,14 @@ class StateHost final : public script::Host {
       reply.error(error);
       if (command != nullptr && state_.observer != nullptr)
         state_.observer->refused(*command, error);
+    } else if (&checked_as(*command, words) != command) {
+      // Only the control group counts subscribers.
+      if (state_.shard != nullptr && state_.shard->map == nullptr) return leave_group();
+      if (state_.rehearsal != nullptr) state_.rehearsal->need_control();
+      const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
+      steps = steps_of(state_, db_, *command, words) +
+              answer_pubsub(state_.subscribers, checked_as(*command, words), words.subspan(2),
+                            steps_left, reply);
     } else if (state_.shard != nullptr && command->run != nullptr &&
                !script_may_call(state_, *command, words.subspan(command->name_words))) {
       return leave_group();
@@ -116,7 +127,8 @@ class StateHost final : public script::Host {
   Leave may_call(Words words) const override {
     if (account_ == nullptr) return {};
     const CommandDefinition* command = find(words);
-    if (command == nullptr || (command->run == nullptr && command->group.empty()))
+    if (command == nullptr || (command->run == nullptr && command->group.empty() &&
+                               &checked_as(*command, words) == command))
       return {.allowed = false};
     const Permission permission = permission_for(*command, words);
     return {permission.allowed(), permission.steps};
@@ -159,15 +171,27 @@ class StateHost final : public script::Host {
     return command->subcommands.empty() || words.size() == 1 ? command : nullptr;
   }
 
-  Permission permission_for(const CommandDefinition& command, Words words) const {
-    return check_permission(account_->rules, command_table(), command,
-                            words.subspan(command.name_words), state_.feature_level);
+  // The table of the state knows PUBSUB only by its name.
+  const CommandDefinition& checked_as(const CommandDefinition& command, Words words) const {
+    const CommandDefinition* subcommand = pubsub_in_script(command, words, state_.feature_level);
+    return subcommand != nullptr ? *subcommand : command;
+  }
+
+  Permission permission_for(const CommandDefinition& named, Words words) const {
+    const CommandDefinition& command = checked_as(named, words);
+    const Words args = words.subspan(command.name_words);
+    const Permission of_rules =
+        check_permission(account_->rules, command_table(), command, args, state_.feature_level);
+    if (!of_rules.allowed()) return of_rules;
+    Permission of_feeds = check_feed_permission(state_, user_, command, db_, args);
+    of_feeds.steps = of_rules.steps;
+    return of_feeds;
   }
 
   // True: the user may not call it, and that has been answered. A call that nobody may make passes.
   bool deny(const CommandDefinition* command, Words words, ReplyBuilder& reply,
             uint64_t& steps) const {
-    if (command == nullptr || !is_callable(*command) ||
+    if (command == nullptr || !is_callable(checked_as(*command, words)) ||
         !arity_fits(*command, words.size(), state_.feature_level))
       return false;
     const Permission permission = permission_for(*command, words);
@@ -186,6 +210,7 @@ class StateHost final : public script::Host {
                           (same_word(words[0], "eventual") || same_word(words[0], "waiteventual"));
     if (command == nullptr && !eventual && !is_about_node(words[0]))
       return "ERR Unknown Redis command called from script";
+    if (command != nullptr) command = &checked_as(*command, words);
     if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
       return "ERR Wrong number of args calling Redis command from script";
     if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
@@ -216,6 +241,7 @@ class StateHost final : public script::Host {
     const bool changes = changes_state(command);
     if (changes && !undo_) executor_->begin_undo(undo_);
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
+    context.user = user_;
     context.chance = mix_seed(chance_, ++calls_);
     context.undo = changes ? &*undo_ : nullptr;
     // As in Redis, a script that has begun to write is not stopped half way.
@@ -284,6 +310,7 @@ class StateHost final : public script::Host {
   int lines_ = 0;  // of redis.log
   bool may_grow_;
   bool left_group_ = false;
+  uint32_t user_;
   const Account* account_;    // nullptr: it may do everything
   std::optional<Undo> undo_;  // from the first change on
   ScriptMemory memory_{state_};

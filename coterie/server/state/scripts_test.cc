@@ -276,7 +276,7 @@ TEST_F(Scripts, SeeOnlyWhatAllReplicasKnow) {
   EXPECT_EQ(eval("return redis.call('info', 'keyspace')"),
             bulk("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"));
   for (const std::string command :
-       {"'pubsub', 'numpat'", "'slowlog', 'len'", "'once', 'c', 1, 'get', 'k'"})
+       {"'pubsub', 'help'", "'slowlog', 'len'", "'once', 'c', 1, 'get', 'k'"})
     EXPECT_THAT(eval("redis.call(" + command + ")"), HasSubstr("not allowed from script"));
   EXPECT_THAT(eval("redis.call('configure', 'maxmemory', 1)"), HasSubstr("Unknown Redis command"));
 }

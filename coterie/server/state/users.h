@@ -85,4 +85,9 @@ class Users {
   std::vector<std::string> resets_;  // the oldest first
 };
 
+// `users`: those of a state, which has none until one is changed.
+inline size_t count_users(const std::shared_ptr<const Users>& users) {
+  return users != nullptr ? users->all().size() : 1;
+}
+
 }  // namespace coterie::state

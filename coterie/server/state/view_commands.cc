@@ -11,6 +11,7 @@
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/execution/permission.h"
+#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/users.h"
 
@@ -99,6 +100,8 @@ Result<void> join_feed(Execution& x, std::string_view name, ViewLease& lease) {
   const Feed* feed = find_feed(x.state(), x.db(), name);
   if (feed == nullptr)
     return refuse("NOFEED this database has no feed of that name: create it with FEED CREATE");
+  if (!may_read_feed(x.state(), x.context().user, *feed))
+    return refuse(permission_error({Denial::feed_prefixes}));
   lease.position = feed_position(x.state(), *feed);
   if (lease.prefixes.empty()) lease.prefixes = feed->prefixes;
   return {};

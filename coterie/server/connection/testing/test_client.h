@@ -232,7 +232,7 @@ class StateGateway : public node::Gateway {
     state::name_read(state.data(), read.ticket);
     std::optional<Reply> reply;
     if (state.users() != nullptr)
-      reply = state::refuse_read(state, read.caller, *read.definition, args);
+      reply = state::refuse_read(state, read.caller, *read.definition, read.db, args);
     if (!reply) reply = state.read(*read.definition, read.db, args, 0, read.caller.user);
     answers_.emplace_back(read.ticket, *reply);
     sink->on_key_accesses();

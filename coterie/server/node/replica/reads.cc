@@ -182,7 +182,8 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
     }
   }
   if (state.users() != nullptr && !COTERIE_MUTANT("acl-read-checked-by-connection-only")) {
-    if (auto error = state::refuse_read(state, command.caller(), *read.definition, args_)) {
+    if (auto error =
+            state::refuse_read(state, command.caller(), *read.definition, command.db(), args_)) {
       answers_.emplace_back(read.ticket, *std::move(error));
       return answers_.back().second.size();
     }

@@ -54,6 +54,9 @@ class Rehearser final : public state::Rehearsal {
   void note_control_step(state::Step step) override;
   size_t steps() const override { return order_.size(); }
   void keep_steps(size_t count) override;
+  void need_control() override {
+    if (!known_.has_control && !std::exchange(result_.needs_control, true)) missed();
+  }
   bool must_stop() const override {
     return fruitless_guesses_ > fruitless_guesses_max || guesses_ > guesses_max;
   }
@@ -462,7 +465,7 @@ void Rehearser::note_control_command(const CommandDefinition& command, Args args
 }
 
 void Rehearser::note_control_step(state::Step step) {
-  if (!known_.has_control && !std::exchange(result_.needs_control, true)) missed();
+  need_control();
   const auto* command = std::get_if<state::CommandStep>(&step);
   const auto* once = std::get_if<state::OnceStep>(&step);
   const Payload bytes = command != nullptr ? command->command

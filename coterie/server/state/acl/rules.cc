@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/acl/missing_commands.h"
 #include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state::acl {
@@ -112,7 +113,9 @@ Complaint add_command_rule(Selector& selector, std::string_view text, const Know
   for (char& c : rule.name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
   if (rule.name.starts_with('@')) {
     rule.category = category_bit(text.substr(2));
-    if (rule.category == 0 || (rule.name == "@json" && known.feature_level < 8))
+    // Such a rule has no bit, and no command has its name, so it applies to nothing.
+    const bool missing = known.feature_level >= 10 && is_missing_category(rule.name.substr(1));
+    if ((rule.category == 0 && !missing) || (rule.name == "@json" && known.feature_level < 8))
       return unknown_name;
   } else if (known.preparation != nullptr) {
     const Complaint complaint = check_command_name(rule.name, rule.allows, *known.preparation);

@@ -47,6 +47,7 @@ const Keyspace* ViewCopies::find(std::string_view id) const {
 void ViewCopies::add(const StateData& state, const ViewLease& lease) {
   Copy& copy = copies_.emplace_back();
   copy.id = lease.id;
+  copy.user = lease.user;
   copy.line = {lease.db, state.creations.last_swap(lease.db)};
   copy.revision = lease.revision;
   copy.keys = state.keyspace.records_of(lease.db);
@@ -149,16 +150,34 @@ void ViewCopies::measure_queued(const StateData& state) {
   steps_ = std::min<int64_t>(steps_, 0);
 }
 
+size_t ViewCopies::next_to_lose() const {
+  // A view of a database that nobody writes costs little, however old it is.
+  const Line line = std::ranges::max_element(copies_, {}, &Copy::pinned_bytes)->line;
+  struct Use {
+    size_t oldest = 0, copies = 0;
+    uint64_t bytes = 0;
+  };
+  std::map<uint32_t, Use> users;
+  for (size_t index = 0; index < copies_.size(); ++index) {
+    if (copies_[index].line != line) continue;
+    Use& use = users.try_emplace(copies_[index].user, Use{index}).first->second;
+    ++use.copies;
+    use.bytes += copies_[index].pinned_bytes();
+  }
+  // A user who pins the most with several views must not cost another user its view. Dropping a
+  // single one would free little, because the older copies pin the same values.
+  const Use& most =
+      std::ranges::max_element(users, {}, [](const auto& one) { return one.second.bytes; })->second;
+  if (most.copies > 1) return most.oldest;
+  return static_cast<size_t>(std::ranges::find(copies_, line, &Copy::line) - copies_.begin());
+}
+
 void ViewCopies::keep_to_limit(uint64_t limit_bytes) {
-  pinned_bytes_ = 0;
-  for (const Copy& copy : copies_) pinned_bytes_ += copy.pinned_bytes();
-  while (pinned_bytes_ > limit_bytes) {
-    // A view of a database that nobody writes costs little, however old it is.
-    const Line line = std::ranges::max_element(copies_, {}, &Copy::pinned_bytes)->line;
-    const auto oldest = std::ranges::find(copies_, line, &Copy::line);
-    pinned_bytes_ -= oldest->pinned_bytes();
-    drop(static_cast<size_t>(oldest - copies_.begin()));
-    ++lost_;
+  for (;; ++lost_) {
+    pinned_bytes_ = 0;
+    for (const Copy& copy : copies_) pinned_bytes_ += copy.pinned_bytes();
+    if (pinned_bytes_ <= limit_bytes) return;
+    drop(next_to_lose());
   }
 }
 

@@ -57,6 +57,7 @@ class ViewCopies final : public KeyspaceWatcher {
   };
   struct Copy {
     std::string id;
+    uint32_t user = 0;
     Line line;
     Revision revision;
     Keyspace keys;
@@ -77,6 +78,7 @@ class ViewCopies final : public KeyspaceWatcher {
   void drop(size_t index);
   void find_newest();
   void measure_queued(const StateData& state);
+  size_t next_to_lose() const;  // REQUIRES: there are copies
   void keep_to_limit(uint64_t limit_bytes);
 
   StateData* state_ = nullptr;                // that is being watched

@@ -288,6 +288,20 @@ TEST_F(Views, ShowWhatTheirUserMayReadNow) {
   EXPECT_EQ(ask({"view", "close", id}).text, "1");
 }
 
+TEST_F(Views, AUserWhoPinsTooMuchLosesItsOwnFirst) {
+  ask({"#8", "view-memory", "4mb"});
+  const std::string value(10'000, 'v');
+  fill("k", 50, value);
+  const std::string oldest = open_view();
+  const uint32_t ann = user_with({"+@read", "~k*"});
+  for (int i = 0; i < 12; ++i) {
+    fill("k", 50, value);
+    ask_as(ann, {"view", "open"});
+  }
+  EXPECT_GT(view_figures(state.data()).lost, 0u);
+  EXPECT_EQ(scan(oldest).size(), 50u);
+}
+
 TEST_F(Views, PinEachOldVersionOnce) {
   const auto about = [](uint64_t bytes) { return AllOf(Ge(bytes), Le(bytes + 400'000)); };
   const std::string value(10'000, 'v');

@@ -2,6 +2,7 @@
 #include "coterie/server/state/data/feeds.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 
 #include <fmt/format.h>
@@ -36,12 +37,24 @@ std::optional<Feed> read_feed(const StateData& state, snapshot::FrameReader& in)
   const auto prefixes = in.get<uint8_t>();
   feed.prefixes.resize(prefixes);
   for (std::string& prefix : feed.prefixes) prefix = in.get_bytes();
+  if (state.feature_level >= feature_level_of_tenants && !in.at_end())
+    feed.owner = in.get<uint32_t>();
   if (!in.ok() || feed.db >= databases || prefixes == 0 || prefixes > Feed::prefixes_max ||
       feed.max_bytes < Feed::max_bytes_least || feed.whole_bytes > Feed::whole_bytes_max ||
       feed.epoch == 0 || feed.epoch > state.last_feed_epoch ||
       find_feed(state, feed.db, feed.name) != nullptr)
     return std::nullopt;
   return feed;
+}
+
+size_t count_feed_owners(const std::vector<Feed>& all) {
+  std::array<std::optional<uint32_t>, Feeds::feeds_max> owners;
+  auto end = owners.begin();
+  for (const Feed& feed : all) {
+    if (end != owners.end() && std::find(owners.begin(), end, feed.owner) == end)
+      *end++ = feed.owner;
+  }
+  return static_cast<size_t>(end - owners.begin());
 }
 
 }  // namespace
@@ -127,7 +140,10 @@ bool swap_would_hit_feed(const StateData& state, uint8_t db, uint8_t other) {
 uint64_t feed_limit_bytes(const StateData& state, const Feed& feed) {
   const uint64_t of_data = data_limit_bytes(state);
   if (of_data == 0) return feed.max_bytes;
-  return std::clamp<uint64_t>(of_data / 4 / state.feeds->all.size(), Feed::max_bytes_least,
+  const std::vector<Feed>& all = state.feeds->all;
+  const auto of_owner = static_cast<size_t>(std::ranges::count(all, feed.owner, &Feed::owner));
+  const size_t owners = of_owner == all.size() ? 1 : count_feed_owners(all);
+  return std::clamp<uint64_t>(of_data / 4 / owners / of_owner, Feed::max_bytes_least,
                               feed.max_bytes);
 }
 
@@ -173,6 +189,7 @@ void add_feeds_to(Digest& digest, const StateData& state) {
       digest.add(number);
     digest.add(std::string_view(feed.name));
     for (const std::string& prefix : feed.prefixes) digest.add(std::string_view(prefix));
+    if (feed.owner) digest.add(uint64_t{*feed.owner});
   }
 }
 
@@ -189,6 +206,7 @@ void write_feeds(const StateData& state, snapshot::FrameWriter& frame) {
     frame.put_bytes(feed.name);
     frame.put(static_cast<uint8_t>(feed.prefixes.size()));
     for (const std::string& prefix : feed.prefixes) frame.put_bytes(prefix);
+    if (feed.owner) frame.put(*feed.owner);
     frame.end();
   }
 }

@@ -31,6 +31,7 @@ struct Feed {
   static constexpr size_t name_bytes_max = 1'024;  // also of a prefix
   static constexpr uint64_t max_bytes_least = 4'096;
   static constexpr uint64_t whole_bytes_max = 16u << 20;
+  static constexpr size_t wire_fields_min = 6;
 
   uint8_t db = 0;
   std::string name;
@@ -38,6 +39,8 @@ struct Feed {
   uint64_t max_bytes = 64u << 20;
   uint64_t whole_bytes = 16u << 10;  // changes of a larger value are recorded as deltas
   uint64_t epoch = 0;
+  // From feature level 10 on: the user who has created it, unless that user could use all keys.
+  std::optional<uint32_t> owner = {};
 
   bool has_prefix_of(std::string_view key) const;
 };
@@ -81,6 +84,7 @@ class FeedStreamsAside {
 bool swap_would_hit_feed(const StateData& state, uint8_t db, uint8_t other);
 
 // What its entries may take: max_bytes, but all feeds together get a quarter of the data's limit.
+// Each owner gets an equal part of that, and so do the feeds without an owner together.
 uint64_t feed_limit_bytes(const StateData& state, const Feed& feed);
 
 // The earliest id after which the stream has every entry.

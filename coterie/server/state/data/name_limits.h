@@ -26,6 +26,17 @@ inline OnceRetention once_retention(const StateData& state) {
           .clients_bytes = std::max(within_share(state, INT64_MAX, 16), clients_bytes_least)};
 }
 
+// The same with the shares of so many users. All their reserves together add an eighth to the table,
+// which may hold the names of two periods of retention at once.
+inline OnceRetention once_retention(const StateData& state, uint64_t users) {
+  OnceRetention retention = once_retention(state);
+  if (state.feature_level >= feature_level_of_tenants && users > 1) {
+    const uint64_t names = retention.table_bytes / 16 / FingerprintTable::record_bytes_least;
+    retention.reserved_names = std::max<uint64_t>(names / users, 1);
+  }
+  return retention;
+}
+
 inline uint64_t fence_table_bytes(const StateData& state) {
   return within_share(state, state.settings.fence_memory, 8);
 }

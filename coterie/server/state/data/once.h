@@ -14,6 +14,10 @@
 // (docs/decisions/0032-once-and-fence-without-end.md). Up to level 4 a client that leaves is
 // forgotten. Also from level 5 on, a client whose replies take more than half of their room loses
 // its own before any other client does.
+//
+// From feature level 10 on, users share the table (docs/decisions/0070-shares-of-users.md): room for
+// replies and clients is taken from the user who has the most, and each user may retire some names
+// into buckets that others have filled.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +31,9 @@
 #include "coterie/server/state/data/fingerprint_table.h"
 
 namespace coterie::state {
+
+// The name of a user's client is this mark, the user's id, a colon, and the name that it has sent.
+inline constexpr std::string_view once_user_mark = "\xff\xfeuser\xfe\xff";
 
 struct OnceReply {
   uint64_t number = 0;
@@ -74,11 +81,30 @@ struct OnceUseTraits {
   static uint64_t digest(const OnceUse&) { return 0; }
 };
 
+// The stored replies of one user. They follow from the clients, so no snapshot or digest has them.
+struct OnceShare {
+  uint64_t user = 0;
+  uint64_t bytes = 0;
+  uint64_t replies = 0;
+  CowTree<OnceUseTraits> clients = {};  // those with replies, by last use; one at least
+};
+struct OnceShareTraits {
+  using Element = OnceShare;
+  static constexpr bool ordered = true;
+  static constexpr unsigned leaf_max = 32;
+  using Probe = uint64_t;
+  static Probe probe(const OnceShare& share) { return share.user; }
+  static uint64_t place(Probe user) { return user; }
+  static uint64_t digest(const OnceShare&) { return 0; }
+};
+
 // How retired clients are remembered.
 struct OnceRetention {
   uint64_t table_bytes = 0;
   int64_t least_ms = 0;                 // of log time
   uint64_t clients_bytes = UINT64_MAX;  // when the clients take more, one is retired for a new one
+  // The names that each user may retire into full buckets within `least_ms`. 0: users have no shares.
+  uint64_t reserved_names = 0;
 };
 
 class OnceTable {
@@ -121,6 +147,9 @@ class OnceTable {
  private:
   uint64_t retired_below(std::string_view client) const;
   void retire(const OnceClient& client, int64_t now_ms, const OnceRetention& retention);
+  FingerprintRecord reserve_used(std::string_view client, int64_t now_ms,
+                                 const OnceRetention& retention) const;
+  OnceShare& share_of(const OnceClient& client);  // an empty one is made
   void use(OnceClient& client, int64_t now_ms);
   void forget_replies(OnceClient& client);
   void drop_lowest_reply(OnceClient& client);
@@ -131,11 +160,13 @@ class OnceTable {
   CowTree<OnceClientTraits> clients_;
   CowTree<OnceUseTraits> with_replies_;     // by last use
   CowTree<OnceUseTraits> without_replies_;  // by last use
+  CowTree<OnceShareTraits> shares_;
   uint64_t uses_ = 0;
   uint64_t bytes_ = 0;
   uint64_t replies_ = 0;
   uint64_t name_bytes_ = 0;
   // The tag is the minute of log time by which the client was retired, the number its expired_below.
+  // It also has a record for each user who draws on its reserve: see reserve_used().
   FingerprintTable retired_;
 };
 

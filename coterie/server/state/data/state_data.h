@@ -32,6 +32,9 @@ class UserLimits;  // user_limits.h
 class ViewLeases;  // view_leases.h
 class ViewCopies;  // view_copies.h
 
+// From this level on, feeds are guarded by their prefixes, and users have shares of feeds and of ONCE.
+inline constexpr uint16_t feature_level_of_tenants = 10;
+
 struct StateData {
   Index applied;
   Term applied_term;

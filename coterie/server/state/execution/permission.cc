@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/acl/missing_commands.h"
 #include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
@@ -121,6 +122,12 @@ std::string permission_error(const Permission& permission) {
     case Denial::too_costly:
       return "NOPERM matching these names against the user's patterns could take too long: send "
              "fewer or shorter names, or use patterns that have * only at their end";
+    case Denial::feed_prefixes:
+      return "NOPERM this user may not read every key that has the feed's prefixes";
+    case Denial::feed_owner:
+      return "NOPERM this feed belongs to another user: only its creator, or a user who may use "
+             "all "
+             "keys, can drop it, trim it or change its limits";
     default:
       return fmt::format("NOPERM this user has no permissions to run the '{}' command",
                          permission.object);
@@ -144,7 +151,7 @@ std::string script_permission_error(const Permission& permission) {
 }
 
 std::string_view denial_reason(const Permission& permission) {
-  if (permission.denial == Denial::key) return "key";
+  if (permission.denial == Denial::key || permission.denial >= Denial::feed_prefixes) return "key";
   return permission.denial == Denial::channel ? "channel" : "command";
 }
 
@@ -167,9 +174,10 @@ acl::CommandShape command_shape(const CommandTable& commands, std::string_view n
   using enum acl::CommandShape;
   const size_t bar = name.find('|');
   const CommandDefinition* command = commands.find(name.substr(0, bar));
-  if (command == nullptr) return unknown;
+  if (command == nullptr) return acl::shape_of_missing_command(name);
   if (bar == name.npos) return command->subcommands.empty() ? plain : with_subcommands;
-  return find_subcommand(*command, name.substr(bar + 1)) != nullptr ? subcommand : unknown;
+  if (find_subcommand(*command, name.substr(bar + 1)) != nullptr) return subcommand;
+  return acl::shape_of_missing_command(name);
 }
 
 }  // namespace coterie::state

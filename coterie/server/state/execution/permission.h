@@ -30,6 +30,9 @@ enum class Denial : uint8_t {
   sort_by,
   sort_get,
   too_costly,  // matching would take more than acl::Pattern::steps_max
+  // Only the state knows these, and asks for them when the rules allow a request (feed_access.h).
+  feed_prefixes,
+  feed_owner,
 };
 
 struct Permission {
@@ -61,7 +64,7 @@ std::string_view denial_reason(const Permission& permission);
 // The bulk string with which ACL DRYRUN answers. Empty: it answers OK.
 std::string dry_run_text(const Permission& permission);
 
-// For acl::Preparation.
+// For acl::Preparation. It also knows the commands of Redis that Coterie lacks.
 acl::CommandShape command_shape(const CommandTable& commands, std::string_view name);
 
 }  // namespace coterie::state

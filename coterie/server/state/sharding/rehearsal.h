@@ -22,6 +22,8 @@ class Rehearsal {
   virtual void note_control_command(const CommandDefinition& command,
                                     std::span<const std::string_view> args) = 0;
   virtual void note_control_step(Step step) = 0;
+  // Something reads the data of the control group.
+  virtual void need_control() = 0;
   // For undoing: the steps that were noted after there were `count` are dropped.
   virtual size_t steps() const = 0;
   virtual void keep_steps(size_t count) = 0;

@@ -1,0 +1,91 @@
+// For tests: a state whose users each have the keys with their own name as a prefix.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/users.h"
+
+namespace coterie::state {
+
+class TenantDriver : public LogDriver {
+ public:
+  explicit TenantDriver(uint16_t level = feature_level_known) {
+    feature_level = level;
+    acknowledge_all = true;
+    session = open(1);
+    shop = set_user("shop", {"on", "nopass", "+@all", "~shop:*", "~feeds:*"});
+    blog = set_user("blog", {"on", "nopass", "+@all", "~blog:*", "~feeds:*"});
+  }
+
+  Caller set_user(const std::string& name, Words rules) {
+    rules.insert(rules.begin(), {"#13", "set", name});
+    EXPECT_EQ(ask(admin, rules), "+OK\r\n");
+    return {state.users()->named(name)->id, Caller::confirmed};
+  }
+  static std::string encoded_for(Caller caller, const Words& words, uint8_t db = 0) {
+    const std::string plain = encoded(words);
+    const auto command = CommandView::trusted(plain);
+    std::vector<std::string_view> args;
+    command.args(args);
+    PayloadBuilder out;
+    encode_command(out, command.command(), db, args, caller);
+    return std::string(out.view());
+  }
+  std::string ask(Caller caller, const Words& words, uint8_t db = 0) {
+    return run_encoded(session, encoded_for(caller, words, db));
+  }
+  // Sends ONCE under so many new names, a thousand to an entry. Returns how many were refused.
+  uint64_t use_new_names(Caller caller, uint64_t count) {
+    uint64_t refused = 0;
+    while (count > 0) {
+      std::vector<std::string> commands;
+      for (; count > 0 && commands.size() < 1'000; --count)
+        commands.push_back(
+            encoded_for(caller, {"once", std::to_string(++names_), "1", "del", "feeds:none"}));
+      const uint64_t before = last(session);
+      apply(block_of({.session = session, .first_number = before + 1, .acknowledged = before},
+                     commands));
+      for (const SessionReply& reply : effects.replies) refused += reply.reply.view()[0] == '-';
+    }
+    return refused;
+  }
+  void reload() {
+    Random random(1);
+    Result<State> loaded = load(snapshot_of(state, random), random);
+    ASSERT_TRUE(loaded) << loaded.error().message;
+    EXPECT_EQ(loaded->digest(), state.digest());
+    state = *std::move(loaded);
+  }
+
+  SessionId session;
+  Caller admin, shop, blog;
+
+ private:
+  uint64_t names_ = 0;
+};
+
+// Whether `blog` can read a value of `shop` in a feed whose key it may use.
+inline bool reads_feed_of_other_user(TenantDriver& log) {
+  log.ask(log.shop, {"feed", "create", "feeds:shop", "prefix", "shop:"});
+  log.ask(log.shop, {"set", "shop:1", "secret"});
+  return log.ask(log.blog, {"xrange", "feeds:shop", "-", "+"}).find("secret") != std::string::npos;
+}
+
+// Whether a stored reply of `blog` outlasts large replies of `shop` that fill their room.
+inline bool keeps_reply_beside_large_ones(TenantDriver& log) {
+  log.ask(log.admin, {"#8", "once-memory", "4mb"});
+  log.ask(log.blog, {"once", "client", "1", "incr", "blog:n"});
+  log.ask(log.shop, {"set", "shop:large", std::string(100'000, 'v')});
+  for (int i = 0; i < 60; ++i) {
+    if (i == 30) log.reload();
+    log.ask(log.shop, {"once", std::to_string(i), "1", "getex", "shop:large"});
+  }
+  return log.ask(log.blog, {"once", "client", "1", "incr", "blog:n"}) == ":1\r\n";
+}
+
+}  // namespace coterie::state

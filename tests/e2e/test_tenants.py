@@ -1,0 +1,100 @@
+"""Users that must be kept apart, with one group and with several: their feeds, their ONCE records, and the rules that they bring from Redis."""
+
+import unittest
+
+import redis
+
+from harness import ClusterTest, wait_until
+
+RULES = "on >secret +@all -@dangerous +feed ~feeds:* &*".split()
+
+
+class Tenants(ClusterTest):
+    def tenants(self, cluster):
+        for name in ("shop", "blog"):
+            cluster[1].client().execute_command("ACL", "SETUSER", name, *RULES, f"~{name}:*")
+        return [cluster.nodes[-1].client(username=name, password="secret") for name in ("shop", "blog")]
+
+    def check_feeds(self, cluster):
+        admin, (shop, blog) = cluster[1].client(), self.tenants(cluster)
+        shop.execute_command("FEED", "CREATE", "feeds:shop", "PREFIX", "shop:")
+        shop.set("shop:1", "salary")
+        self.assertIn("salary", str(shop.xrange("feeds:shop")))
+        self.assertEqual((len(shop.execute_command("FEED", "LIST")), blog.execute_command("FEED", "LIST")), (1, []))
+        attempts = [("XRANGE", "feeds:shop", "-", "+"), ("XREAD", "BLOCK", 1, "STREAMS", "feeds:shop", 0), ("DUMP", "feeds:shop"),
+                    ("FEED", "DROP", "feeds:shop"), ("VIEW", "OPEN", "FEED", "feeds:shop")]
+        for i in range(4):  # some of these keys are in another group than the feed
+            attempts += [("COPY", "feeds:shop", f"blog:{i}"), ("ONCE", "c", i, "COPY", "feeds:shop", f"blog:{i}"),
+                         ("EVAL", "return redis.call('xrange', ARGV[1], '-', '+')", 1, f"blog:{i}", "feeds:shop")]
+        for words in attempts:
+            with self.assertRaisesRegex(redis.ResponseError, "the feed's prefixes", msg=words):
+                blog.execute_command(*words)
+        admin.execute_command("ACL", "SETUSER", "blog", "%R~shop:*")
+        self.assertIn("salary", str(blog.xrange("feeds:shop")))
+        self.assertRaisesRegex(redis.ResponseError, "another user", blog.xtrim, "feeds:shop", 0)
+        admin.execute_command("ACL", "SETUSER", "shop", "resetkeys", "~feeds:*")
+        self.assertRaisesRegex(redis.ResponseError, "the feed's prefixes", shop.xrange, "feeds:shop")
+        self.assertEqual(admin.execute_command("FEED", "DROP", "feeds:shop"), 1)
+
+    def check_once(self, cluster):
+        cluster[1].client().config_set("once-memory", "4mb")
+        shop, blog = self.tenants(cluster)
+        self.assertEqual(blog.execute_command("ONCE", "client", 1, "INCR", "blog:n"), 1)
+        shop.set("shop:large", "v" * 200_000)
+        for i in range(25):
+            shop.execute_command("ONCE", i, 1, "GETEX", "shop:large")
+        self.assertEqual(blog.execute_command("ONCE", "client", 1, "INCR", "blog:n"), 1)
+        self.assertRaisesRegex(redis.ResponseError, "ONCEEXPIRED", shop.execute_command, "ONCE", 0, 1, "GETEX", "shop:large")
+
+    def test_a_feed_needs_permission_for_its_prefixes(self):
+        self.check_feeds(self.cluster(1))
+
+    def test_a_user_keeps_its_replies_of_once(self):
+        self.check_once(self.cluster(1))
+
+    def test_both_hold_in_a_sharded_cluster(self):
+        cluster = self.cluster(3, shards=2)
+        self.check_feeds(cluster)
+        self.check_once(cluster)
+
+    def test_rules_may_name_what_only_redis_has(self):
+        admin = self.cluster(1)[1].client()
+        rules = ["-pfselftest", "-script|debug", "-cluster|reset", "-hotkeys", "-ft.search", "-@search", "+hotkeys|get"]
+        admin.execute_command("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", *rules)
+        self.assertIn(" ".join(rules), admin.acl_list()[0])
+        self.assertEqual(admin.execute_command("ACL", "DRYRUN", "app", "SCRIPT", "LOAD", "return 1"), "OK")
+        for misspelt in ("-flushal", "-script|debag", "-@dangrous"):
+            self.assertRaisesRegex(redis.ResponseError, "Unknown command or category", admin.execute_command, "ACL", "SETUSER", "app", misspelt)
+
+    def test_what_libraries_try_by_themselves_is_not_logged_as_a_denial(self):
+        node = self.cluster(1)[1]
+        admin = node.client()
+        admin.execute_command("ACL", "SETUSER", "app", "on", ">secret", "+get")
+        app = node.client(username="app", password="secret")
+        self.assertRaises(redis.ResponseError, app.execute_command, "CLIENT", "MAINT_NOTIFICATIONS", "ON")
+        self.assertRaises(redis.ResponseError, app.execute_command, "CLIENT", "LIST")
+        self.assertEqual([entry["object"] for entry in admin.acl_log()], ["client|list"])
+
+    def test_a_node_that_does_not_know_its_users_yet_says_loading(self):
+        cluster = self.cluster(3, start=False)
+        file = cluster.directory / "users.acl"
+        file.write_text("user default on nopass ~* &* +@all\n")
+        cluster[1].start("--aclfile", str(file))
+        connection = redis.Connection("127.0.0.1", cluster[1].resp_port, socket_timeout=15)
+        self.addCleanup(connection.disconnect)
+        wait_until(lambda: connection.connect() is None, "the node to listen")
+        socket, replies = connection._sock, connection._sock.makefile("rb")
+        self.addCleanup(replies.close)
+        many_words = b"".join(connection.pack_command("MSET", *range(20)))
+        for request in (b"HELLO 3\r\n", many_words):
+            socket.sendall(request)
+            self.assertRegex(replies.readline(), b"^-LOADING")
+        for node in cluster.nodes[1:]:
+            node.start()
+        wait_until(lambda: cluster[1].client().set("k", "v"), "the users to be known")
+        socket.sendall(many_words)
+        self.assertEqual(replies.readline(), b"+OK\r\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
