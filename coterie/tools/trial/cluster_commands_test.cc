@@ -198,6 +198,31 @@ TEST_F(ThreeNodes, BelowLevel5PublishAsksTheNodesAndTheUpgradeCountsWhoIsThere) 
   EXPECT_EQ(call(connect(1), publishing_script), "1");
 }
 
+TEST_F(ThreeNodes, UsersAreKeptApartFromTheUpgradeOnAndUnderANewLeader) {
+  level_of_third = 9;
+  start();
+  Client &admin = connect(1), &shop = connect(2), &blog = connect(2);
+  for (const char* user : {"shop", "blog"})
+    call(admin, fmt::format("ACL SETUSER {0} on >secret +@all ~{0}:* ~feeds:*", user));
+  call(admin, "CONFIG SET once-memory 4mb\nSETRANGE shop:large 200000 v");
+  call(shop, "AUTH shop secret\nFEED CREATE feeds:shop PREFIX shop:1\nSET shop:1 salary");
+  EXPECT_EQ(call(blog, "AUTH blog secret\nONCE client 1 INCR blog:n"), "1");
+  EXPECT_THAT(call(blog, "XRANGE feeds:shop - +"), HasSubstr("salary"));
+  simulation.crash(NodeId(3));
+  level_of_third = 10;
+  simulation.start(NodeId(3));
+  simulation.run_for(seconds(2));
+  EXPECT_THAT(call(blog, "XRANGE feeds:shop - +"), HasSubstr("NOPERM"));
+  for (int i = 0; i < 25; ++i) call(shop, fmt::format("ONCE {} 1 GETEX shop:large", i));
+  simulation.crash(NodeId(1));
+  simulation.run_for(seconds(2));
+  Client& moved = connect(3);
+  EXPECT_EQ(call(moved, "AUTH blog secret\nONCE client 1 INCR blog:n"), "1");
+  EXPECT_THAT(call(moved, "COPY feeds:shop blog:copy"), HasSubstr("NOPERM"));
+  EXPECT_THAT(call(shop, "ONCE 0 1 GETEX shop:large"), HasSubstr("ONCEEXPIRED"));
+  EXPECT_THAT(call(shop, "XRANGE feeds:shop - +"), HasSubstr("salary"));
+}
+
 TEST_F(ThreeNodes, ANodeThatHasJustStartedConfirmsOnlyWhatIsCounted) {
   start();
   call(connect(3), "SUBSCRIBE c\nPSUBSCRIBE *");
