@@ -11,6 +11,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/group_executor.h"
