@@ -11,6 +11,7 @@
 #include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/time_reset.h"
 #include "coterie/server/state/user_changes.h"
 #include "coterie/server/state/users.h"
 
@@ -31,7 +32,8 @@ constexpr CommandDefinition coterie_in_log[] = {
     administrative("coterie|backup"),    administrative("coterie|setquota"),
     administrative("coterie|delquota"),  administrative("coterie|setlimits"),
     administrative("coterie|dellimits"), administrative("coterie|drain"),
-    administrative("coterie|undrain"),   administrative("coterie|import")};
+    administrative("coterie|undrain"),   administrative("coterie|import"),
+    administrative("coterie|resettime")};
 constexpr CommandDefinition administration_in_log[] = {
     {.number = 1105, .name = "config", .group = "server", .subcommands = config_in_log},
     {.number = 1127, .name = "acl", .group = "server", .subcommands = acl_in_log},
@@ -50,6 +52,8 @@ const CommandDefinition* sent_as(const CommandDefinition& internal,
   if (internal.number == number::configure) return &config_in_log[0];
   if (internal.number == record_backup_number)
     return find_subcommand(administration_in_log[2], "backup");
+  if (internal.number == ask_time_reset_number)
+    return find_subcommand(administration_in_log[2], "resettime");
   if (internal.number == import_number) return find_subcommand(administration_in_log[2], "import");
   if ((internal.number == change_limits_number || internal.number == change_drains_number) &&
       !args.empty())

@@ -5,6 +5,7 @@
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/json_commands/definitions.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
 
@@ -56,6 +57,7 @@ const CommandTable& command_table() {
                                         object_commands(),
                                         memory_commands(),
                                         backup_commands(),
+                                        time_reset_commands(),
                                         commands_elsewhere()};
     return CommandTable(parts);
   }();

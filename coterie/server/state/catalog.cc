@@ -13,6 +13,11 @@
 
 namespace coterie::state {
 
+// Not in the anonymous namespace, where the codec would not find it.
+static bool operator==(const Quota& a, const Quota& b) {
+  return a.name == b.name && a.prefix == b.prefix && a.db == b.db && a.bytes_max == b.bytes_max;
+}
+
 namespace {
 
 struct Catalog {
@@ -21,6 +26,10 @@ struct Catalog {
   std::vector<std::string> libraries;
   std::vector<Quota> quotas;
   uint64_t script_flushes = 0;
+  uint64_t time_resets_asked = 0;  // these two as in TimeResets
+  uint64_t time_resets_catalog = 0;
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 bool install_users(StateData& state, const std::string& encoded) {
@@ -47,10 +56,6 @@ bool install_libraries(StateData& state, const std::vector<std::string>& sources
   return true;
 }
 
-bool same_quota(const Quota& a, const Quota& b) {
-  return a.name == b.name && a.prefix == b.prefix && a.db == b.db && a.bytes_max == b.bytes_max;
-}
-
 bool install_quotas(StateData& state, const std::vector<Quota>& wanted) {
   const std::vector<Quota> before =
       state.quotas != nullptr ? state.quotas->all : std::vector<Quota>();
@@ -58,8 +63,7 @@ bool install_quotas(StateData& state, const std::vector<Quota>& wanted) {
     if (std::ranges::count(wanted, old.name, &Quota::name) == 0) delete_quota(state, old.name);
   }
   for (const Quota& quota : wanted) {
-    if (std::ranges::any_of(before, [&](const Quota& old) { return same_quota(old, quota); }))
-      continue;
+    if (std::find(before.begin(), before.end(), quota) != before.end()) continue;
     const std::string bytes = std::to_string(quota.bytes_max);
     const std::string db = std::to_string(quota.db.value_or(0));
     std::vector<std::string_view> words{quota.name, bytes};
@@ -85,6 +89,8 @@ Payload encode_catalog(const StateData& control) {
     catalog.libraries.emplace_back(control.libraries.at(rank).source.view());
   if (control.quotas != nullptr) catalog.quotas = control.quotas->all;
   catalog.script_flushes = control.shard->script_flushes;
+  catalog.time_resets_asked = control.settings.time_resets.asked;
+  catalog.time_resets_catalog = control.settings.time_resets.catalog;
   return to_wire(catalog);
 }
 
@@ -93,6 +99,10 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (!catalog) return false;
   const std::vector<std::string_view> words(catalog->settings.begin(), catalog->settings.end());
   if (!state.settings.set(words, state.feature_level)) return false;
+  if (state.feature_level >= feature_level_of_time_resets) {
+    state.settings.time_resets.asked = catalog->time_resets_asked;
+    state.settings.time_resets.catalog = catalog->time_resets_catalog;
+  }
   ShardState& shard = shard_for_write(state);
   shard.maxmemory_of_cluster = static_cast<uint64_t>(state.settings.maxmemory);
   share_maxmemory(state);

@@ -9,6 +9,7 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
 
@@ -99,6 +100,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   const ShardState& shard = *state_.shard;
   if (shard.retired) return refuse_lock(moved);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
+  if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
   const GroupTransaction* known = shard.locks.find(lock.id);
   if (lock.extends ? known == nullptr || known->stage != TransactionStage::holding
                    : known != nullptr)
@@ -157,11 +159,12 @@ void GroupExecutor::grant_waiting() {
     const Lock* lock = operation ? std::get_if<Lock>(&*operation) : nullptr;
     // Its slots may have moved while it waited, and its request may have been cancelled.
     const std::optional<LockSet> locks = lock != nullptr ? locks_of(*lock) : std::nullopt;
-    const bool is_granted = locks && state_.shard->locks.is_free(id, *locks);
+    const bool is_barred = locks && time_reset_bars_lock(state_, lock->catalog);
+    const bool is_granted = locks && !is_barred && state_.shard->locks.is_free(id, *locks);
     if (!is_granted) shard_for_write(state_).locks.remove(id);
     if (lock == nullptr) continue;
-    executor_.answer(Waiter(*next),
-                     is_granted ? grant(*lock, *locks) : refuse_lock(Locked::Outcome::moved));
+    const auto refusal = is_barred ? Locked::Outcome::aborted : Locked::Outcome::moved;
+    executor_.answer(Waiter(*next), is_granted ? grant(*lock, *locks) : refuse_lock(refusal));
   }
 }
 

@@ -46,6 +46,11 @@ uint64_t Coordinator::catalog() const {
   return control->data().shard->catalog_version;
 }
 
+uint64_t Coordinator::time_resets() const {
+  const state::State* control = groups_.local_state(state::control_group);
+  return control == nullptr ? 0 : control->settings().time_resets.asked;
+}
+
 void Coordinator::send_catalog(GroupId group, Done done) {
   const std::pair key(group, catalog());
   std::vector<Done>& waiting = catalogs_[key];
@@ -144,6 +149,10 @@ void Attempt::on_locked(GroupId group, const Reply& reply) {
   locks_.erase(group);
   if (locked && locked->outcome == LockOutcome::granted) {
     ++participants_[group];
+    // The groups that it has locked before may still have the old time (state/time_reset.h).
+    if (coordinator_.time_resets() != time_resets_) locked->outcome = LockOutcome::aborted;
+  }
+  if (locked && locked->outcome == LockOutcome::granted) {
     time_ms_ = std::max(time_ms_, locked->time_ms);
     revision_ = std::max(revision_, locked->revision);
     feed_clock_ = std::max(feed_clock_, locked->clock);

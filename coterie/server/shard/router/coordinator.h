@@ -31,6 +31,7 @@ class Coordinator {
   bool is_running(const state::TransactionId& id) const;
   // The version of the catalog that this node knows, which requests carry.
   uint64_t catalog() const;
+  uint64_t time_resets() const;  // how many that catalog asks for
   // Sends it to a group that has refused a request as `behind`. `done` gets the group's reply.
   void send_catalog(GroupId group, Done done);
   // Tells the homes what they may forget, if that is due.
@@ -109,6 +110,7 @@ class Attempt {
   const GroupId home_;
   const uint64_t home_epoch_;
   const Duration patience_;
+  const uint64_t time_resets_ = coordinator_.time_resets();
   std::map<GroupId, uint32_t>
       participants_;                      // all that were asked, with the locks that they granted
   std::set<GroupId> asked_;               // whose answers are missing

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/codec.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -21,6 +22,7 @@ constexpr std::string_view pubsub_defaults[] = {"resetchannels", "allchannels"};
 constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
 constexpr uint8_t bit_has_drains = 32;
 constexpr uint8_t bit_has_backups = 64;
+constexpr uint8_t bit_has_time_resets = 128;
 
 constexpr SettingSyntax fingerprint_bytes = syntax::bytes(4 << 20, int64_t{4} << 30);
 
@@ -205,15 +207,18 @@ std::string ClusterSettings::encode() const {
   }
   PayloadBuilder bytes;
   snapshot::FrameWriter out(bytes);
+  const bool has_time_resets = time_resets != TimeResets();
   out.put(static_cast<uint8_t>(
       (out_of_memory ? bit_out_of_memory : 0) | (memory_ceiling > 0 ? bit_has_ceiling : 0) |
-      (drains.empty() ? 0 : bit_has_drains) | (backups.taken_ms > 0 ? bit_has_backups : 0)));
+      (drains.empty() ? 0 : bit_has_drains) | (backups.taken_ms > 0 ? bit_has_backups : 0) |
+      (has_time_resets ? bit_has_time_resets : 0)));
   if (memory_ceiling > 0) out.put(memory_ceiling);
   if (!drains.empty()) encode_drains(drains, out);
   if (backups.taken_ms > 0) {
     out.put(backups.taken_ms);
     out.put(backups.verified_ms);
   }
+  if (has_time_resets) out.put_bytes(to_wire(time_resets).view());
   for (const auto& [node, values] : all) {
     for (const auto& [name, text] : values) {
       out.put(uint64_t{node.value});
@@ -233,6 +238,11 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
   bool valid = (bits & bit_has_drains) == 0 || decode_drains(in, settings.drains);
   if ((bits & bit_has_backups) != 0 && level >= feature_level_of_backup_times)
     settings.backups = {in.get<int64_t>(), in.get<int64_t>()};
+  if ((bits & bit_has_time_resets) != 0 && level >= feature_level_of_time_resets) {
+    const auto resets = from_wire<TimeResets>(Payload::copy_of(in.get_bytes()));
+    if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0)
+      settings.time_resets = *resets;
+  }
   while (valid && !in.at_end()) {
     const NodeId node(in.get<uint64_t>());
     const std::string_view name = in.get_bytes();

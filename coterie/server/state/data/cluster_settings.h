@@ -15,6 +15,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/setting_syntax.h"
+#include "coterie/server/state/data/time_resets.h"
 
 namespace coterie::state {
 
@@ -80,6 +81,7 @@ struct ClusterSettings {
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;
   Drains drains = {};
+  TimeResets time_resets = {};
 
   // The feature level whose defaults apply; at least 4. It follows the state's level and is not encoded.
   uint16_t defaults_level = 4;

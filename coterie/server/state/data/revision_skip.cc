@@ -23,6 +23,12 @@ std::optional<Revision> revision_floor_at(int64_t time_ms) {
   return Revision(static_cast<uint64_t>((time_ms - start_of_2020_ms) * revisions_per_ms));
 }
 
+int64_t time_of_revision_floor(Revision revision) {
+  const auto per_ms = static_cast<uint64_t>(revisions_per_ms);
+  return start_of_2020_ms + static_cast<int64_t>(revision.value / per_ms) +
+         (revision.value % per_ms == 0 ? 0 : 1);
+}
+
 void encode_revision_skip(Revision floor, PayloadBuilder& body) {
   encode_leader_block(body, skip_revisions_number, floor.value);
 }

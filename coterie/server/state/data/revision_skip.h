@@ -22,6 +22,8 @@ inline constexpr uint16_t skip_revisions_level = 5;
 // 4,096 revisions for each millisecond since 2020. None: the time is not within 2020 to 2088, where
 // the floor leaves ample room below 2^53, so that a token is exact in a double.
 std::optional<Revision> revision_floor_at(int64_t time_ms);
+// The earliest time whose floor is not below `revision`.
+int64_t time_of_revision_floor(Revision revision);
 
 // Appends a block with the command to the body of an entry.
 void encode_revision_skip(Revision floor, PayloadBuilder& body);

@@ -16,6 +16,7 @@
 #include "coterie/server/state/data/subscriber_counts.h"
 #include "coterie/server/state/data/waiters.h"
 #include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/format/log_time.h"
 
 namespace coterie::state {
 
@@ -65,6 +66,9 @@ struct StateData {
   std::shared_ptr<ViewCopies> view_copies;  // the node's own; not replicated
   std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
   Rehearsal* rehearsal = nullptr;     // set only in the scratch state of a transaction
+
+  // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.
+  int64_t steady_ms() const { return add_ms(now_ms, settings.time_resets.total_ms); }
 };
 
 }  // namespace coterie::state

@@ -29,6 +29,7 @@ enum class Numbered : uint16_t {
   flushdb = 1101,
   flushall = 1102,
   import = 1280,
+  ask_time_reset = 1290,
   eval = 1300,
   evalsha = 1301,
   eval_ro = 1302,
@@ -91,7 +92,7 @@ bool changes_catalog(const CommandDefinition& command) {
     return command.kind == CommandClass::write;
   return command.number == number::configure || command.number == number::configure_at_start ||
          command.number == number::change_users || is_numbered(command, change_limits) ||
-         is_numbered(command, script_flush);
+         is_numbered(command, script_flush) || is_numbered(command, ask_time_reset);
 }
 
 std::string unsupported_error(const CommandDefinition& command) {
