@@ -28,6 +28,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
 
@@ -45,11 +46,12 @@ bool parse(std::string_view text, T& value, int base = 10) {
 class Application {
  public:
   Application(const State& whole, StateData& state, ApplyEffects& effects,
-              const State::BeforeRequest& before)
+              const State::BeforeRequest& before, int64_t stamp_ms)
       : whole_(whole),
         state_(state),
         effects_(effects),
         before_(before),
+        stamp_ms_(stamp_ms),
         executor_(state, effects) {}
 
   void time_moved() {
@@ -57,9 +59,9 @@ class Application {
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
     remove_expired(Limits::expired_removed_per_entry_max,
                    Limits::expired_fields_removed_per_entry_max);
-    state_.once.expire(state_.now_ms, once_expired_per_entry_max);
+    state_.once.expire(state_.steady_ms(), once_expired_per_entry_max);
     if (!state_.once.retired().empty())
-      state_.once.shrink(state_.applied.value, state_.now_ms, once_retention(state_));
+      state_.once.shrink(state_.applied.value, state_.steady_ms(), once_retention(state_));
     if (state_.fences.size() > 0)
       state_.fences.shrink(state_.applied.value, fence_table_bytes(state_));
     if (state_.quotas != nullptr && is_counting(state_.keyspace)) state_.keyspace.count_for_meter();
@@ -193,6 +195,8 @@ class Application {
         return set_ceiling(command);
       case skip_revisions_number:
         return skip_revisions(command);
+      case reset_time_number:
+        return reset_time(state_, command, stamp_ms_);
       default:
         COTERIE_COVERAGE_MARK("apply: a command that needs a session has none");
     }
@@ -249,6 +253,7 @@ class Application {
   StateData& state_;
   ApplyEffects& effects_;
   const State::BeforeRequest& before_;
+  const int64_t stamp_ms_;
   Executor executor_;
   SessionId session_id_;
   Session* session_ = nullptr;
@@ -272,6 +277,8 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   COTERIE_ASSERT(entry.index == impl_->applied.next() || !impl_->applied);
   impl_->applied = entry.index;
   impl_->applied_term = entry.term;
+  const int64_t before_ms = impl_->now_ms;
+  const Revision revision_before = impl_->revision;
   impl_->now_ms = std::max(impl_->now_ms, entry.stamp_ms);
   if (impl_->activity != nullptr) {
     impl_->activity->now_ms = impl_->now_ms;
@@ -280,7 +287,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   raise_level(*impl_, entry.feature_level);
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
-  Application application(*this, *impl_, out, before_request);
+  Application application(*this, *impl_, out, before_request, entry.stamp_ms);
   application.time_moved();
   reclaim_some();
   if (entry.kind == EntryKind::commands) {
@@ -291,6 +298,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
     }
     application.keep_up_with_expiry(impl_->revision.value - before.value);
   }
+  note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
 }
 

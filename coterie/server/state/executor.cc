@@ -32,6 +32,7 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/time_reset.h"
 #include "coterie/server/state/user_changes.h"
 
 namespace coterie::state {
@@ -299,6 +300,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
     }
     case record_backup_number:
       return record_backup(state_, args, reply);
+    case ask_time_reset_number:
+      return ask_time_reset(state_, reply);
     default:
       return run_data(command, db, args, reply);
   }
