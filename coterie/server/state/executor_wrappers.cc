@@ -294,7 +294,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   if (command == nullptr) return;
   std::string room;
   const std::string_view client = once_name_of(user_, args[0], state_.feature_level, room);
-  const OnceTable::Answer answer = state_.once.ask(client, *number, state_.now_ms);
+  const OnceTable::Answer answer = state_.once.ask(client, *number, state_.steady_ms());
   switch (answer.fate) {
     case OnceTable::Fate::known:
       return reply.raw(answer.reply.view());
@@ -318,7 +318,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   std::optional<OnceRetention> retention;
   if (state_.feature_level >= feature_level_of_fingerprints)
     retention = once_retention(state_, count_users(state_.users));
-  if (retention && !state_.once.has_room_for(client, state_.now_ms, *retention)) {
+  if (retention && !state_.once.has_room_for(client, state_.steady_ms(), *retention)) {
     return reply.error(
         "ONCEFULL not executed: the table of client names is full, and none of them may be "
         "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention");
@@ -330,7 +330,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   if (!retention) reply.raw(kept.view());
   if (state_.rehearsal != nullptr)
     state_.rehearsal->note_control_step(OnceStep{std::string(client), *number, kept});
-  state_.once.keep(client, *number, std::move(kept), state_.now_ms, retention);
+  state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention);
 }
 
 void Executor::run_fence(const CommandDefinition& fence, uint8_t db,

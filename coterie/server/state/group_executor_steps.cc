@@ -74,10 +74,11 @@ Reply GroupExecutor::run_step(const Step& step) {
   if (const auto* result = std::get_if<ResultStep>(&step)) {
     run_result_step(*result);
   } else if (const auto* once = std::get_if<OnceStep>(&step)) {
-    if (state_.once.ask(once->client, once->number, state_.now_ms).fate == OnceTable::Fate::fresh &&
+    if (state_.once.ask(once->client, once->number, state_.steady_ms()).fate ==
+            OnceTable::Fate::fresh &&
         !COTERIE_MUTANT("shard-once-not-kept")) {
       state_.once.keep(once->client, once->number, Payload::copy_of(once->reply.view()),
-                       state_.now_ms, once_retention(state_, count_users(state_.users)));
+                       state_.steady_ms(), once_retention(state_, count_users(state_.users)));
     }
   } else if (const auto* fence = std::get_if<FenceStep>(&step)) {
     const uint64_t token = std::max(fence->token, state_.fences.threshold(fence->resource).token);

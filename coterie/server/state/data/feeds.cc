@@ -98,7 +98,7 @@ void remove_feed(StateData& state, uint8_t db, std::string_view name) {
 }
 
 uint64_t next_feed_epoch(StateData& state) {
-  const auto now_ms = static_cast<uint64_t>(std::max<int64_t>(state.now_ms, 0));
+  const auto now_ms = static_cast<uint64_t>(std::max<int64_t>(state.steady_ms(), 0));
   return state.last_feed_epoch = std::max(state.last_feed_epoch + 1, now_ms);
 }
 
