@@ -9,6 +9,7 @@
 #include "coterie/server/shard/moves/mover.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/router/router.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -335,6 +336,11 @@ std::string ShardedNode::not_ready_reason() const {
 
 node::NodeStatus ShardedNode::status() const {
   node::NodeStatus status = control_->status();
+  if (const state::State* control = control_->local_state()) {
+    status.log_time = WallTime{control->now_ms()};
+    if (const auto& import = control->data().current_import)
+      status.import_silent_ms = control->now_ms() - import->heard_ms;
+  }
   if (!parts_) return status;
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
@@ -348,6 +354,8 @@ node::NodeStatus ShardedNode::status() const {
     if (replica->node() == nullptr) continue;
     const node::NodeStatus own = replica->node()->status();
     status.log_bytes += own.log_bytes;
+    if (const state::State* local = replica->node()->local_state())
+      status.log_time = std::max(status.log_time, WallTime{local->now_ms()});
     if (replica->node()->replica() != nullptr) add_saves(status.saves, own.saves);
     status.disk_full = status.disk_full || own.disk_full;
     if (status.encryption && own.encryption) add_encryption(*status.encryption, *own.encryption);

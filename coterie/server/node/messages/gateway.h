@@ -174,6 +174,10 @@ struct BackupStatus {
   std::optional<WallTime> last_verified;
 };
 
+// Beyond these, the log, the console and `coterie doctor` warn. A running import takes a step every minute.
+inline constexpr int64_t log_time_ahead_ms_tolerated = 10'000;
+inline constexpr int64_t import_silence_ms_tolerated = 120'000;
+
 struct NodeStatus {
   NodeId node;
   int64_t process_id = 0;
@@ -213,6 +217,9 @@ struct NodeStatus {
     uint64_t expiring = 0;  // of them those that have a time to live
   };
   std::vector<Database> databases;  // by number; empty: not known
+  WallTime log_time = {};           // the latest of this node's replicas; 0: not known
+  std::optional<int64_t> import_silent_ms =
+      {};  // since its last step; none: no import is unfinished
 };
 
 // How far this node is known to have caught up. Its rounds of reads (reads.h) are numbered, and an idle

@@ -1,0 +1,46 @@
+// See time_warnings.h.
+#include "coterie/server/node/replica/time_warnings.h"
+
+#include <fmt/format.h>
+
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/state/data/import_record.h"
+
+namespace coterie::node {
+
+namespace {
+
+bool is_warning_due(bool holds, Instant& due_at, Instant now) {
+  if (!holds) due_at = Instant{INT64_MIN};
+  if (!holds || now < due_at) return false;
+  due_at = now + seconds(3'600);
+  return true;
+}
+
+}  // namespace
+
+std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t ahead_ms,
+                                            Instant now) {
+  std::vector<std::string> lines;
+  if (is_warning_due(ahead_ms > log_time_ahead_ms_tolerated, ahead_at_, now)) {
+    lines.push_back(fmt::format(
+        "log time is {} s ahead of the clocks, so keys with EXAT expire early, and those with EX "
+        "late. Check the clocks. If they are right, send COTERIE RESETTIME{}",
+        ahead_ms / 1'000,
+        state.feature_level() < state::feature_level_of_time_resets
+            ? " when feature level 10 is in force"
+            : ""));
+  }
+  const auto& import = state.data().current_import;
+  const int64_t silent_ms = import == nullptr ? 0 : state.now_ms() - import->heard_ms;
+  if (is_warning_due(silent_ms > import_silence_ms_tolerated, import_at_, now)) {
+    lines.push_back(fmt::format(
+        "an unfinished import has been silent for {} s. For its first hour of silence, expired "
+        "keys are not removed or announced. Run `coterie import` again, or give it up with COTERIE "
+        "IMPORT END",
+        silent_ms / 1'000));
+  }
+  return lines;
+}
+
+}  // namespace coterie::node
