@@ -39,6 +39,7 @@
 #include "coterie/server/node/replica/session.h"
 #include "coterie/server/node/replica/snapshots.h"
 #include "coterie/server/node/replica/state_checks.h"
+#include "coterie/server/node/replica/time_warnings.h"
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/state.h"
@@ -242,6 +243,8 @@ class Replica {
   void propose_housekeeping(Now now);
   void raise_feature_level();
   void propose_revision_skip();
+  void propose_time_reset(Now now);
+  void follow_time_reset(Now now);
   std::optional<int64_t> leader_time_ms(Now now) const;
   void propose(EntryKind kind, PayloadBuilder& body);
   void carry_out();
@@ -298,6 +301,10 @@ class Replica {
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   clock::LogTime log_time_;
   LeaderClock leader_clock_;
+  TimeWarnings time_warnings_;
+  std::pair<Term, uint64_t>
+      reset_proposed_;  // when it last proposed a reset of log time, and which
+  uint64_t resets_followed_ = 0;
   Index users_changed_at_;  // the last such entry that was found at the start, or applied since
   bool cold_ = options_.resumes;  // it has applied no command of a leader that it has met
   Term skipped_in_;               // the term in which it has proposed to skip revisions
