@@ -41,6 +41,7 @@ coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} L
 coterie_test(sites_mutants_test SOURCES sites_mutants_test.cc USES ${all_bugs})
 coterie_test(divergence_mutants_test SOURCES divergence_mutants_test.cc USES ${all_bugs})
 coterie_test(offer_mutants_test SOURCES offer_mutants_test.cc USES ${all_bugs})
+coterie_test(time_mutants_test SOURCES time_mutants_test.cc USES ${all_bugs})
 coterie_test(read_mutants_test SOURCES read_mutants_test.cc USES ${all_bugs})
 coterie_test(disk_mutants_test SOURCES disk_mutants_test.cc USES ${all_bugs})
 

@@ -87,6 +87,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("tenant-"); });
   // Nor does it shard a cluster unasked: shard_mutants_test.cc and shard_feed_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("shard-"); });
+  // Nor does it reset log time: time_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("time-reset-"); });
   // Nor does it run a pipe: pipe_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("pipe-"); });
   // These need a change of members: below, raft_mutants_test.cc and members_mutants_test.cc.

@@ -26,6 +26,16 @@ void LogTime::heard(NodeId peer, WallTime wall, Now now) {
     known.older = std::exchange(known.newer, {ahead_ms, now.monotonic});
   known.newer.ahead_ms = std::max(known.newer.ahead_ms, ahead_ms);
   known.heard = now.monotonic;
+  known.last_ahead_ms = ahead_ms;
+}
+
+void LogTime::drop_outdated_readings() {
+  for (auto& [peer, known] : peers_) {
+    for (Window* one : {&known.newer, &known.older}) {
+      if (one->ahead_ms - known.last_ahead_ms > even_step_ms_max)
+        one->ahead_ms = known.last_ahead_ms;
+    }
+  }
 }
 
 int64_t LogTime::Peer::ahead_ms(Now now) const {

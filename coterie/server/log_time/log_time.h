@@ -1,6 +1,7 @@
 // LogTime gives the stamps of a replicated log: one time for the whole cluster, which every replica
 // reads off the entries it applies, so that a key expires at the same place in the log everywhere.
-// It never runs back, whoever leads and whatever the wall clocks do.
+// It never runs back by itself, whoever leads and whatever the wall clocks do. Only an operator can
+// have it set back (server/state/time_reset.h).
 //
 // A leader continues from the newest stamp in its log by its monotonic clock, and follows the lower
 // median of the wall clocks of a majority, so that one wrong clock moves nothing:
@@ -38,6 +39,10 @@ class LogTime {
   // as after a suspension.
   void heard(NodeId peer, WallTime wall, Now now);
 
+  // For when the clocks are known to have been set back: a peer's last reading replaces those that are
+  // further ahead of it than a delay can explain.
+  void drop_outdated_readings();
+
   void forget(NodeId peer) { peers_.erase(peer); }  // it has left the cluster
   void set_majority(size_t majority) { majority_ = majority; }
 
@@ -67,6 +72,7 @@ class LogTime {
   struct Peer {
     Window newer, older;
     Instant heard;
+    int64_t last_ahead_ms = 0;
     int64_t ahead_ms(Now now) const;
   };
 

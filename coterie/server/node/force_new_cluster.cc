@@ -31,14 +31,13 @@ raft::Membership newest_membership(const store::Recovery& recovery,
 }
 
 namespace {
+// Not the highest one: log time may have been set back.
 int64_t newest_stamp_ms(const store::Recovery& recovery) {
-  int64_t stamp_ms = 0;
-  for (const Entry& entry : recovery.entries) stamp_ms = std::max(stamp_ms, entry.stamp_ms);
-  if (recovery.snapshot) {
-    if (auto point = snapshot_point(*recovery.snapshot))
-      stamp_ms = std::max(stamp_ms, point->stamp_ms);
+  const Entry* last = recovery.entries.empty() ? nullptr : &recovery.entries.back();
+  if (recovery.snapshot && (last == nullptr || last->index <= recovery.snapshot->index)) {
+    if (auto point = snapshot_point(*recovery.snapshot)) return point->stamp_ms;
   }
-  return stamp_ms;
+  return last == nullptr ? 0 : last->stamp_ms;
 }
 }  // namespace
 

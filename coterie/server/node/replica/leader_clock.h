@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <utility>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
@@ -15,9 +14,11 @@ namespace coterie::node {
 
 class LeaderClock {
  public:
-  // A reply that was overtaken by a later one changes nothing.
+  // A reply that was overtaken by a later one changes nothing. One that is a minute earlier means that
+  // log time has been set back.
   void heard(Term term, int64_t log_time_ms, Instant now) {
-    if (log_time_ms <= 0 || std::pair(term, log_time_ms) <= std::pair(term_, log_time_ms_)) return;
+    if (log_time_ms <= 0 || term < term_) return;
+    if (term == term_ && log_time_ms <= log_time_ms_ && log_time_ms_ - log_time_ms < 60'000) return;
     term_ = term;
     log_time_ms_ = log_time_ms;
     heard_at_ = now;

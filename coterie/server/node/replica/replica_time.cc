@@ -1,12 +1,18 @@
 // See replica.h. What a replica derives from log time: entries for deadlines that fall due, the
-// present for reads, and the floor of revisions after a cold start.
+// present for reads, the floor of revisions after a cold start, and resets of log time.
+#include <algorithm>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/log_time.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::node {
 
@@ -33,6 +39,12 @@ void Replica::propose_housekeeping(Now now) {
   if (now.monotonic < housekeeping_at_) return;
   housekeeping_at_ = now.monotonic + housekeeping_interval;
   const int64_t now_ms = log_time_.stamp_ms(now);
+  // A transaction can have brought a later time from another group.
+  const int64_t ahead_ms = std::max(now_ms, state_.now_ms()) - log_time_.estimate_ms(now);
+  if (!state_.settings().time_resets.pending()) {
+    for (std::string& line : time_warnings_.take(state_, ahead_ms, now.monotonic))
+      callbacks_.note(world::LogLevel::warning, std::move(line));
+  }
   if (now_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
   for (SessionId silent : state_.silent_sessions(now_ms)) {
     if (silence_is_excused(silent, now.monotonic)) continue;
@@ -57,7 +69,8 @@ void Replica::propose_revision_skip() {
   if (!cold_ || skipped_in_ == raft_.term() || levels_.of_proposals() < state::skip_revisions_level)
     return;
   skipped_in_ = raft_.term();
-  const auto floor = state::revision_floor_at(log_time_.stamp_ms(world_.now()));
+  const auto floor = state::revision_floor_at(state::add_ms(
+      log_time_.stamp_ms(world_.now()), state_.settings().time_resets.revision_lead_ms));
   if (!floor) {
     return callbacks_.note(world::LogLevel::warning,
                            "the clocks are not within the years 2020 to 2088: if this node's data "
@@ -67,6 +80,48 @@ void Replica::propose_revision_skip() {
   reserve_entry_header(body);
   state::encode_revision_skip(*floor, body);
   propose(EntryKind::commands, body);
+}
+
+// The first entry brings the state up to the wrong time, and the second has the right one as its stamp,
+// like all that follow. REQUIRES: proposing()
+void Replica::propose_time_reset(Now now) {
+  if (!state::is_time_reset_due(state_.data())) return;
+  const state::TimeResets& resets = state_.settings().time_resets;
+  if (reset_proposed_ > std::pair(raft_.term(), resets.done)) return;  // it is on its way
+  reset_proposed_ = {raft_.term(), resets.asked};
+  propose_revision_skip();  // by the time that the lost entries may have had
+  PayloadBuilder stamp;
+  reserve_entry_header(stamp);
+  propose(EntryKind::stamp, stamp);
+  log_time_.drop_outdated_readings();
+  const int64_t present_ms = log_time_.estimate_ms(now);
+  const int64_t ahead_ms = std::max(newest_stamp_ms_, state_.now_ms()) - present_ms;
+  if (present_ms > 0 && ahead_ms > state::time_reset_ms_least) {
+    callbacks_.note(world::LogLevel::info,
+                    "log time is set back by " + std::to_string(ahead_ms / 1'000) + " s");
+    newest_stamp_ms_ = present_ms;
+    log_time_.lead(present_ms, raft_.membership().majority(), now);
+  }
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  state::encode_leader_block(body, state::reset_time_number, resets.asked);
+  propose(EntryKind::commands, body);
+}
+
+// After applying. A replica forgets what it has heard of the wrong time. If it began to lead before it
+// had applied the reset, it has started from that time, but has not proposed anything yet.
+void Replica::follow_time_reset(Now now) {
+  const uint64_t done = state_.settings().time_resets.done;
+  if (state::is_time_reset_due(state_.data()) && reset_proposed_ <= std::pair(raft_.term(), done) &&
+      proposing() && !successor_needs_own_vote(raft_))
+    world_.want_turn();
+  if (std::exchange(resets_followed_, done) == done) return;
+  log_time_.drop_outdated_readings();
+  leader_clock_ = {};
+  if (!leads_ || reset_proposed_.first == raft_.term()) return;
+  const Entry* last = raft_.entry_at(raft_.last_index());
+  newest_stamp_ms_ = std::max(state_.now_ms(), last == nullptr ? 0 : last->stamp_ms);
+  log_time_.lead(newest_stamp_ms_, raft_.membership().majority(), now);
 }
 
 }  // namespace coterie::node

@@ -30,6 +30,7 @@ void Replica::end_turn() {
   ask_for_reads(now);
   const bool may_apply = send_and_persist(now);
   if (may_apply) apply_committed();
+  follow_time_reset(now);
   answer_clients(now);
   const bool snapshot_goes_on = compact(now);
   if (snapshot_goes_on || has_work_left()) world_.want_turn();
@@ -63,6 +64,7 @@ void Replica::propose_entries(Now now) {
   if (catch_up_.has_work()) watch_followers(now);
   group_commit_.begin_turn(raft_.durable_index(), now.monotonic);
   if (!proposing() || successor_needs_own_vote(raft_)) return;
+  propose_time_reset(now);
   propose_batches(now);
   if (!majority_room_.is_last()) propose_housekeeping(now);
 }

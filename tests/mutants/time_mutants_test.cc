@@ -1,0 +1,32 @@
+// The planted bugs of resets of log time. Without them the same schedules pass in tests/time.
+#include <gtest/gtest.h>
+
+#include "coterie/base/mutant.h"
+#include "tests/time/wrong_clocks.h"
+
+namespace coterie::shard::testing {
+namespace {
+
+class TimeMutants : public ::testing::Test {
+ protected:
+  void TearDown() override { choose_mutant(""); }
+};
+
+TEST_F(TimeMutants, ALeaseOfBeforeTheErrorThatIsCutIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-cuts-old-leases"));
+  EXPECT_FALSE(leases_survive_a_reset(1, 0));
+}
+
+TEST_F(TimeMutants, ATransactionThatSpansAResetIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-within-transaction"));
+  EXPECT_FALSE(leases_survive_a_reset(1, 3) && leases_survive_a_reset(2, 3) &&
+               leases_survive_a_reset(3, 3));
+}
+
+TEST_F(TimeMutants, AFloorBelowTheRevisionIsFound) {
+  ASSERT_TRUE(choose_mutant("time-reset-lowers-revision-floor"));
+  EXPECT_FALSE(tokens_rise_after_a_reset(1));
+}
+
+}  // namespace
+}  // namespace coterie::shard::testing

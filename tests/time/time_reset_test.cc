@@ -1,0 +1,156 @@
+// See server/state/time_reset.h.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/data/view_leases.h"
+#include "tests/time/wrong_clocks.h"
+
+namespace coterie::shard::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+void reset_after_correction(WrongClocks& cluster) {
+  cluster.step_clocks(Duration{} - clock_error);
+  ASSERT_FALSE(cluster.time_is_right());
+  ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  ASSERT_TRUE(cluster.until([&] { return cluster.time_is_right(); }));
+}
+
+// The first integer after `label`.
+int64_t integer_after(const std::string& reply, const std::string& label) {
+  return std::atoll(reply.c_str() + reply.find(':', reply.find(label)) + 1);
+}
+
+TEST(TimeReset, NoLeaseEndsEarly) { EXPECT_TRUE(leases_survive_a_reset(1, 0)); }
+
+TEST(TimeReset, NoLeaseEndsEarlyAmongTransactionsAcrossGroups) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) EXPECT_TRUE(leases_survive_a_reset(seed, 3)) << seed;
+}
+
+TEST(TimeReset, TokensKeepRising) { EXPECT_TRUE(tokens_rise_after_a_reset(1)); }
+
+TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {
+  WrongClocks cluster(3, 1);
+  cluster.lease("lease", seconds(100));
+  const int64_t deadline = cluster.number({"pexpiretime", "lease"});
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  EXPECT_EQ(cluster.number({"pexpiretime", "lease"}), deadline);
+  const state::TimeResets& resets = cluster.at(1).node->local_state()->settings().time_resets;
+  EXPECT_EQ(resets.done, 2U);
+  EXPECT_EQ(resets.total_ms, 0);
+}
+
+TEST(TimeReset, FieldsStreamsViewsAndRepliesFollow) {
+  WrongClocks cluster(3, 1);
+  cluster.run({"hsetex", "old", "ex", "90000", "fields", "1", "f", "v"});
+  cluster.run({"set", "lost", "v", "ex", "600"});
+  cluster.step_clocks(clock_error);
+  cluster.run({"hsetex", "new", "ex", "100", "fields", "1", "f", "v"});
+  const int64_t token = cluster.number({"set", "lock", "owner", "ex", "100", "token"});
+  const std::string id = cluster.run({"xadd", "jobs", "*", "f", "v"});
+  cluster.run_subcommand({"xgroup", "create", "jobs", "g", "0"});
+  ASSERT_THAT(cluster.run({"xreadgroup", "group", "g", "c", "streams", "jobs", ">"}),
+              HasSubstr(id));
+  cluster.run_subcommand({"view", "open"});
+  const auto data = [&]() -> const state::StateData& {
+    return cluster.at(1).node->local_state()->data();
+  };
+  const int64_t steady_ms = data().steady_ms();
+  reset_after_correction(cluster);
+
+  EXPECT_NEAR(integer_after(cluster.run({"httl", "old", "fields", "1", "f"}), "*"), 90'000, 15);
+  EXPECT_NEAR(integer_after(cluster.run({"httl", "new", "fields", "1", "f"}), "*"), 200, 15);
+  EXPECT_EQ(cluster.number({"exists", "lost"}), 0);
+  EXPECT_EQ(data().keyspace.revision(0, state::KeyPlace("lock"), 0), Revision(token));
+  EXPECT_GT(cluster.run({"xadd", "jobs", "*", "f", "v"}), id);
+  EXPECT_NEAR(data().steady_ms() - steady_ms, 0, 5'000);
+  ASSERT_NE(data().views, nullptr);
+  EXPECT_NEAR(data().views->next_deadline_ms - cluster.right_ms(), 60'000, 5'000);
+  EXPECT_THAT(cluster.run({"xautoclaim", "jobs", "g", "other", "1000", "0"}), HasSubstr(id));
+  cluster.simulation.run_for(seconds(210));
+  EXPECT_EQ(cluster.number({"exists", "new", "lock"}), 0);
+}
+
+TEST(TimeReset, WaitersTimeOutOnTime) {
+  WrongClocks cluster(3, 1);
+  cluster.run_subcommand({"xgroup", "create", "jobs", "g", "0", "mkstream"});
+  cluster.step_clocks(clock_error);
+  int answered = 0;
+  cluster.simulation.poke(NodeId(2), [&] {
+    const auto count = [&](const std::string& /*reply*/) { ++answered; };
+    cluster.at(2).write(1, {"blpop", "list", "20"}, count);
+    cluster.at(2).write(2,
+                        {"xreadgroup", "group", "g", "block", "block", "20000", "claim", "5",
+                         "streams", "jobs", ">"},
+                        count);
+  });
+  cluster.simulation.run_for(seconds(1));
+  reset_after_correction(cluster);
+  cluster.simulation.run_for(seconds(14));
+  EXPECT_EQ(answered, 0);
+  cluster.simulation.run_for(seconds(6));
+  EXPECT_EQ(answered, 2);
+}
+
+// The clocks of the peers were heard to be ahead only seconds ago.
+TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    WrongClocks cluster(3, seed);
+    cluster.step_clocks(clock_error);
+    cluster.lease("lease", seconds(300));
+    cluster.step_clocks(Duration{} - clock_error);
+    const NodeId leader = cluster.at(1).node->leader();
+    cluster.simulation.poke(leader, [&] {
+      cluster.at(leader.value).write(1, {"ask-time-reset"}, [](const std::string& /*reply*/) {});
+    });
+    ASSERT_TRUE(cluster.until([&] {
+      return cluster.at(leader.value).node->local_state()->settings().time_resets.asked == 1;
+    }));
+    cluster.simulation.run_for(microseconds(static_cast<int64_t>(seed * seed * 50)));
+    cluster.simulation.crash(leader);
+    cluster.simulation.run_for(seconds(3));
+    cluster.start_all();
+    EXPECT_TRUE(cluster.no_lease_ends_early()) << seed;
+    EXPECT_TRUE(cluster.time_is_right()) << seed;
+  }
+}
+
+TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
+  WrongClocks cluster(1, 1);
+  const auto save_and_restart = [&] {
+    ASSERT_EQ(cluster.await([](ShardedNode& node) { return *node.save(); }), ok_reply);
+    const state::TimeResets before = cluster.at(1).node->local_state()->settings().time_resets;
+    cluster.restart_all();
+    EXPECT_EQ(cluster.at(1).node->local_state()->settings().time_resets, before);
+  };
+  cluster.lease("before", clock_error + seconds(600));
+  cluster.step_clocks(clock_error);
+  cluster.lease("during", seconds(300));
+  save_and_restart();
+  reset_after_correction(cluster);
+  save_and_restart();
+  EXPECT_TRUE(cluster.no_lease_ends_early());
+  EXPECT_TRUE(cluster.time_is_right());
+}
+
+TEST(TimeReset, SlotsMayBeMovingMeanwhile) {
+  WrongClocks cluster(3, 1, 2);
+  cluster.step_clocks(clock_error);
+  for (int i = 0; i < 40; ++i) cluster.lease("lease" + std::to_string(i), seconds(300));
+  cluster.step_clocks(Duration{} - clock_error);
+  cluster.change({.count = 1});
+  ASSERT_TRUE(cluster.until([&] {
+    return cluster.health()->groups.size() == 4 && cluster.health()->groups.back().slots > 0;
+  }));
+  ASSERT_FALSE(cluster.health()->settled());
+  ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  ASSERT_TRUE(cluster.settles());
+  EXPECT_TRUE(cluster.no_lease_ends_early());
+  EXPECT_TRUE(cluster.time_is_right());
+  for (int i = 0; i < 40; ++i) EXPECT_LE(cluster.number({"ttl", "lease" + std::to_string(i)}), 600);
+}
+
+}  // namespace
+}  // namespace coterie::shard::testing
