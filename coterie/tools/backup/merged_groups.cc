@@ -102,6 +102,8 @@ Result<void> MergedGroups::end_group(uint64_t digest) {
   all.now_ms = std::max(all.now_ms, data.now_ms);
   if (!COTERIE_MUTANT("shard-restore-revision-of-control"))
     all.revision = std::max(all.revision, data.revision);
+  int64_t& lead_ms = all.settings.time_resets.revision_lead_ms;
+  lead_ms = std::max(lead_ms, data.settings.time_resets.revision_lead_ms);
   all.feature_level = std::max(all.feature_level, data.feature_level);
   all.last_feed_epoch = std::max(all.last_feed_epoch, data.last_feed_epoch);
   merged_.emplace(std::move(all));

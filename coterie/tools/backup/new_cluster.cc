@@ -37,7 +37,8 @@ bool is_file_of_log(std::string_view name) {
 }  // namespace
 
 Result<state::State> for_new_cluster(const state::State& restored, WallTime now) {
-  const auto floor = state::revision_floor_at(std::max(now.ms, restored.now_ms()));
+  const auto floor = state::revision_floor_at(state::add_ms(
+      std::max(now.ms, restored.now_ms()), restored.settings().time_resets.revision_lead_ms));
   if (!floor) {
     return fail(Fault::invalid,
                 "this machine's clock or the time of the backup is not within the years 2020 to "

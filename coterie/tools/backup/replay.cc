@@ -9,6 +9,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/state_checks.h"
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/backup/merged_groups.h"
 
@@ -54,6 +55,46 @@ Result<Replayed> load_snapshot_of(object_store::ObjectStore& store, const Chain&
   return replayed;
 }
 
+// Finds where a restore to a point in time ends: before the first entry with a later stamp, unless that
+// stamp was wrong, and log time was set back afterwards (state/time_reset.h).
+class TimeLimit {
+ public:
+  TimeLimit(object_store::ObjectStore& store, const Chain& chain, const Reading& reading,
+            std::optional<int64_t> time_ms)
+      : store_(store), chain_(chain), quiet_{.keys = reading.keys}, time_ms_(time_ms) {}
+
+  // `before`: the state to which the entry would be applied.
+  bool excludes(const Entry& entry, const state::State& before) {
+    if (!time_ms_ || entry.stamp_ms <= *time_ms_) return false;
+    // The rest of the log is read only if log time has leapt.
+    const bool has_leapt = !before.settings().time_resets.leaps.empty() ||
+                           entry.stamp_ms - before.now_ms() > state::TimeLeap::span_ms_least;
+    if (!last_reset_ && has_leapt && entry.feature_level >= state::feature_level_of_time_resets)
+      find_last_reset();
+    return entry.index > last_reset_.value_or(Index());
+  }
+  const Result<void>& outcome() const { return outcome_; }
+
+ private:
+  void find_last_reset() {
+    last_reset_ = Index();
+    int64_t previous_ms = chain_.begin_ms();
+    const auto walk = walk_log(store_, chain_, quiet_, [&](const Entry& entry, auto /*digest*/) {
+      if (entry.stamp_ms < previous_ms && entry.stamp_ms <= *time_ms_) last_reset_ = entry.index;
+      previous_ms = entry.stamp_ms;
+      return true;
+    });
+    if (!walk) outcome_ = tl::unexpected(walk.error());
+  }
+
+  object_store::ObjectStore& store_;
+  const Chain& chain_;
+  const Reading quiet_;
+  const std::optional<int64_t> time_ms_;
+  std::optional<Index> last_reset_;  // to `time_ms_` or earlier; none: not looked for
+  Result<void> outcome_;
+};
+
 // REQUIRES: chain.manifest
 Result<Attempt> replay_chain(object_store::ObjectStore& store, const Chain& chain,
                              const Moment& moment, const Reading& reading) {
@@ -72,10 +113,11 @@ Result<Attempt> replay_chain(object_store::ObjectStore& store, const Chain& chai
   LogPosition agreed = chain.manifest->position;
   state::ApplyEffects effects;
   uint64_t digests = 0;
+  TimeLimit limit(store, chain, reading, moment.time_ms);
   const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
     if (replayed.shards != nullptr) return false;  // no log belongs to such a snapshot
-    const bool late = moment.time_ms && entry.stamp_ms > *moment.time_ms &&
-                      !COTERIE_MUTANT("backup-restores-past-the-time");
+    const bool late =
+        limit.excludes(entry, replayed.state) && !COTERIE_MUTANT("backup-restores-past-the-time");
     if (late || (moment.index && entry.index > *moment.index)) return false;
     const int64_t before_ms = replayed.state.now_ms();
     effects.clear();
@@ -88,6 +130,7 @@ Result<Attempt> replay_chain(object_store::ObjectStore& store, const Chain& chai
     return !attempt.differs;
   };
   COTERIE_TRY(walk, walk_log(store, chain, reading, apply));
+  COTERIE_CHECK(limit.outcome());
   attempt.walk = std::move(walk);
   attempt.restorable = attempt.differs ? agreed : attempt.walk.last;
   if (attempt.differs) {
