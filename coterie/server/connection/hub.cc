@@ -6,6 +6,7 @@
 #include "coterie/server/connection/clients/logins.h"
 #include "coterie/server/connection/clients/messages.h"
 #include "coterie/server/connection/clients/permissions.h"
+#include "coterie/server/connection/clients/protection.h"
 #include "coterie/server/connection/clients/recorder.h"
 #include "coterie/server/connection/clients/redirects.h"
 #include "coterie/server/connection/clients/tenants.h"
@@ -125,10 +126,15 @@ void Hub::on_key_accesses() {
 
 Payload Hub::on_question(const std::vector<std::string>& words) {
   if (auto answer = redirects().on_question(words)) return *std::move(answer);
+  if (ProtectionBoard* board = settings().protections) {
+    if (auto answer = board->on_question(words)) return *std::move(answer);
+  }
   return other_nodes().on_question(words);
 }
 
 void Hub::on_answers(node::Ticket ticket, const std::vector<Payload>& answers) {
+  ProtectionBoard* board = settings().protections;
+  if (board != nullptr && board->on_answers(ticket, answers)) return;
   if (!redirects().on_answers(ticket, answers)) other_nodes().on_answers(ticket, answers);
 }
 

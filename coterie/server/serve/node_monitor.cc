@@ -86,6 +86,8 @@ monitor::Reading NodeMonitor::read() {
   reading.misses = keys.misses;
   reading.expired = keys.expired;
   reading.evicted = keys.evicted;
+  if (const ProtectionBoard* board = services_.settings().protections)
+    reading.protections = board->all();
   if (options_.tls_credentials)
     reading.certificates.push_back(read_certificates("clients", *options_.tls_credentials));
   if (options_.peer_credentials)

@@ -32,6 +32,7 @@
 #include "coterie/server/serve/node_tokens.h"
 #include "coterie/server/serve/port_filters.h"
 #include "coterie/server/serve/process_memory.h"
+#include "coterie/server/serve/protection_watch.h"
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
 #include "coterie/server/shard/groups/node_groups.h"
@@ -169,6 +170,7 @@ class Server {
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
     filters_.attach(*hub_, *listener_, http_.get());
     advertise();
+    protection_watch_.emplace(*world_, *hub_, protections_, options_);
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
     guard_.start(*world_, options_.data);
     return {};
@@ -248,6 +250,7 @@ class Server {
     settings.process = process_.get();
     settings.audit = audit_.get();
     settings.tokens = tokens_.get();
+    settings.protections = &protections_;
     settings.limits.clients_max = shares_.clients;
     settings.listen = options_.listen.text();
     settings.personality = options_.personality;
@@ -282,7 +285,8 @@ class Server {
            if (reason.empty()) return {};
            return reason;
          },
-         .status_json = [this] { return status_json(node_->status(), node_->shards()); },
+         .status_json =
+             [this] { return status_json(node_->status(), node_->shards(), &protections_); },
          .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_)});
   }
 
@@ -365,6 +369,7 @@ class Server {
   const world::DescriptorShares shares_;
   MemoryGuard& guard_;
   PortFilters filters_{options_};
+  ProtectionBoard protections_{options_.node};
   uint64_t refused_counted_ = 0;
   ProcessMemory memory_;
   std::unique_ptr<world::NetWorld> world_;
@@ -379,6 +384,7 @@ class Server {
   std::optional<Joiner> joiner_;
   std::optional<TurnRunner> turns_;
   std::unique_ptr<ClientListener> listener_;
+  std::optional<ProtectionWatch> protection_watch_;
   std::optional<NodeMonitor> monitor_;
   std::unique_ptr<http::HttpServer> http_;
   bool ending_ = false;   // it was asked for

@@ -85,9 +85,10 @@ enum class Personality {
   sentinel,  // followers say so too
 };
 
-class HostProcess;  // host_process.h
-class Audit;        // audit.h
-class TokenLogins;  // token_logins.h
+class HostProcess;      // host_process.h
+class Audit;            // audit.h
+class TokenLogins;      // token_logins.h
+class ProtectionBoard;  // protection.h
 
 enum class DebugAccess : uint8_t { no, local, yes };  // who may send DEBUG
 
@@ -137,6 +138,7 @@ struct Settings {
   HostProcess* process = nullptr;  // outlives the hub; nullptr: the node has none of its own
   Audit* audit = nullptr;          // outlives the clients; nullptr: there is no audit log
   TokenLogins* tokens = nullptr;   // likewise; nullptr: tokens are not accepted
+  ProtectionBoard* protections = nullptr;      // outlives the hub; nullptr: nodes are not compared
   size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited
   size_t tracking_table_bytes_max = 256u << 20;
   // As in node::NodeParameters.

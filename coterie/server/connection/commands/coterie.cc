@@ -1,4 +1,7 @@
 // The command COTERIE, with its subcommands: Redis has none of them.
+#include <memory>
+#include <utility>
+
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/clients/services.h"
@@ -10,7 +13,9 @@
 #include "coterie/server/connection/commands/shard.h"
 #include "coterie/server/connection/commands/sites.h"
 #include "coterie/server/connection/commands/status_json.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::server {
 
@@ -28,7 +33,7 @@ Outcome run_coterie_status(LocalCall& call) {
   node::Gateway& gateway = call.services.gateway();
   node::NodeStatus status = gateway.status();
   if (with_digest) status.state_digest = gateway.state_digest();
-  call.reply.bulk(status_json(status, gateway.shards()));
+  call.reply.bulk(status_json(status, gateway.shards(), call.services.settings().protections));
   return Outcome::done;
 }
 
@@ -55,6 +60,19 @@ Outcome run_coterie_transfer(LocalCall& call) {
   return Outcome::done;
 }
 
+Outcome run_coterie_resettime(LocalCall& call) {
+  Pipeline& pipeline = call.client.pipeline();
+  if (pipeline.reads_under_way()) return Outcome::held;
+  FunctionPlan plan{[](Reply answer) {
+    if (!answer.view().starts_with("-ERR unknown command")) return answer;
+    return reply_error("ERR log time can be reset from feature level 10 on: finish the upgrade");
+  }};
+  pipeline.ask_log(*state::command_by_number(state::ask_time_reset_number), 0, {},
+                   std::make_unique<ReplyPlan>(std::move(plan)));
+  pipeline.hold_what_follows();
+  return Outcome::done;
+}
+
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
 constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi;
 
@@ -74,6 +92,11 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .summary = "Hand leadership to a node, or to the one that is furthest. For the leader only.",
      .arguments = "[<node>]",
      .local = &runs<run_coterie_transfer>},
+    {.name = "coterie|resettime",
+     .arity = 2,
+     .flags = changes_limits,
+     .summary = "Set log time back to the clocks, after these were ahead and have been corrected.",
+     .local = &runs<run_coterie_resettime>},
     {.name = "coterie|backup",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi,

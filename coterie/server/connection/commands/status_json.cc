@@ -28,6 +28,14 @@ void add_site(const node::MemberStatus& member, boost::json::object& out) {
   out["frame_bytes_sent"] = member.frame_bytes_sent;
 }
 
+// Only as far as it is known.
+void add_protection(const ProtectionBoard* board, NodeId node, boost::json::object& out) {
+  if (board == nullptr || !board->all().contains(node)) return;
+  boost::json::object& protection = out["protection"].emplace_object();
+  for (const auto& [safeguard, has] : board->all().at(node))
+    protection[words_of(safeguard).key] = has;
+}
+
 boost::json::object member_json(const node::MemberStatus& member) {
   return {{"id", member.node.value},
           {"peer", member.peer_address},
@@ -88,12 +96,14 @@ void add_drained_groups(const node::NodeStatus& status, const node::Shards& shar
 
 }  // namespace
 
-std::string status_json(const node::NodeStatus& status, const node::Shards* shards) {
+std::string status_json(const node::NodeStatus& status, const node::Shards* shards,
+                        const ProtectionBoard* protections) {
   boost::json::array members;
   const node::MemberStatus* own = nullptr;
   for (const node::MemberStatus& member : status.members) {
     members.push_back(member_json(member));
     add_site(member, members.back().as_object());
+    add_protection(protections, member.node, members.back().as_object());
     if (status.roster_version != 0)
       members.back().as_object()["read_replica"] = member.read_replica;
     if (member.node == status.node) own = &member;
@@ -133,6 +143,9 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
       {"members", std::move(members)},
   };
   if (own != nullptr) add_site(*own, out);
+  add_protection(protections, status.node, out);
+  if (status.log_time.ms > 0) out["log_time_ms"] = status.log_time.ms;
+  if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
   if (const auto health = shards == nullptr ? nullptr : shards->health()) {

@@ -4,14 +4,16 @@
 
 #include <string>
 
+#include "coterie/server/connection/clients/protection.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/state/data/drains.h"
 
 namespace coterie::server {
 
 // One object on one line: id, pid, alive, role, leader (null: none known), term, commit, applied,
-// last, resp, http, keys and more. Fields are only ever added.
-std::string status_json(const node::NodeStatus& status, const node::Shards* shards = nullptr);
+// last, resp, http, keys and more. Fields are only ever added. Both pointers may be null.
+std::string status_json(const node::NodeStatus& status, const node::Shards* shards,
+                        const ProtectionBoard* protections);
 
 // What COTERIE DRAINS answers: the drained nodes and zones, and the voters that are left. `shards` may be null.
 std::string drains_json(const node::NodeStatus& status, const state::Drains& drains, NodeId leader,
