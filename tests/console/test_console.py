@@ -99,7 +99,7 @@ class Console(ClusterTest):
                          "a page that has just been opened has the past")
         self.shows("#verdict", "All 3 nodes are reachable and up to date")
         rows = wait_until(lambda: (shown := self.page.run(ROWS)) and all(row[4] == "none" for row in shown) and shown, "no node to lag", step_s=0.1)
-        self.assertEqual([row[2:] for row in rows], [["up", one.flags[1], "none", f"127.0.0.1:{one.resp_port}"] for one in cluster.nodes])
+        self.assertEqual([row[2:6] for row in rows], [["up", one.flags[1], "none", f"127.0.0.1:{one.resp_port}"] for one in cluster.nodes])
         self.assertEqual(sorted(row[1] for row in rows), ["follower", "follower", "leader"])
         self.shows("#slow", MARKUP)
         self.shows("#slow", "<i>name")
@@ -132,6 +132,22 @@ class Console(ClusterTest):
         node.resume()
         self.shows("#verdict", "No majority")
         self.assertEqual(self.page.run("getComputedStyle(document.querySelector('main')).filter"), "none")
+
+    def test_the_banner_is_green_only_if_nothing_is_amiss(self):
+        cluster = self.cluster(3, ["--fsync", "never"])
+        self.open(cluster[1])
+        self.shows("#verdict", "No backup is recorded")
+        self.assertEqual(self.page.run("document.getElementById('verdict').className"), "warning")
+        cluster[1].client().execute_command("COTERIE", "BACKUP", "RECORD", "VERIFIED", 2**62)
+        wait_until(lambda: self.page.run("document.getElementById('verdict').className") == "good", "the banner to be green", step_s=0.1)
+
+        for node in cluster.nodes[1:]:
+            node.kill()
+            node.start("--requirepass", "secret", f"--audit-log={cluster.directory}/audit{node.number}")
+        self.shows("#headline", "Node 1 is less protected than other nodes: it lacks a password and an audit log")
+        expected = ["lacks password, audit log", "password, audit log", "password, audit log"]
+        wait_until(lambda: [row[6] for row in self.page.run(ROWS)] == expected, "the protection of each node", step_s=0.1)
+        self.look("unprotected")
 
     def test_users_see_what_they_may(self):
         node = self.cluster(1, ["--requirepass", "secret"])[1]

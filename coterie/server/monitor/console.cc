@@ -52,14 +52,29 @@ std::string_view role_of(const node::MemberStatus& member, const node::NodeStatu
   return status.leader && is_reachable(member) ? "follower" : "voter";
 }
 
+// null: it is not known.
+std::string console_protection(NodeId node, const server::Protections& all) {
+  if (!all.contains(node)) return "null";
+  std::vector<server::Safeguard> present;
+  for (const auto& [safeguard, has] : all.at(node)) {
+    if (has) present.push_back(safeguard);
+  }
+  const std::vector<server::Safeguard> lacking = server::protection_gaps(all)[node];
+  const auto key = [](server::Safeguard one) { return json_text(server::words_of(one).key); };
+  return fmt::format(R"({{"has":{},"lacks":{},"gap":{}}})", json_list(present, key),
+                     json_list(lacking, key),
+                     json_text(lacking.empty() ? "" : server::gap_text(lacking)));
+}
+
 std::string console_member(const node::MemberStatus& member, const ConsoleSources& sources) {
   const std::optional<Lag> lag = sources.history.lag_of(member, sources.reading);
   return fmt::format(
       R"({{"id":{},"role":{},"zone":{},"resp":{},"http":{},"reachable":{},"draining":{},)"
-      R"("diverged":{},"lag":{}}})",
+      R"("diverged":{},"protection":{},"lag":{}}})",
       member.node.value, json_text(role_of(member, sources.reading.status)), json_text(member.zone),
       json_text(member.resp_address), json_text(member.http_address), is_reachable(member),
       member.draining, member.diverged,
+      console_protection(member.node, sources.reading.protections),
       lag ? fmt::format(R"({{"entries":{},"ms":{}}})", lag->entries, lag->time.ms()) : "null");
 }
 
@@ -103,12 +118,14 @@ WallTime certificate_due(const Reading& reading) {
 std::string console_node(const Reading& reading) {
   const node::NodeStatus& status = reading.status;
   const Voters voters = count_voters(status);
+  const int64_t ahead_ms = log_time_ahead_ms(reading);
+  const int64_t silent_ms = status.import_silent_ms.value_or(0);
   return fmt::format(
       R"("id":{},"cluster":{},"version":{},"now":{},"started":{},"ready":{},"reason":{},)"
       R"("leader":{},"term":{},"voters":{},"votersReachable":{},"divergence":{},)"
       R"("diskFull":{},"keys":{},"dataBytes":{},"dataLimit":{},"memoryLevel":{},"clients":{},)"
       R"("clientsMax":{},"backup":{},"verifiedBackup":{},"backlog":{},"featureLevel":{},)"
-      R"("certificateDue":{})",
+      R"("certificateDue":{},"logTimeAhead":{},"importSilent":{})",
       status.node.value, json_text(status.cluster), json_text(reading.version), reading.now.wall.ms,
       reading.started.ms, status.ready, json_text(status.not_ready_reason), status.leader.value,
       status.term.value, voters.all, voters.reachable, json_text(status.divergence),
@@ -116,7 +133,9 @@ std::string console_node(const Reading& reading) {
       static_cast<int>(reading.memory_level), reading.clients, reading.clients_max,
       status.backups.last.value_or(WallTime{}).ms,
       status.backups.last_verified.value_or(WallTime{}).ms, status.eventual.commands,
-      status.feature_level.in_force, certificate_due(reading).ms);
+      status.feature_level.in_force, certificate_due(reading).ms,
+      ahead_ms > node::log_time_ahead_ms_tolerated ? ahead_ms : 0,
+      silent_ms > node::import_silence_ms_tolerated ? silent_ms : 0);
 }
 
 }  // namespace

@@ -77,6 +77,10 @@ void add_node(Families& out, const MetricSources& sources) {
             status.feature_level.known);
   out.gauge("feature_level_held", "The level at which the cluster is held back, or 0.",
             status.feature_level.held_at);
+  out.gauge("log_time_ahead_seconds", "How far log time is ahead of this node's clock, or 0.",
+            static_cast<double>(log_time_ahead_ms(reading)) / 1e3);
+  out.gauge("safeguards_lacking", "Safeguards that another node has, and this one lacks.",
+            server::protection_gaps(reading.protections)[status.node].size());
   out.counter("cpu_seconds_total", "Processor time of all threads.",
               sources.processor_time.seconds());
 }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/connection/clients/protection.h"
 #include "coterie/server/connection/clients/traffic.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/shard_health.h"
@@ -52,7 +53,13 @@ struct Reading {
   server::Counters counters;
   uint64_t hits = 0, misses = 0, expired = 0, evicted = 0;  // of keys
   std::vector<CertificateReading> certificates;
+  server::Protections protections;
 };
+
+// Compared with this node's clock. 0: it is not ahead.
+inline int64_t log_time_ahead_ms(const Reading& reading) {
+  return std::max<int64_t>(reading.status.log_time.ms - reading.now.wall.ms, 0);
+}
 
 // The link to it is up, and it has spoken within the last seconds. True of the node itself.
 inline bool is_reachable(const node::MemberStatus& member) {

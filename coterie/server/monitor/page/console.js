@@ -15,6 +15,10 @@ const CHARTS = [
   {title: "Memory", format: bytes, least: 2 ** 20, series: [
     {column: "data", name: "data", look: "first"}, {column: "resident", name: "process", look: "info dashed"}]},
 ];
+const SAFEGUARDS = {
+  login: "password", client_tls: "client TLS", client_certificates: "client certificates", peer_tls: "peer TLS", encryption: "encryption at rest",
+  audit_log: "audit log", http_login: "HTTP login", client_allow_list: "client allow-list", peer_allow_list: "peer allow-list", http_allow_list: "HTTP allow-list"};
+const BACKUP_AGE_MAX_MS = 2 * 86400000;  // as in `coterie doctor`
 
 const byId = id => document.getElementById(id);
 let latest = null;  // the last answer
@@ -62,6 +66,10 @@ function findings(node) {
     note(hasOldLock(group), "error", `A transaction has held locks in group ${group.id} for ${span(group.oldest_lock_ms)}`);
   }
   note(node.memoryLevel === 2, "error", "Memory is full: writes that add data are refused");
+  note(node.logTimeAhead > 0, "error", `Log time is ${span(node.logTimeAhead)} ahead of this node's clock: run coterie doctor`);
+  const lessProtected = node.members.filter(member => member.protection?.gap);
+  const isOpen = member => member.protection.lacks.includes("login");
+  for (const member of lessProtected) note(isOpen(member), "error", `Node ${member.id} ${member.protection.gap}`);
   note(node.votersReachable === majority && majority < node.voters, "warning", `One more failure would stop the cluster: this node reaches ${reached}`);
   for (const member of node.members) {
     note(!member.reachable, "warning", `Node ${member.id} cannot be reached`);
@@ -74,6 +82,8 @@ function findings(node) {
   for (const move of node.shards?.moves ?? []) {
     note(isStuck(move), "warning", `No slot has moved from group ${move.from} to group ${move.to} for ${span(move.stalled_ms)}` + (move.error && ": " + move.error));
   }
+  for (const member of lessProtected) note(!isOpen(member), "warning", `Node ${member.id} ${member.protection.gap}`);
+  note(node.importSilent > 0, "warning", `An unfinished import has been silent for ${span(node.importSilent)}`);
   note(node.memoryLevel === 1, "warning", "Memory is nearly full");
   note(node.backlog > 0 && !node.ready, "warning", `${counted(node.backlog, "write")} of EVENTUAL not applied yet`);
   const left = node.certificateDue - node.now;
@@ -81,10 +91,18 @@ function findings(node) {
   return found;
 }
 
+function backupFindings(node) {
+  if (!node.verifiedBackup) return [node.backup ? "No backup has been verified" : "No backup is recorded"];
+  const age = node.now - node.verifiedBackup;
+  return age > BACKUP_AGE_MAX_MS ? [`The last verified backup is ${span(age)} old`] : [];
+}
+
+// The headline is about the running cluster. A missing backup stands below it, but the banner is not green then.
 function showFindings(node) {
-  const [worst, ...others] = findings(node);
-  if (worst) return showVerdict(worst[0], worst[1], others.map(([, text]) => text));
-  showVerdict("good", node.members.length === 1 ? "The node is ready" : `All ${node.members.length} nodes are reachable and up to date`, []);
+  const [worst, ...others] = findings(node), backup = backupFindings(node);
+  if (worst) return showVerdict(worst[0], worst[1], [...others.map(([, text]) => text), ...backup]);
+  const headline = node.members.length === 1 ? "The node is ready" : `All ${node.members.length} nodes are reachable and up to date`;
+  showVerdict(backup.length > 0 ? "warning" : "good", headline, backup);
 }
 
 function showFigures(node) {
@@ -124,6 +142,12 @@ function lagText(member) {
   return counted(member.lag.entries, "entry", "entries") + (member.lag.ms >= 1000 ? ", " + span(member.lag.ms) : "");
 }
 
+function protectionText({protection}) {
+  if (protection === null) return "unknown";
+  const list = keys => keys.map(key => SAFEGUARDS[key]).join(", ");
+  return [list(protection.has), protection.gap && "lacks " + list(protection.lacks)].filter(Boolean).join("; ") || "none";
+}
+
 function showMembers(node) {
   byId("seen-from").textContent = `as node ${node.id} sees them`;
   fill(byId("nodes").tBodies[0], node.members.map(member => {
@@ -134,7 +158,8 @@ function showMembers(node) {
       element("td", {}, element("span", {class: "dot " + tone}, state)),
       element("td", {"data-label": "Zone"}, member.zone || "–"),
       element("td", {"data-label": "Lag", class: isBehind(member) ? "warning" : ""}, lagText(member)),
-      element("td", {}, element("code", {}, member.resp || "–")));
+      element("td", {}, element("code", {}, member.resp || "–")),
+      element("td", {"data-label": "Protection", class: member.protection?.gap ? "warning" : ""}, protectionText(member)));
   }));
 }
 
