@@ -9,6 +9,7 @@
 
 #include "cli/operate/shard_facts.h"
 #include "coterie/base/time.h"
+#include "coterie/server/connection/clients/protection.h"
 
 namespace coterie::cli {
 
@@ -49,9 +50,12 @@ struct NodeReport {
   std::string machine;  // the host of its peer address
   bool voter = true, read_replica = false, draining = false;
   std::string failure;  // why it could not be asked; empty: it has answered
+  bool runs = false;    // even so: it has refused the request, or another node has a link to it
+  server::Protection protection;  // as it says, or else as the others do
 
   std::string cluster, version;
   bool leads = false, ready = false, disk_full = false;
+  bool just_started = false;
   std::string not_ready_reason, divergence;
   std::vector<uint64_t> unreachable;  // the members to which its link is down
   uint64_t term = 0, commit = 0, applied = 0;
@@ -59,6 +63,8 @@ struct NodeReport {
   Duration recent_sync{};
   // Its clock minus ours, give or take `clock_error`.
   Duration clock_offset{}, clock_error{};
+  std::optional<Duration> log_time_offset;  // its log time minus our clock
+  std::optional<Duration> import_silence;   // none: no import is unfinished
   uint64_t clients = 0, clients_max = 0;
   std::string memory_level;
   uint64_t data_bytes = 0, data_limit_bytes = 0;  // a limit of 0: none
@@ -77,6 +83,9 @@ struct ClusterFacts {
   std::vector<NodeReport> nodes;
   std::optional<ShardFacts> shards = {};  // none: it is not sharded
 };
+
+// Whether the nodes may only need a moment more: they have just started, or are electing a leader.
+bool is_settling(const ClusterFacts& cluster);
 
 // Each check gives at least one finding, unless it does not apply.
 std::vector<Finding> judge_machine(const MachineFacts& machine);

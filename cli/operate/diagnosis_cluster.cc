@@ -9,10 +9,14 @@
 #include <fmt/ranges.h>
 
 #include "cli/operate/diagnosis.h"
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/state/data/import_record.h"
 
 namespace coterie::cli {
 
 namespace {
+
+constexpr const char* free_space_advice = "Free some space. The node resumes by itself";
 
 // Runs the checks one after the other, and collects their findings.
 class ClusterJudge {
@@ -31,6 +35,7 @@ class ClusterJudge {
     run("majority", &ClusterJudge::majority);
     run("zones", &ClusterJudge::zones);
     if (answered_.empty()) return std::move(findings_);
+    run("protection", &ClusterJudge::protection);
     run("lag", &ClusterJudge::lag);
     run("digests", &ClusterJudge::digests);
     run("sync", &ClusterJudge::disks);
@@ -41,6 +46,7 @@ class ClusterJudge {
     run("certificates", &ClusterJudge::certificates);
     run("backup", &ClusterJudge::backup);
     run("eventual", &ClusterJudge::backlogs);
+    run("import", &ClusterJudge::imports);
     for (Finding& finding : judge_shards(cluster_)) findings_.push_back(std::move(finding));
     return std::move(findings_);
   }
@@ -61,7 +67,13 @@ class ClusterJudge {
     findings_.push_back({Severity::problem, check_, std::move(text), std::move(advice), node});
   }
 
-  static bool serves(const NodeReport& node) { return node.failure.empty() && node.ready; }
+  // A node that only this program cannot ask counts if any node that is ready hears it.
+  bool serves(const NodeReport& node) const {
+    if (node.failure.empty()) return node.ready;
+    return node.runs && std::ranges::any_of(answered_, [&](const NodeReport* other) {
+             return other->ready && std::ranges::count(other->unreachable, node.id) == 0;
+           });
+  }
   size_t needed() const { return voters_.size() / 2 + 1; }
   // Times from other machines may be absurd, and a Duration holds less than 300 years.
   Duration since(WallTime time) const {
@@ -82,13 +94,23 @@ class ClusterJudge {
     return fmt::format("all nodes are ready ({})", cluster_.nodes.size());
   }
 
+  static std::string advice_for_silent(const NodeReport& node) {
+    if (node.failure.find("DISKFULL") != std::string::npos) return free_space_advice;
+    if (node.runs)
+      return "It is running. Compare its password, TLS settings, allow-lists and --announce "
+             "address "
+             "with those of the others, and read its log";
+    return fmt::format(
+        "Start it, or check its --announce address. If it is gone for good: coterie member remove "
+        "{}",
+        node.id);
+  }
+
   void one_node(const NodeReport& node) {
-    if (!node.failure.empty()) {
-      return alarm(node.id, "cannot be asked: " + node.failure,
-                   fmt::format("Start it, or check its --announce address. If it is gone for good: "
-                               "coterie member remove {}",
-                               node.id));
-    }
+    if (!node.failure.empty())
+      return alarm(node.id, "cannot be asked: " + node.failure, advice_for_silent(node));
+    if (!node.ready && node.disk_full)
+      return alarm(node.id, "is not ready, and its disk is full", free_space_advice);
     if (!node.ready) {
       return alarm(node.id, "is not ready: " + node.not_ready_reason,
                    "docs/monitoring.md explains each reason");
@@ -111,19 +133,33 @@ class ClusterJudge {
     }
   }
 
-  // A voter that answers counts even if it is not ready: without a majority, none is.
-  std::string majority() {
+  // A voter that runs counts even if it is not ready: without a majority, none is.
+  std::string advice_without_majority() const {
     const auto up = static_cast<size_t>(std::ranges::count_if(
-        voters_, [&](const NodeReport* node) { return node->failure.empty(); }));
+        voters_, [](const NodeReport* node) { return node->failure.empty() || node->runs; }));
+    std::vector<uint64_t> full;
+    for (const NodeReport* node : answered_) {
+      if (node->disk_full) full.push_back(node->id);
+    }
+    // A node that has not finished starting may not know the voters.
+    if (!full.empty() && (up >= needed() || voters_.empty()))
+      return fmt::format("Free some space on the full disk of node {}", fmt::join(full, ", "));
+    if (up < needed())
+      return "Start the missing nodes. If their disks are lost, see `coterie recover`";
+    if (std::ranges::any_of(answered_, &NodeReport::just_started))
+      return "Some have just started: ask again in a moment. If it lasts, check the links between "
+             "them";
+    return up == 1 ? "It is running: its log says what it waits for"
+                   : "Enough voters are running: check the links between them";
+  }
+
+  std::string majority() {
     const auto serving = static_cast<size_t>(
         std::ranges::count_if(voters_, [&](const NodeReport* node) { return serves(*node); }));
     const std::string count = fmt::format("{} of {} voters are ready, and {} are needed", serving,
                                           voters_.size(), needed());
     if (serving < needed()) {
-      alarm(0, count,
-            up < needed()
-                ? "Start the missing nodes. If their disks are lost, see `coterie recover`"
-                : "Enough voters are running: check the links between them");
+      alarm(0, count, advice_without_majority());
     } else if (serving == needed() && serving < voters_.size()) {
       alarm(0, count + ": one more failure stops the cluster",
             "Bring the missing voters back, or replace them, before you stop any other node");
@@ -159,6 +195,21 @@ class ClusterJudge {
     }
     return fmt::format("the cluster survives the loss of any one of its {} zones",
                        serving_in.size());
+  }
+
+  std::string protection() {
+    server::Protections all;
+    for (const NodeReport& node : cluster_.nodes) {
+      if (!node.protection.empty()) all[NodeId(node.id)] = node.protection;
+    }
+    for (const auto& [node, lacking] : server::protection_gaps(all)) {
+      if (std::ranges::count(lacking, server::Safeguard::login) > 0) {
+        alarm(node.value, server::gap_text(lacking), server::gap_advice(lacking));
+      } else {
+        warn(node.value, server::gap_text(lacking), server::gap_advice(lacking));
+      }
+    }
+    return all.size() < 2 ? "" : "no node is less protected than another";
   }
 
   std::string lag() {
@@ -203,7 +254,7 @@ class ClusterJudge {
     for (const NodeReport* node : answered_) {
       longest = std::max(longest, node->recent_sync);
       if (node->disk_full) {
-        alarm(node->id, "has a full disk", "Free some space. The node resumes by itself");
+        alarm(node->id, "has a full disk", free_space_advice);
       } else if (node->recent_sync > milliseconds(150)) {
         warn(node->id, "has recently needed " + time_in_words(node->recent_sync) + " for a sync",
              "Run `coterie doctor --data DIR` there, and look for other load on its disk");
@@ -241,7 +292,42 @@ class ClusterJudge {
                        direction(median)),
            advice);
     }
+    log_time(median, size(median) <= tolerated + median_error);
     return "no clock is more than " + time_in_words(most) + " from the median";
+  }
+
+  // `clocks`: their median, minus this machine's clock.
+  void log_time(Duration clocks, bool clocks_agree) {
+    Duration ahead{};
+    uint64_t level = 0;
+    for (const NodeReport* node : answered_) {
+      if (node->log_time_offset) ahead = std::max(ahead, *node->log_time_offset - clocks);
+      level = std::max(level, node->level_in_force);
+    }
+    if (ahead <= milliseconds(node::log_time_ahead_ms_tolerated)) return;
+    alarm(0,
+          fmt::format("log time is {} ahead of the clocks, so keys with EXAT expire early, and "
+                      "those with EX late",
+                      time_in_words(ahead)),
+          fmt::format("{}end COTERIE RESETTIME to any node{}",
+                      clocks_agree ? "S" : "Set the clocks right first. If it lasts, s",
+                      level < state::feature_level_of_time_resets
+                          ? ", when feature level 10 is in force"
+                          : ""));
+  }
+
+  std::string imports() {
+    const NodeReport& any = leader_ != nullptr ? *leader_ : *answered_.front();
+    if (!any.import_silence) return "";
+    const Duration silence = *any.import_silence;
+    if (silence <= milliseconds(node::import_silence_ms_tolerated)) return "an import is under way";
+    const bool has_lapsed = silence >= milliseconds(state::ImportRecord::silence_ms_max);
+    warn(0,
+         fmt::format("an unfinished import has been silent for {}, so {}", time_in_words(silence),
+                     has_lapsed ? "it cannot be resumed, and the data may be incomplete"
+                                : "expired keys are not removed or announced"),
+         "Run `coterie import` again, or give it up with COTERIE IMPORT END");
+    return "";
   }
 
   std::string descriptors() {
@@ -370,6 +456,21 @@ class ClusterJudge {
 };
 
 }  // namespace
+
+bool is_settling(const ClusterFacts& cluster) {
+  size_t voters = 0, answering = 0, ready = 0;
+  bool any_is_new = false;
+  for (const NodeReport& node : cluster.nodes) {
+    if (node.disk_full) return false;
+    any_is_new = any_is_new || node.just_started;
+    voters += node.voter ? 1 : 0;
+    answering += node.voter && node.failure.empty() ? 1 : 0;
+    ready += node.voter && node.ready ? 1 : 0;
+  }
+  if (ready <= voters / 2) return any_is_new || answering > voters / 2;
+  return std::ranges::any_of(
+      cluster.nodes, [](const NodeReport& node) { return node.just_started && !node.ready; });
+}
 
 std::vector<Finding> judge_cluster(const ClusterFacts& cluster) {
   return ClusterJudge(cluster).judge();

@@ -132,6 +132,71 @@ TEST_F(ClusterDiagnosis, TheMajorityIsAtRiskWhenNoVoterIsToSpare) {
   EXPECT_THAT(said(), HasSubstr("coterie recover"));
 }
 
+TEST_F(ClusterDiagnosis, AFullDiskIsNamedRatherThanTheLinks) {
+  resize(1);
+  node(1).ready = false;
+  node(1).disk_full = true;
+  for (const bool knows_that_it_votes : {true, false}) {
+    node(1).voter = knows_that_it_votes;
+    EXPECT_THAT(said(), HasSubstr("is not ready, and its disk is full"));
+    EXPECT_THAT(said(), HasSubstr("Free some space on the full disk of node 1"));
+    EXPECT_THAT(said(), ::testing::Not(HasSubstr("links")));
+    EXPECT_FALSE(is_settling(cluster));
+  }
+}
+
+TEST_F(ClusterDiagnosis, NodesThatAreStartingOrElectingAreGivenTime) {
+  EXPECT_FALSE(is_settling(cluster));
+  node(3).ready = false;
+  EXPECT_FALSE(is_settling(cluster));
+  node(3).just_started = true;
+  EXPECT_TRUE(is_settling(cluster));
+  node(2).ready = false;
+  EXPECT_THAT(said(), HasSubstr("Some have just started"));
+  node(3).just_started = false;
+  EXPECT_TRUE(is_settling(cluster));
+  node(2).failure = node(3).failure = "refused";
+  EXPECT_FALSE(is_settling(cluster));
+}
+
+TEST_F(ClusterDiagnosis, ANodeThatLacksWhatAnotherHas) {
+  using enum server::Safeguard;
+  node(1).protection = {{login, true}, {audit_log, true}, {http_login, true}, {peer_tls, false}};
+  node(2).protection = {{login, true}, {audit_log, false}, {peer_tls, false}};
+  node(3).protection = {{login, false}, {audit_log, false}};
+  EXPECT_THAT(found(), ElementsAre("warning protection 2", "problem protection 3"));
+  EXPECT_THAT(said(), HasSubstr("lacks a password and an audit log. Restart it with "
+                                "--requirepass-file and --audit-log"));
+}
+
+TEST_F(ClusterDiagnosis, ANodeThatRunsButCannotBeAskedIsNotToBeRemoved) {
+  node(3).failure = "WRONGPASS";
+  node(3).runs = true;
+  EXPECT_THAT(found(), ElementsAre("problem nodes 3"));
+  EXPECT_THAT(said(), ::testing::Not(HasSubstr("remove")));
+}
+
+TEST_F(ClusterDiagnosis, LogTimeIsComparedWithTheClocksOfTheCluster) {
+  node(2).log_time_offset = seconds(10);
+  EXPECT_THAT(found(), IsEmpty());
+  node(2).log_time_offset = seconds(86'400);
+  EXPECT_THAT(found(), ElementsAre("problem clock"));
+  EXPECT_THAT(said(), HasSubstr("Send COTERIE RESETTIME to any node, when feature level 10"));
+  for (NodeReport& one : cluster.nodes) one.clock_offset = seconds(86'400);
+  EXPECT_THAT(found(), ElementsAre("warning clock"));
+  for (NodeReport& one : cluster.nodes) one.clock_offset = seconds(-3'600);
+  EXPECT_THAT(said(), HasSubstr("Set the clocks right first"));
+}
+
+TEST_F(ClusterDiagnosis, AnImportThatIsSilent) {
+  node(1).import_silence = seconds(120);
+  EXPECT_THAT(found(), IsEmpty());
+  node(1).import_silence = seconds(121);
+  EXPECT_THAT(found(), ElementsAre("warning import"));
+  node(1).import_silence = seconds(3'600);
+  EXPECT_THAT(said(), HasSubstr("cannot be resumed"));
+}
+
 class ShardDiagnosis : public ClusterDiagnosis {
  protected:
   // Four groups on five machines.

@@ -22,7 +22,7 @@ struct ClusterExamination {
 };
 
 // Asks the first of `urls` that answers for the members, and then each of them with the same login.
-// If none answers, the error is that of the first.
+// If none answers, the error is that of the first. While is_settling(), it asks again, for at most 3 s.
 Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
                                      const ClusterExamination& how, Progress& progress);
 

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <chrono>
 #include <map>
+#include <thread>
 #include <utility>
 
 #include <boost/json.hpp>
@@ -21,6 +22,7 @@ class ReportedFields {
  public:
   void add_json(const boost::json::object& object) {
     for (const auto& [name, value] : object) {
+      if (name == "protection" && value.is_object()) add_protection(value.get_object());
       fields_[std::string(name)] =
           value.is_string() ? std::string(value.get_string()) : boost::json::serialize(value);
     }
@@ -54,7 +56,16 @@ class ReportedFields {
     return WallTime{value * 1'000 / per_second};
   }
 
+  server::Protection protection;  // empty: the node runs an older version
+
  private:
+  void add_protection(const boost::json::object& object) {
+    for (const server::SafeguardWords& one : server::safeguards) {
+      if (const auto* has = object.if_contains(one.key); has != nullptr && has->is_bool())
+        protection[one.safeguard] = has->get_bool();
+    }
+  }
+
   std::map<std::string, std::string> fields_;
 };
 
@@ -71,8 +82,8 @@ WallTime our_wall_clock() {
 }
 
 // Asks the first of `urls` that answers.
-Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
-                                 const ClusterExamination& how) {
+Result<NodeAnswer> question_as_given(const std::vector<client::RedisUrl>& urls,
+                                     const ClusterExamination& how) {
   COTERIE_TRY(nodes, client::Client::create({.urls = urls,
                                              .discover = false,
                                              .connect_timeout = std::clamp(
@@ -109,6 +120,51 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
   return answer;
 }
 
+bool mentions(const Error& error, std::string_view text) {
+  return error.message.find(text) != std::string::npos;
+}
+
+client::RedisUrl without_login(const client::RedisUrl& url) {
+  return {.host = url.host,
+          .port = url.port,
+          .password = "",
+          .use_tls = url.use_tls,
+          .ca_file = url.ca_file,
+          .cert_file = url.cert_file,
+          .key_file = url.key_file};
+}
+
+// A node that has no password refuses AUTH, and is asked without it.
+Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
+                                 const ClusterExamination& how) {
+  Result<NodeAnswer> answer = question_as_given(urls, how);
+  if (answer || !mentions(answer.error(), "without any password configured")) return answer;
+  for (const client::RedisUrl& url : urls) {
+    Result<NodeAnswer> open = question_as_given({without_login(url)}, how);
+    if (!open) continue;
+    // The other nodes are asked with the login of this URL, which may be given with another of the list.
+    const auto has_login = [](const client::RedisUrl& one) { return !one.login().empty(); };
+    const auto login = std::ranges::find_if(urls, has_login);
+    open->url = has_login(url) || login == urls.end() ? url : login->at(url);
+    return open;
+  }
+  return answer;
+}
+
+// What can be found out about a node whose version does not tell its protection.
+server::Protection probe_protection(const NodeAnswer& answer, const ClusterExamination& how) {
+  using enum server::Safeguard;
+  const ReportedFields& info = answer.fields;
+  server::Protection found{{client_tls, info.text("tls_mode") == "required"},
+                           {peer_tls, info.text("tls_peer_mode") == "required"},
+                           {encryption, info.number("encryption_enabled") == 1}};
+  if (!answer.url.cert_file.empty()) return found;  // the certificate may be a login
+  const auto anybody = question_as_given({without_login(answer.url)}, {.patience = how.patience});
+  if (anybody || mentions(anybody.error(), "DENIED")) found[login] = false;
+  if (!anybody && mentions(anybody.error(), "NOAUTH")) found[login] = true;
+  return found;
+}
+
 void read_certificates(const ReportedFields& fields, NodeReport& node) {
   for (const auto& [port, whom] : {std::pair{"tls", "clients"}, std::pair{"tls_peer", "peers"}}) {
     if (const auto end = fields.time(fmt::format("{}_cert_expires_at", port)))
@@ -125,6 +181,7 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.version = fields.text("coterie_version");
   node.leads = fields.text("role") == "leader";
   node.ready = fields.flag("ready");
+  node.just_started = fields.number("uptime_in_seconds") < 10;
   node.not_ready_reason = fields.text("not_ready_reason");
   node.disk_full = fields.flag("disk_full");
   node.divergence = fields.text("divergence");
@@ -142,6 +199,12 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
     const int64_t half_trip_ms = (answer.answered_at.ms - answer.asked_at.ms) / 2;
     node.clock_offset = milliseconds(clock->ms - answer.asked_at.ms - half_trip_ms);
     node.clock_error = milliseconds(half_trip_ms + 2);
+  }
+  if (const auto time = fields.time("log_time_ms", 1'000))
+    node.log_time_offset = milliseconds(time->ms - answer.asked_at.ms);
+  if (!fields.text("import_silent_ms").empty()) {
+    node.import_silence =
+        milliseconds(fields.time("import_silent_ms", 1'000).value_or(WallTime{}).ms);
   }
   node.clients = fields.number("connected_clients");
   node.clients_max = fields.number("maxclients");
@@ -171,10 +234,20 @@ Result<NodeAnswer> question_member(const client::RedisUrl& login, const Reported
                                           answer.fields.number("id"), address->address()));
 }
 
-}  // namespace
+// `seen`: what the nodes that have answered say about the members.
+void read_failure(const Error& error, const std::vector<ReportedFields>& seen, NodeReport& node) {
+  node.failure = error.message;
+  for (const char* code : {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "LOADING", "DISKFULL"})
+    node.runs = node.runs || mentions(error, code);
+  for (const ReportedFields& member : seen) {
+    if (member.number("id") != node.id) continue;
+    node.runs = node.runs || member.flag("connected");
+    if (!member.protection.empty()) node.protection = member.protection;
+  }
+}
 
-Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
-                                     const ClusterExamination& how, Progress& progress) {
+Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
+                                  const ClusterExamination& how, Progress& progress) {
   // A digest costs a node much work, and this answer only shows whom to ask.
   ClusterExamination without_digest = how;
   without_digest.digests = false;
@@ -200,6 +273,8 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
   const auto is_first = [&](const ReportedFields& one) { return one.number("id") == first_id; };
   if (std::ranges::none_of(members, is_first)) members.push_back(first.fields);
 
+  std::vector<ReportedFields> seen;
+  std::map<size_t, Error> failures;  // by the place in cluster.nodes
   for (const ReportedFields& member : members) {
     NodeReport node;
     node.id = member.number("id");
@@ -214,14 +289,35 @@ Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
                                                                 : question_member(url, member, how);
     if (answer) {
       read_answer(*answer, node);
+      node.protection = answer->fields.protection;
+      if (node.protection.empty() && members.size() > 1)
+        node.protection = probe_protection(*answer, how);
+      seen.insert(seen.end(), answer->members.begin(), answer->members.end());
     } else {
-      node.failure = answer.error().message;
+      failures.emplace(cluster.nodes.size(), answer.error());
     }
     cluster.nodes.push_back(std::move(node));
   }
+  for (const auto& [place, error] : failures) read_failure(error, seen, cluster.nodes[place]);
   std::ranges::sort(cluster.nodes, {}, &NodeReport::id);
   cluster.now = our_wall_clock();
   return cluster;
+}
+
+}  // namespace
+
+Result<ClusterFacts> examine_cluster(const std::vector<client::RedisUrl>& urls,
+                                     const ClusterExamination& how, Progress& progress) {
+  const auto give_up = std::chrono::steady_clock::now() +
+                       std::chrono::nanoseconds(std::min(how.patience, seconds(3)).ns);
+  const ClusterExamination quickly{.patience = how.patience};
+  Result<ClusterFacts> facts = examine_once(urls, quickly, progress);
+  while (facts && is_settling(*facts) && std::chrono::steady_clock::now() < give_up) {
+    progress.show("waiting for the nodes to get ready");
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    facts = examine_once(urls, quickly, progress);
+  }
+  return facts && how.digests ? examine_once(urls, how, progress) : facts;
 }
 
 }  // namespace coterie::cli

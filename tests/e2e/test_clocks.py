@@ -1,21 +1,39 @@
 """Machines that were suspended, and clocks that were set: what becomes of deadlines, and of a leader that wakes (clock_shim.c)."""
 
+import json
 import os
 import struct
+import subprocess
 import time
 import unittest
 
-from harness import ClusterTest, wait_until
+import redis
+
+from harness import BINARY, ClusterTest, wait_until
 
 SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 HOUR = 3_600
 DAY = 24 * HOUR
 
 
+def coterie(*words):
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=60)
+
+
+def complaint(node, check):
+    """What `coterie doctor` has against the cluster in this check, with its advice."""
+    found = json.loads(coterie("doctor", "--json", "--timeout=20s", "--url", node.url()).stdout)["findings"]
+    return " ".join(f"{one['text']}. {one['advice']}" for one in found if one["check"] == check and one["severity"] != "ok")
+
+
+def seconds_ahead(client):
+    return client.time()[0] - time.time()
+
+
 @unittest.skipUnless(SHIM, "the preloaded shim is not built")
 class Clocks(ClusterTest):
-    def cluster_with_clocks(self, count=3):
-        cluster = self.cluster(count, start=False)
+    def cluster_with_clocks(self, count=3, flags=(), shards=0):
+        cluster = self.cluster(count, flags, start=False, shards=shards)
         self.leaps = {}
         for node in cluster.nodes:
             clocks = cluster.directory / f"{node.number}.clocks"
@@ -40,6 +58,95 @@ class Clocks(ClusterTest):
             self.leap(node, seconds, seconds)
         for node in nodes:
             node.resume()
+
+    def be_ahead_for_a_moment(self, cluster, meanwhile=lambda: None):
+        client = cluster[1].client()
+        for node in cluster.nodes:
+            self.leap(node, 0, DAY)
+        wait_until(lambda: client.set("any", 1) and seconds_ahead(client) > HOUR, "log time to follow")
+        meanwhile()
+        for node in cluster.nodes:
+            self.leap(node, 0, -DAY)
+
+    def reset_time(self, node):
+        """The leader hears of the corrected clocks within a second."""
+        client = node.client()
+        wait_until(lambda: client.execute_command("COTERIE", "RESETTIME") and abs(seconds_ahead(client)) < 5, "log time to be right", step_s=0.3)
+
+    def test_log_time_that_is_ahead_is_reported_and_can_be_reset(self):
+        node = self.cluster_with_clocks(1)[1]
+        client = node.client()
+        client.set("before", 1, ex=DAY + HOUR)
+        tokens = []
+        self.be_ahead_for_a_moment(node.cluster, lambda: tokens.append(client.execute_command("SET", "lock", 1, "EX", 100, "TOKEN", get=True)))
+        wait_until(lambda: "s ahead of the clocks" in node.log_text(), "the warning")
+        self.assertRegex(complaint(node, "clock"), "log time is 24 hours ahead .* Send COTERIE RESETTIME")
+        self.assertEqual(client.execute_command("COTERIE", "RESETTIME"), "OK")
+        self.assertTrue(client.set("session", "ann", exat=int(time.time()) + HOUR // 2))
+        node.kill()
+        node.start()
+        node.cluster.wait_ready()
+        self.assertAlmostEqual(client.ttl("session"), HOUR // 2, delta=30)
+        self.assertAlmostEqual(client.ttl("before"), DAY + HOUR, delta=30)
+        self.assertTrue(70 < client.ttl("lock") <= 200)
+        self.assertGreater(client.execute_command("SET", "other", 1, "TOKEN", get=True), tokens[0])
+        self.assertEqual(complaint(node, "clock"), "")
+
+    def test_a_reset_reaches_all_groups_and_needs_its_permission(self):
+        cluster = self.cluster_with_clocks(flags=["--fsync", "never"], shards=2)
+        client = cluster[2].client()
+        client.execute_command("COTERIE", "SHARD", "ADD", 1, "PINNEDONLY", "YES")
+        cluster.wait_settled()
+        keys = [f"key{i}" for i in range(8)]
+        self.be_ahead_for_a_moment(cluster, lambda: client.mset(dict.fromkeys(keys, 1)))
+        self.assertIn("RESETTIME", complaint(cluster[3], "clock"))
+        client.execute_command("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all", "-@admin")
+        with self.assertRaises(redis.exceptions.NoPermissionError):
+            cluster[2].client(username="app", password="pw").execute_command("COTERIE", "RESETTIME")
+        wait_until(lambda: client.execute_command("COTERIE", "RESETTIME") and not complaint(cluster[3], "clock"), "all groups to be right", step_s=0.3)
+        client.mset(dict.fromkeys(keys, 2))
+        for key in keys:
+            client.expireat(key, int(time.time()) + HOUR)
+            self.assertAlmostEqual(client.ttl(key), HOUR, delta=30)
+
+    def test_a_reset_needs_feature_level_10(self):
+        node = self.cluster(1, ["--feature-level-max", "9"])[1]
+        with self.assertRaisesRegex(redis.ResponseError, "from feature level 10 on"):
+            node.client().execute_command("COTERIE", "RESETTIME")
+
+    def test_a_restore_to_a_moment_after_a_reset_goes_past_the_wrong_times(self):
+        node = self.cluster_with_clocks(1)[1]
+        client, place = node.client(), node.cluster.directory / "backup"
+        backup = subprocess.Popen([BINARY, "backup", "--continuous", f"--to={place}", "--url", node.url()],
+                                  stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        self.addCleanup(backup.wait)
+        self.addCleanup(backup.kill)
+        wait_until(lambda: list(place.glob("*/manifest")), "the backup to begin")
+        self.be_ahead_for_a_moment(node.cluster)
+        self.reset_time(node)
+        client.set("wanted", 1)
+        seconds, microseconds = client.time()
+        moment = seconds * 1000 + microseconds // 1000
+        wait_until(lambda: client.time() > (seconds, microseconds + 2000), "the moment to pass")
+        client.flushall()
+        wait_until(lambda: "index:" in coterie("backup", "list", "--from", place, "--find", "FLUSHALL").stdout, "the log to be shipped", step_s=0.2)
+        restored = self.cluster(1, start=False)
+        done = coterie("restore", "--from", place, "--data", restored[1].data, "--at", moment)
+        self.assertEqual(done.returncode, 0, done)
+        client = restored.start()[1].client()
+        self.assertEqual(client.exists("any", "wanted"), 2)
+        self.assertLess(abs(seconds_ahead(client)), 5)
+
+    def test_an_abandoned_import_is_reported(self):
+        node = self.cluster_with_clocks(1)[1]
+        client = node.client()
+        client.execute_command("COTERIE", "IMPORT", "BEGIN", "owner", "source", "RESTART")
+        self.assertEqual(complaint(node, "import"), "")
+        self.leap(node, 600, 600)
+        wait_until(lambda: client.set("any", 1) and "an unfinished import has been silent" in node.log_text(), "the warning")
+        self.assertRegex(complaint(node, "import"), "silent for 10 minutes.*COTERIE IMPORT END")
+        client.execute_command("COTERIE", "IMPORT", "END")
+        self.assertEqual(complaint(node, "import"), "")
 
     def test_after_an_hour_of_sleep_keys_have_expired_as_they_should(self):
         cluster = self.cluster_with_clocks()

@@ -12,6 +12,7 @@ from certificates import Authority
 from harness import BINARY, ClusterTest, free_ports, wait_until
 
 CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
+RELEASED_BINARY = os.environ.get("COTERIE_RELEASED_BINARY", "")
 
 
 def doctor(*flags, started_by=()):
@@ -93,6 +94,73 @@ class Cluster(ClusterTest):
         found = until(("problem", "nodes", 1))
         self.assertIn("coterie member remove 3", found["problem", "nodes", 3]["advice"])
         self.assertIn("Start the missing nodes", found["problem", "majority", None]["advice"])
+
+    def test_nodes_that_have_just_started_get_time_to_elect(self):
+        cluster = self.cluster(flags=["--election-timeout", "700ms"])
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.start()
+        wait_until(cluster[1].status, "node 1 to answer")
+        majority = next(one for one in findings(url(cluster[1])).values() if one["check"] == "majority")
+        self.assertTrue(majority["severity"] == "ok" or "just started" in majority["advice"], majority)
+
+    def start_with_one_node_unprotected(self, its_program="", shards=0):
+        """Returns the cluster, and the flag for its password."""
+        cluster = self.cluster(flags=["--fsync", "never"], start=False)
+        for name, text in (("password", "secret"), ("key", os.urandom(32).hex())):
+            (cluster.directory / name).touch(0o600)
+            (cluster.directory / name).write_text(text)
+        for node in cluster.nodes[:2]:
+            node.flags = [f"--requirepass-file={cluster.directory}/password", f"--encryption-key-file={cluster.directory}/key", "--http-auth=yes",
+                          f"--audit-log={cluster.directory}/audit{node.number}", *(f"--allow-{who}=127.0.0.0/8" for who in ("clients", "peers", "http"))]
+            node.start()
+        cluster.binary = its_program
+        cluster[3].start()
+        cluster.binary = ""
+        cluster.wait_ready()
+        if shards:
+            wait_until(lambda: cluster[3].client().execute_command("COTERIE", "SHARD", "ADD", shards), "the cluster to be sharded")
+        return cluster, f"--password-file={cluster.directory}/password"
+
+    def test_a_node_that_is_less_protected_than_the_others(self):
+        cluster, login = self.start_with_one_node_unprotected(shards=1)
+        lacks = ("lacks a password, encryption at rest, an audit log, a login for HTTP, an allow-list of clients, an allow-list of peers "
+                 "and an allow-list for HTTP")
+        for node in cluster.nodes:
+            wait_until(lambda: f"node 3 is less protected than other nodes: it {lacks}" in node.log_text(), f"the warning of node {node.number}")
+        for flags in ([url(cluster[1]), login], [url(cluster[3]), login], [url(cluster[3])]):
+            found = findings(*flags)
+            self.assertIn(lacks, found["problem", "protection", 3]["text"])
+            self.assertNotIn(("problem", "nodes", 3), found)
+            self.assertNotIn("member remove", str(found))
+
+        # The users protect all nodes.
+        cluster[3].client().execute_command("ACL", "SETUSER", "default", ">secret")
+        found = wait_until(lambda: findings(url(cluster[1]), login).get(("warning", "protection", 3)), "the password to count")
+        self.assertNotIn("password", found["text"])
+        cluster[3].kill()
+        cluster[3].start(*(flag.replace("audit1", "audit3") for flag in cluster[1].flags))
+        wait_until(lambda: ("ok", "protection", None) in findings(url(cluster[1]), login), "all nodes to be alike")
+
+    @unittest.skipUnless(RELEASED_BINARY, "COTERIE_RELEASED_BINARY names no older program")
+    def test_an_unprotected_node_of_an_older_version(self):
+        cluster, login = self.start_with_one_node_unprotected(RELEASED_BINARY)
+        found = findings(url(cluster[1]), login)
+        self.assertIn("lacks a password and encryption at rest", found["problem", "protection", 3]["text"])
+        self.assertNotIn(("problem", "nodes", 3), found)
+
+    def test_a_node_without_tls_is_named_by_the_others(self):
+        cluster = self.cluster(start=False)
+        authority = Authority(cluster.directory)
+        for node in cluster.nodes[:2]:
+            node.flags = authority.issue(f"node{node.number}").flags()
+        for node in cluster.nodes:
+            node.start()
+        wait_until(lambda: "node 3 is less protected" in cluster[1].log_text(), "the warning")
+        found = findings(url(cluster[1], "rediss"), f"--cacert={authority.certificate}")
+        self.assertIn("lacks required TLS for clients", found["warning", "protection", 3]["text"])
+        self.assertIn("It is running", found["problem", "nodes", 3]["advice"])
 
     def test_each_node_is_asked_for_its_digest_once(self):
         cluster = self.cluster()
