@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/testing/log_driver.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
 namespace {
@@ -168,6 +169,20 @@ TEST_F(OffersTest, AreInSnapshotsAndDigests) {
   EXPECT_TRUE(is_offered(a, 1) && is_offered(b, 1));
   EXPECT_EQ(log.state.next_deadline_ms(), log.now_ms + offer_reserves_ms);
   EXPECT_EQ(log.run(producer, {"BLPOP", "k", "0"}), "");
+}
+
+TEST_F(OffersTest, StillLapseAfterLogTimeIsSetBack) {
+  const int64_t present_ms = log.now_ms;
+  log.stamp(present_ms + 86'400'000);
+  log.run(a, {"BLPOP", "k", "0"});
+  log.run(b, {"BLPOP", "k", "0"});
+  log.run(producer, {"RPUSH", "k", "job"});
+  log.run(producer, {"#" + std::to_string(ask_time_reset_number)});
+  log.now_ms = present_ms;
+  log.apply(block_of({}, {encoded({"#" + std::to_string(reset_time_number), "1"})}));
+  ASSERT_EQ(log.state.now_ms(), present_ms);
+  let_offers_lapse();
+  EXPECT_THAT(accept(b, 1), HasSubstr("job"));
 }
 
 TEST_F(OffersTest, AWrongAcceptanceChangesNothing) {

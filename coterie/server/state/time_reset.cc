@@ -184,10 +184,14 @@ class TimeShift {
   void shift_waiters() {
     std::vector<Waiter> timed;
     state_.waiters.visit(0, [&](const Waiter& waiter) {
-      if (waiter.deadline_ms != no_deadline) timed.push_back(waiter);
+      if (waiter.deadline_ms != no_deadline || waiter.offer) timed.push_back(waiter);
       return true;
     });
     for (Waiter& waiter : timed) {
+      if (waiter.offer) {
+        waiter.offer->until_ms = earlier(waiter.offer->until_ms);
+        state_.waiters.set_offer(waiter.id, waiter.offer);
+      }
       waiter.deadline_ms = earlier(waiter.deadline_ms);
       if (!waits_to_claim(waiter)) {
         state_.waiters.set_deadline(waiter.id, waiter.deadline_ms);
