@@ -13,7 +13,7 @@ inline constexpr uint16_t feature_level_of_offers = 10;
 inline constexpr std::string_view offer_notice = "?";
 
 // The node's answer. Args: number (decimal) of the waiting request, which is of the same session.
-inline constexpr uint16_t accept_offer_number = 1290;
+inline constexpr uint16_t accept_offer_number = 1285;
 
 // So long in log time, an offer keeps its element from other waiters. It can still be accepted later.
 inline constexpr int64_t offer_reserves_ms = 300;
