@@ -351,6 +351,8 @@ class Server {
       return;
     }
     hub_->subscription_reports().withdraw();
+    // Busy clients would never let the node become idle, and the replies to their last pops would be lost.
+    hub_->scheduler().begin_pause(Pause::Mode::writes, Pause::duration_max);
     node_->shut_down([this] {
       hub_->failovers().stop_notifying_all();
       await_last_replies(world_->now().monotonic + end_patience);

@@ -414,6 +414,7 @@ void ShardedNode::drive_shut_down() {
         (!parts_ || (parts_->router.idle() && parts_->mover.idle())) && groups_->idle();
     if (!idle && !hurried_ && world_.now().monotonic < drain_until_) return;
     stop_ = Stop::closing;
+    groups_->stop_calling();
     control_->shut_down([this] { control_has_ended_ = true; });
     for (const auto& [group, replica] : replicas) replica->shut_down();
     if (hurried_) hurry();

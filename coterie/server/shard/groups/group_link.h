@@ -83,6 +83,8 @@ class GroupLink {
   const HeardStatus* status() const { return status_ ? &*status_ : nullptr; }
   // Requests that wait in the state do not count.
   bool idle() const { return session_.pending_bytes() == 0 && reads_.empty(); }
+  // Idle, and the session has no request of its own either, such as one that accepts an offer.
+  bool drained() const { return idle() && session_.pending() == 0; }
 
  private:
   struct Read {

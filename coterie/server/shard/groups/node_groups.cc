@@ -305,6 +305,7 @@ void NodeGroups::send(NodeId to, Topic topic, Payload message) {
 void NodeGroups::listen(Topic topic, Listener listener) { listeners_[topic] = std::move(listener); }
 
 void NodeGroups::post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) {
+  if (calls_stopped_ && std::holds_alternative<ToService>(message)) return;
   if (to == self()) {
     letters_.push_back({to, group, identity, std::move(message)});
   } else if (world_.network().connected(to)) {
@@ -475,7 +476,7 @@ void NodeGroups::begin_to_stop() {
 }
 
 bool NodeGroups::idle() const {
-  return std::ranges::all_of(links_, [](const auto& one) { return one.second->idle(); });
+  return std::ranges::all_of(links_, [](const auto& one) { return one.second->drained(); });
 }
 
 }  // namespace coterie::shard

@@ -84,6 +84,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   // From now on it gives up its leaderships, and makes no replica.
   void begin_to_stop();
   bool idle() const;  // no call to a data group is under way, except those that wait in its state
+  // From now on no request reaches a data group, because the node would not see its reply.
+  void stop_calling() { calls_stopped_ = true; }
 
  private:
   struct Call {
@@ -139,6 +141,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   Instant tend_at_{INT64_MIN};
   bool control_was_called_ = false;  // since its last turn
   bool stopping_ = false;
+  bool calls_stopped_ = false;
 };
 
 }  // namespace coterie::shard
