@@ -77,13 +77,13 @@ void take_from(Execution& x, Edit& edit, std::string_view key, const Taking& tak
 // Whether there are elements, and all are reserved for earlier waiters (offers.h). A client that is
 // willing to wait must not overtake those.
 bool is_all_reserved(Execution& x, std::span<const std::string_view> keys, ValueType type) {
-  if (!x.context().may_block || x.state().waiters.empty()) return false;
+  const StateData* state = x.context().state;
+  if (!x.context().may_block || state == nullptr || state->waiters.empty()) return false;
   bool any = false;
   for (const std::string_view key : keys) {
     const Record* record = x.keyspace().find(x.db(), KeyPlace(key), x.now_ms());
     if (record == nullptr) continue;
-    if (!record->value.is(type) ||
-        record->value.elements() > x.state().waiters.reserved(x.db(), key))
+    if (!record->value.is(type) || record->value.elements() > state->waiters.reserved(x.db(), key))
       return false;
     any = true;
   }

@@ -32,10 +32,11 @@ class StreamClaims : public testing::Test, protected LogDriver {
     ASSERT_EQ(run(waiting_, {"XREADGROUP", "GROUP", "g", "bob", "BLOCK", timeout_ms, "CLAIM",
                              idle_ms, "STREAMS", "s", ">"}),
               "");
+    waiting_number_ = last(waiting_);
   }
   // What the last entry gave the waiter; empty: nothing.
   std::string answer() const {
-    const std::string reply = reply_of(waiting_, last(waiting_));
+    const std::string reply = reply_of(waiting_, waiting_number_);
     return reply.empty() ? "" : ReplyValue::parse(reply).shown();
   }
   void go_on_from_snapshot() {
@@ -46,6 +47,7 @@ class StreamClaims : public testing::Test, protected LogDriver {
   }
 
   SessionId session_ = open(1), waiting_ = open(2);
+  uint64_t waiting_number_ = 0;
   Random random_{1};
 };
 

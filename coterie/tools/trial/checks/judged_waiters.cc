@@ -50,11 +50,10 @@ void follow_consumer(const model::Command& waiting, state::State& state, model::
 }  // namespace
 
 void JudgedState::begin_waiting(Command command, bool takes) {
-  // If it gives way to an offer, look_at_waiters() sees to its other keys.
-  const std::optional<std::string> wrong = model_.judge_waiting(command).wrong;
-  if (std::ranges::none_of(command.keys,
-                           [&](const auto& key) { return is_reserved(command.db, key); }))
-    fail(wrong);
+  // The model would pop what is reserved. look_at_waiters() sees to the command's other keys.
+  const auto has_offers = [&](const std::string& key) { return is_reserved(command.db, key); };
+  const bool gives_way = command.name[0] == 'b' && std::ranges::any_of(command.keys, has_offers);
+  if (!gives_way) fail(model_.judge_waiting(command).wrong);
   const int64_t ms = timeout_ms(command);
   waiters_.push_back({{activity_.origin.session, activity_.origin.number},
                       std::move(command),
