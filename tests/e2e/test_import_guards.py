@@ -84,6 +84,13 @@ class LeftRunning(ImportTest):
         self.assertEqual(run(self.client, "GET a"), [b"renewed"])
         self.assertTrue(self.imported(Importer(self, self.source.url, self.node, "--merge").result())["resumed"])
 
+    def test_a_cache_follows_deletions_although_it_evicts(self):
+        run(self.client, "CONFIG SET maxmemory-policy allkeys-lru")
+        self.follow()
+        run(self.client, "DEL b")  # as an eviction does
+        run(self.source.client, "DEL a")
+        wait_until(lambda: run(self.client, "EXISTS a") == [0], "a deletion to arrive")
+
     def test_a_merge_does_not_bring_old_values_back(self):
         importer = self.follow("--merge", "--force")
         run(self.client, "SET a new")
