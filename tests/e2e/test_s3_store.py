@@ -40,13 +40,17 @@ class S3(ClusterTest):
         (self.home / "new").write_text(text)
         (self.home / "new").rename(self.home / name)
 
+    def start_continuous(self, *flags):
+        backup = subprocess.Popen([BINARY, "backup", "--url", self.node.url(), "--to", PLACE, "--continuous", "--interval", "20ms", *flags],
+                                  env=self.environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(backup.wait)
+        self.addCleanup(backup.kill)
+        return backup
+
     def assert_outlives_its_credentials(self, renew=lambda: None):
         """`renew` does what the source's surroundings do before the credentials expire."""
         renew()
-        backup = subprocess.Popen([BINARY, "backup", "--url", self.node.url(), "--to", PLACE, "--continuous", "--interval", "20ms"], env=self.environment,
-                                  stdout=subprocess.DEVNULL)
-        self.addCleanup(backup.wait)
-        self.addCleanup(backup.kill)
+        backup = self.start_continuous()
         for _ in range(3):
             wanted = len(self.aws.objects) + 3
             wait_until(lambda: backup.poll() is not None or (self.node.client().incr("count") and len(self.aws.objects) >= wanted), "more objects")
@@ -90,8 +94,11 @@ class S3(ClusterTest):
 
     def test_a_token_that_cannot_be_renewed_is_a_refusal(self):
         self.use_keys_in_environment()
-        self.back_up()
+        backup = self.start_continuous("--patience", "1s")
+        wait_until(lambda: self.node.client().incr("count") and len(self.aws.objects) > 3, "the log to be shipped")
         self.aws.expire_all()
+        wait_until(lambda: self.node.client().incr("count") and backup.poll() is not None, "the backup to give up")
+        self.assertEqual(backup.returncode, 1)
         self.back_up(code=1, says="ExpiredToken")
 
     def test_a_completion_whose_answer_is_lost_counts_only_if_the_object_is_there(self):
