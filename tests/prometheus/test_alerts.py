@@ -203,12 +203,16 @@ class Faults(ClusterTest):
             return
         self.silent("DiskNearlyFull", "DiskFull", "ReplicaLagging", node=self.victim)
         ballast = self.victim.data / "ballast"
-        with open(ballast, "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.victim.data).free - (4 << 20))
-        self.fires("DiskNearlyFull", node=self.victim)
-        self.fires("DiskFull", node=self.victim, meanwhile=lambda: self.client.set("large", "x" * 2_000_000))
+
+        def fill_and_write(size):
+            """The node frees space by compacting its log, so the ballast must go on growing."""
+            with contextlib.suppress(OSError), open(ballast, "ab") as file:
+                os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(self.victim.data).free)
+            self.client.set("large", os.urandom(size))
+
+        self.fires("DiskNearlyFull", "DiskFull", node=self.victim, meanwhile=lambda: fill_and_write(2_000_000))
         self.fires("ReplicaLagging", node=self.victim,
-                   meanwhile=lambda: self.client.set("large", "x" * (1 if self.prometheus.values("coterie_member_lag_seconds > 1") else 2_000_000)))
+                   meanwhile=lambda: fill_and_write(1 if self.prometheus.values("coterie_member_lag_seconds > 1") else 2_000_000))
         ballast.unlink()
         self.silent("DiskNearlyFull", "ReplicaLagging", node=self.victim)
 
