@@ -46,7 +46,7 @@ class WithAnyServer:
 
     def test_the_contract_of_a_store(self):
         self.environment["COTERIE_TEST_S3"] = self.place
-        self.run_program(os.environ["COTERIE_STORE_TEST"], "--gtest_filter=Stores.*", says="[  PASSED  ] 3 tests")
+        self.run_program(os.environ["COTERIE_STORE_TEST"], "--gtest_filter=Stores.*", says="[  PASSED  ] 4 tests")
 
     def test_a_backup_with_its_log_is_restored(self):
         self.node_with_data()
