@@ -16,14 +16,10 @@ namespace coterie::cli {
 Flags& ClusterFlags::with_url(Flags& flags) {
   const std::string help = fmt::format(
       "any node of the cluster: redis://[[USER]:PASSWORD@]HOST:PORT, or rediss:// for TLS; "
-      "{}without this flag, {}a cluster that `coterie up` started in this folder is preferred",
-      use_ == Use::one_node ? "" : "separate several with commas; ",
+      "separate several with commas; without this flag, {}a cluster that `coterie up` started in "
+      "this folder is preferred",
       use_ == Use::recipe ? "$COTERIE_URL or else " : "");
-  if (use_ == Use::one_node) {
-    flags.text("--url", "URL", addresses_.front(), help);
-  } else {
-    flags.repeated("--url", "URL", addresses_, help);
-  }
+  flags.repeated("--url", "URL", addresses_, help);
   return flags;
 }
 
@@ -53,8 +49,7 @@ Result<std::vector<client::RedisUrl>> ClusterFlags::urls() const {
                     (is_inherited ? "$COTERIE_URL: " : "--url: ") + some.error().message);
       urls.insert(urls.end(), some->begin(), some->end());
     }
-    if (urls.empty() || (urls.size() > 1 && use_ == Use::one_node))
-      return fail(Fault::invalid, "--url: give the URL of one node");
+    if (urls.empty()) return fail(Fault::invalid, "--url: give the URL of one node");
   }
   for (client::RedisUrl& url : urls) {
     url.use_tls |= urls.front().use_tls;

@@ -21,8 +21,6 @@ class ClusterFlags {
     recipe,
     // The environment never decides which cluster is changed.
     administration,
-    // Likewise, and --url names exactly one node.
-    one_node,
   };
 
   explicit ClusterFlags(Flags& flags, Use use = Use::recipe);
