@@ -134,7 +134,7 @@ class Console(ClusterTest):
         self.assertEqual(self.page.run("getComputedStyle(document.querySelector('main')).filter"), "none")
 
     def test_the_banner_is_green_only_if_nothing_is_amiss(self):
-        cluster = self.cluster(3, ["--fsync", "never"])
+        cluster = self.cluster()
         self.open(cluster[1])
         self.shows("#verdict", "No backup is recorded")
         self.assertEqual(self.page.run("document.getElementById('verdict').className"), "warning")
