@@ -14,7 +14,7 @@ using ::testing::HasSubstr;
 void reset_after_correction(WrongClocks& cluster) {
   cluster.step_clocks(Duration{} - clock_error);
   ASSERT_FALSE(cluster.time_is_right());
-  ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   ASSERT_TRUE(cluster.until([&] { return cluster.time_is_right(); }));
 }
 
@@ -35,7 +35,7 @@ TEST(TimeReset, ChangesNothingWhileTheTimeIsRight) {
   WrongClocks cluster(3, 1);
   cluster.lease("lease", seconds(100));
   const int64_t deadline = cluster.number({"pexpiretime", "lease"});
-  for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   EXPECT_EQ(cluster.number({"pexpiretime", "lease"}), deadline);
   const state::TimeResets& resets = cluster.at(1).node->local_state()->settings().time_resets;
   EXPECT_EQ(resets.done, 2U);
@@ -102,9 +102,8 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
     cluster.lease("lease", seconds(300));
     cluster.step_clocks(Duration{} - clock_error);
     const NodeId leader = cluster.at(1).node->leader();
-    cluster.simulation.poke(leader, [&] {
-      cluster.at(leader.value).write(1, {"ask-time-reset"}, [](const std::string& /*reply*/) {});
-    });
+    cluster.simulation.poke(leader,
+                            [&] { WrongClocks::send_reset(*cluster.at(leader.value).node); });
     ASSERT_TRUE(cluster.until([&] {
       return cluster.at(leader.value).node->local_state()->settings().time_resets.asked == 1;
     }));
@@ -112,6 +111,7 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
     cluster.simulation.crash(leader);
     cluster.simulation.run_for(seconds(3));
     cluster.start_all();
+    cluster.simulation.run_for(seconds(3));  // for the old leader to catch up
     EXPECT_TRUE(cluster.no_lease_ends_early()) << seed;
     EXPECT_TRUE(cluster.time_is_right()) << seed;
   }
@@ -145,7 +145,7 @@ TEST(TimeReset, SlotsMayBeMovingMeanwhile) {
     return cluster.health()->groups.size() == 4 && cluster.health()->groups.back().slots > 0;
   }));
   ASSERT_FALSE(cluster.health()->settled());
-  ASSERT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   ASSERT_TRUE(cluster.settles());
   EXPECT_TRUE(cluster.no_lease_ends_early());
   EXPECT_TRUE(cluster.time_is_right());

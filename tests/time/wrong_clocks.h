@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/time_reset.h"
 
 namespace coterie::shard::testing {
 
@@ -43,6 +45,10 @@ class WrongClocks : public ShardedProcesses {
                             std::span(words).subspan(2), {});
     });
   }
+  static node::Ticket send_reset(ShardedNode& node) {
+    return node.write_for({1}, *state::command_by_number(state::ask_time_reset_number), 0, {}, {});
+  }
+  std::string ask_for_reset() { return await(send_reset); }
   int64_t number(const std::vector<std::string>& words) {
     const std::string reply = run(words);
     EXPECT_TRUE(reply.starts_with(':')) << words[0] << ": " << reply;
@@ -113,7 +119,7 @@ inline ::testing::AssertionResult leases_survive_a_reset(uint64_t seed, uint64_t
     cluster.simulation.poke(NodeId(id), [&, id, i] { transact(id, i); });
   }
   cluster.simulation.run_for(milliseconds(50));
-  EXPECT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  EXPECT_EQ(cluster.ask_for_reset(), ok_reply);
   cluster.simulation.run_for(milliseconds(300));
   stops = true;
   cluster.simulation.run_for(seconds(5));
@@ -135,7 +141,7 @@ inline ::testing::AssertionResult tokens_rise_after_a_reset(uint64_t seed) {
   cluster.restart_all();
   const int64_t during = token();
   cluster.step_clocks(Duration{} - clock_error);
-  EXPECT_EQ(cluster.run({"ask-time-reset"}), ok_reply);
+  EXPECT_EQ(cluster.ask_for_reset(), ok_reply);
   EXPECT_TRUE(cluster.until([&] { return cluster.time_is_right(); }));
   const int64_t after = token();
   if (after <= during) return ::testing::AssertionFailure() << "the reset has lowered the tokens";
