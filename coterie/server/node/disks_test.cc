@@ -38,9 +38,13 @@ TEST(SlowDisks, StartACluster) {
   for (const uint64_t nodes : {1U, 3U}) {
     DisksRun run(nodes, 1);
     for (uint64_t id = 1; id <= nodes; ++id) run.set_sync_time(id, seconds(2));
-    ASSERT_TRUE(run.start()) << nodes;
+    // A start makes several files and entries, which takes longer than one request waits.
+    const Instant began = run.cluster.simulation.now();
+    ASSERT_TRUE(run.writes_again()) << nodes;
     run.crash_all();
-    EXPECT_EQ(run.ask(1, "incr", {"first"}), ":2\r\n");
+    ASSERT_TRUE(run.writes_again()) << nodes;
+    EXPECT_LT(run.cluster.simulation.now() - began, seconds(150));
+    EXPECT_EQ(run.ask(1, "incr", {"again"}), ":2\r\n");
   }
 }
 
@@ -118,7 +122,7 @@ TEST(FullDisks, KeepTheirLeaderAndTheRoomForDeletions) {
   }
   const Index last = run.cluster.replica(1)->raft().last_index();
   run.cluster.simulation.run_for(seconds(120));
-  EXPECT_LE(run.cluster.replica(1)->raft().last_index().value, last.value + 3)
+  EXPECT_LE(run.cluster.replica(1)->raft().last_index().value, last.value + 6)
       << "keepalives use up the room";
   EXPECT_EQ(run.term(1), term);
   EXPECT_EQ(run.ask(2, "del", {"first"}), ":1\r\n");

@@ -19,6 +19,10 @@ class DisksRun {
     cluster.options.log.reserve_bytes = store::reserve_for_segments(segment_bytes);
     // As in the server, four segments make a snapshot due.
     cluster.options.replica.snapshot_log_bytes = segment_bytes * 4;
+    for (uint64_t id = 1; id <= nodes; ++id) {  // with these options
+      cluster.simulation.wipe(NodeId(id));
+      cluster.simulation.start(NodeId(id));
+    }
   }
 
   void set_sync_time(uint64_t id, Duration time) {
