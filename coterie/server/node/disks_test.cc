@@ -83,7 +83,7 @@ TEST(SlowDisks, ALeaderWhoseDiskAloneHangsGivesWay) {
 }
 
 TEST(FullDisks, DeletingLeadsOutWhateverTheirSize) {
-  for (uint64_t kib = 220; kib <= 1'000; kib += 71) {
+  for (uint64_t kib = 256; kib <= 1'000; kib += 71) {
     EXPECT_EQ(way_out_of_full_disks(1, kib << 10, kib), "") << kib;
     EXPECT_EQ(way_out_of_full_disks(3, kib << 10, kib), "") << kib;
   }

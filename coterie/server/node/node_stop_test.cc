@@ -52,7 +52,7 @@ class StopAtRandom {
   void run(int rounds) {
     for (int round = 0; round < rounds && !::testing::Test::HasFailure(); ++round) {
       SCOPED_TRACE(::testing::Message() << "round " << round);
-      ASSERT_TRUE(cluster_.run_until([&] { return cluster_.whole() && all_have_room(); }));
+      ASSERT_TRUE(cluster_.run_until([&] { return cluster_.whole(); }));
       const uint64_t struck = 1 + random_.below(3);
       strike(struck);
       // The moment: some events later, in the node that was struck or in another.
@@ -70,14 +70,6 @@ class StopAtRandom {
   }
 
  private:
-  // A node notices that it has room again only with its next attempt to make a segment.
-  bool all_have_room() {
-    for (const uint64_t id : {1, 2, 3}) {
-      if (cluster_.at(id)->node()->disk_is_full()) return false;
-    }
-    return true;
-  }
-
   void write(uint64_t through, int count) {
     for (int i = 0; i < count; ++i) {
       const std::string key = "key" + std::to_string(random_.below(8));
@@ -104,6 +96,8 @@ class StopAtRandom {
       case 3:  // snapshots and segments are made while it is stopped
         return write(id, 12);
       default:  // on a full disk
+        // The disk of an earlier round counts as full until its node has made a segment again.
+        cluster_.simulation.run_for(seconds(1));
         write(other, 2);
         cluster_.disk(id).set_capacity(cluster_.disk(id).used_bytes() + random_.below(4'000));
         return write(other, 8);
