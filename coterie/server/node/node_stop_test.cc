@@ -61,6 +61,8 @@ class StopAtRandom {
       ASSERT_TRUE(cluster_.stop(stopped));
       for (const uint64_t id : {1, 2, 3}) cluster_.disk(id).set_capacity(uint64_t{1} << 40);
       cluster_.simulation.start(NodeId(stopped));
+      // A disk counts as full until its node has made a segment again.
+      cluster_.simulation.run_for(milliseconds(500));
     }
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.whole(); }));
     for (const auto& [key, value] : acknowledged_) {
@@ -96,8 +98,6 @@ class StopAtRandom {
       case 3:  // snapshots and segments are made while it is stopped
         return write(id, 12);
       default:  // on a full disk
-        // The disk of an earlier round counts as full until its node has made a segment again.
-        cluster_.simulation.run_for(seconds(1));
         write(other, 2);
         cluster_.disk(id).set_capacity(cluster_.disk(id).used_bytes() + random_.below(4'000));
         return write(other, 8);
