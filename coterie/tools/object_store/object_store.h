@@ -82,8 +82,8 @@ class ObjectStore {
 };
 
 // `location` is a directory, which is created with the first object, or s3://BUCKET[/PREFIX]. S3
-// takes its settings from the environment: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-// AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and AWS_CA_BUNDLE. Nothing is read or written yet.
+// takes its settings and credentials from the usual sources of AWS (docs/s3.md). No object is read or
+// written yet.
 // Fault::invalid: the location or a setting is wrong.
 Result<std::unique_ptr<ObjectStore>> open_store(const std::string& location);
 

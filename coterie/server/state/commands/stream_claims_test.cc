@@ -47,7 +47,7 @@ class StreamClaims : public testing::Test, protected LogDriver {
   }
 
   SessionId session_ = open(1), waiting_ = open(2);
-  uint64_t waiting_number_ = 0;
+  uint64_t waiting_number_ = 1;
   Random random_{1};
 };
 

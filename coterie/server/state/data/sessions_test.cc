@@ -34,6 +34,8 @@ TEST(Sessions, RepliesThatTheCallerDoesNotWantAreKeptAllTheSame) {
   EXPECT_EQ(log.run(own, {"rpush", "l", "x"}), ":1\r\n");
   EXPECT_EQ(log.effects.replies.size(), 1u);
   EXPECT_EQ(log.state.kept_reply(other, 1)->view(), ":1\r\n");
+  log.run(other, {"#" + std::to_string(accept_offer_number), "2"});
+  EXPECT_TRUE(log.effects.replies.empty());
   EXPECT_EQ(log.state.kept_reply(other, 2)->view(), "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
 }
 
