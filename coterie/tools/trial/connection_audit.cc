@@ -162,7 +162,9 @@ void ConnectionAudit::answered(const resp::Value& value) {
     // A command need not look at its later keys.
     const bool all_keys = request.words[0] == "MGET" || request.words[0] == "EXISTS";
     for (const std::string& key : request.command.keys) {
-      if (request.cached && !value.is_error() && key.starts_with(prefix_))
+      // Without RESP3, as after a HELLO that got LOADING, no invalidations are pushed.
+      const bool cached = request.cached && protocol_ == resp::Protocol::resp3;
+      if (cached && !value.is_error() && key.starts_with(prefix_))
         cache_.try_emplace({request.command.db, key}, span->latest);
       if (!all_keys) break;
     }
@@ -195,6 +197,11 @@ void ConnectionAudit::follow_reply(const Request& request, const resp::Value& va
   const Words& words = request.words;
   if (words[0] == "HELLO" && !value.is_error())
     protocol_ = words[1] == "3" ? resp::Protocol::resp3 : resp::Protocol::resp2;
+  // A node that has just started may refuse to track, and then serve the reads behind that request.
+  if (words[0] == "CLIENT" && words[1] == "TRACKING" && value.text.starts_with("LOADING")) {
+    tracking_.reset();
+    for (Request& later : requests_) later.cached = false;
+  }
   if (words[0] == "EXEC" || words[0] == "DISCARD" || words[0] == "UNWATCH") watched_.clear();
   for (size_t i = 1; words[0] == "WATCH" && !value.is_error() && i < words.size(); ++i)
     watched_.try_emplace({request.command.db, words[i]}, audit_.end_of(applied_));
