@@ -30,10 +30,11 @@ class JobQueue {
   void add_workers(int count) {
     for (int i = 0; i < count; ++i) workers.push_back(send(home, "brpop", {"jobs", "0"}));
   }
-  // They close their connections.
+  // They close their connections, in the order that puts the first one's cancellation first.
   void workers_leave() {
     cluster.simulation.poke(NodeId(home), [this] {
-      for (const Ticket worker : workers) cluster.at(home)->node()->cancel(worker);
+      for (auto worker = workers.rbegin(); worker != workers.rend(); ++worker)
+        cluster.at(home)->node()->cancel(*worker);
     });
     pass(1);
   }
