@@ -133,7 +133,7 @@ class LogDriver {
     while (true) {
       const auto found = std::ranges::find_if(replies, is_offer);
       if (found == replies.end()) return;
-      const SessionReply offer = *found;
+      const SessionReply offer = *found;  // NOLINT(performance-*): the next line erases it
       replies.erase(found);
       if (!state.session(offer.session)) continue;
       const uint64_t number = last(offer.session) + 1;
