@@ -5,6 +5,7 @@ import hashlib
 import hmac
 import http.server
 import json
+import select
 import threading
 import urllib.parse
 
@@ -21,7 +22,9 @@ class Aws(http.server.ThreadingHTTPServer):
         self.secrets, self.expired = {}, set()  # by access key
         self.proof = "first"  # what a container or a web identity must show
         self.expires_at_part = None
-        self.loses_completion = None  # "answer" or "upload"
+        self.loses_upload = False  # at its completion
+        self.completion = xml("CompleteMultipartUploadResult")  # the body of the answer. None: the connection is closed instead
+        self.completion_steps = []  # functions. A completion calls each, and sends a space after it
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self):
@@ -147,6 +150,23 @@ class Request(http.server.BaseHTTPRequestHandler):
                 aws.expire_all()
             return 200, ""
         parts = aws.uploads.pop(self.query["uploadId"])
-        if self.command == "POST" and aws.loses_completion != "upload":
-            aws.objects[key] = b"".join(parts[number] for number in sorted(parts))
-        return None if aws.loses_completion else (200, xml("CompleteMultipartUploadResult"))
+        if self.command == "DELETE":
+            return 204, ""
+        return self.complete(key, b"".join(parts[number] for number in sorted(parts)))
+
+    def complete(self, key, content):
+        """Like S3, it sends the status first. The upload is lost if the client hangs up before the end."""
+        aws = self.server
+        if aws.completion is not None:
+            self.send_response(200)
+            self.send_header("Content-Length", len(aws.completion_steps) + len(aws.completion))
+            self.send_header("Connection", "close")
+            self.end_headers()
+        for step in aws.completion_steps:
+            step()
+            self.wfile.write(b" ")
+            if select.select([self.connection], [], [], 0.03)[0]:
+                return
+        if not aws.loses_upload:
+            aws.objects[key] = content
+        self.wfile.write((aws.completion or "").encode())

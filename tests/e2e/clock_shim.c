@@ -1,7 +1,8 @@
 // Preloaded into a node, it sets the clocks of its machine. A suspension is a leap of CLOCK_BOOTTIME and CLOCK_REALTIME that
 // CLOCK_MONOTONIC does not make; a clock that was set is a leap of CLOCK_REALTIME alone.
 //
-//   COTERIE_SHIM_CLOCKS_FILE=f   f holds two 64-bit numbers, nanoseconds to add to BOOTTIME and to REALTIME; read anew each time
+//   COTERIE_SHIM_CLOCKS_FILE=f   f holds two 64-bit numbers, nanoseconds to add to BOOTTIME and to REALTIME; read anew each time.
+//                                A third number, if there is one, is added to the monotonic clocks, so that timeouts pass
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -16,7 +17,7 @@ static const volatile int64_t* leaps(void) {
   const char* name = getenv("COTERIE_SHIM_CLOCKS_FILE");
   if (mapped != NULL || name == NULL) return mapped;
   const int fd = open(name, O_RDONLY | O_CLOEXEC);
-  void* bytes = fd < 0 ? MAP_FAILED : mmap(NULL, 2 * sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
+  void* bytes = fd < 0 ? MAP_FAILED : mmap(NULL, 3 * sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
   if (bytes == MAP_FAILED) abort();
   close(fd);
   return mapped = bytes;
@@ -27,8 +28,9 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   if (next == NULL) next = (int (*)(clockid_t, struct timespec*))dlsym(RTLD_NEXT, "clock_gettime");
   const int result = next(clock, time);
   const volatile int64_t* leap = leaps();
-  if (result != 0 || leap == NULL || (clock != CLOCK_BOOTTIME && clock != CLOCK_REALTIME)) return result;
-  const int64_t ns = (int64_t)time->tv_sec * 1000000000 + time->tv_nsec + leap[clock == CLOCK_REALTIME];
+  const int is_monotonic = clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_RAW;
+  if (result != 0 || leap == NULL || (clock != CLOCK_BOOTTIME && clock != CLOCK_REALTIME && !is_monotonic)) return result;
+  const int64_t ns = (int64_t)time->tv_sec * 1000000000 + time->tv_nsec + leap[is_monotonic ? 2 : clock == CLOCK_REALTIME];
   time->tv_sec = ns / 1000000000;
   time->tv_nsec = ns % 1000000000;
   return 0;

@@ -1,14 +1,17 @@
 """docs/s3.md, against a mock whose tokens contain '+' and whose bucket has Object Lock. tests/engines/test_s3.py has real servers."""
 
+import functools
 import json
 import os
+import struct
 import subprocess
 import unittest
 
-from aws_mock import BUCKET, Aws
+from aws_mock import BUCKET, PAGE, Aws
 from harness import BINARY, PATIENCE_S, ClusterTest, wait_until
 
 PLACE = f"s3://{BUCKET}/db"
+CLOCK_SHIM = os.environ.get("COTERIE_CLOCK_SHIM", "")
 
 
 class S3(ClusterTest):
@@ -101,12 +104,39 @@ class S3(ClusterTest):
         self.assertEqual(backup.returncode, 1)
         self.back_up(code=1, says="ExpiredToken")
 
-    def test_a_completion_whose_answer_is_lost_counts_only_if_the_object_is_there(self):
+    def test_a_listing_goes_on_with_a_token_that_has_a_plus(self):
+        self.use_keys_in_environment()
+        self.back_up()
+        self.assertGreater(len(self.aws.objects), PAGE)
+        self.coterie("backup", "list", "--from", PLACE)
+
+    def assert_counts_only_if_the_object_is_there(self, completion, says):
         self.use_keys_in_environment()
         self.fill_two_parts()
-        self.aws.loses_completion = "upload"
-        self.back_up(code=74, says="NoSuchUpload")
-        self.aws.loses_completion = "answer"
+        self.aws.completion, self.aws.loses_upload = completion, True
+        self.back_up(code=74, says=says)
+        self.aws.loses_upload = False
+        self.back_up()
+        self.coterie("backup", "verify", "--from", PLACE)
+
+    def test_a_completion_whose_answer_is_lost_counts_only_if_the_object_is_there(self):
+        self.assert_counts_only_if_the_object_is_there(None, says="NoSuchUpload")
+
+    def test_a_completion_that_ends_after_its_white_space_counts_only_if_the_object_is_there(self):
+        self.assert_counts_only_if_the_object_is_there("  ", says="has not completed the upload")
+
+    @unittest.skipUnless(CLOCK_SHIM, "the preloaded shim is not built")
+    def test_a_completion_may_take_minutes(self):
+        clocks = self.enterContext(open(self.home / "clocks", "wb"))
+
+        def set_clock_ahead(seconds):
+            os.pwrite(clocks.fileno(), struct.pack("qqq", 0, 0, seconds * 10**9), 0)
+
+        set_clock_ahead(0)
+        self.use_keys_in_environment()
+        self.fill_two_parts()
+        self.environment.update(LD_PRELOAD=CLOCK_SHIM, COTERIE_SHIM_CLOCKS_FILE=str(self.home / "clocks"), ASAN_OPTIONS="verify_asan_link_order=0")
+        self.aws.completion_steps = [functools.partial(set_clock_ahead, seconds) for seconds in range(0, 600, 20)]
         self.back_up()
         self.coterie("backup", "verify", "--from", PLACE)
 

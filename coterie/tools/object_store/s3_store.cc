@@ -59,8 +59,15 @@ class S3Writer final : public ObjectWriter {
                                                                 .query = {{"uploadId", upload_}},
                                                                 .body = s3_completion(etags_),
                                                                 .time_limit = completion_time_max});
-    if (!completed && (completed.error().fault != Fault::not_found || !is_stored()))
-      return failure_of_upload(completed.error());
+    // The status 200 is sent before the work is done, so only the body confirms it.
+    const bool is_confirmed =
+        completed && completed->body.find("CompleteMultipartUploadResult") != std::string::npos;
+    if (!is_confirmed && !is_stored()) {
+      if (!completed) return failure_of_upload(completed.error());
+      return fail(Fault::io,
+                  fmt::format("cannot write s3://{}/{}: the server has not completed the upload",
+                              client_.settings().bucket, key_));
+    }
     upload_.clear();
     return {};
   }
