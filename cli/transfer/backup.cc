@@ -11,6 +11,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/node_urls.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/tools/backup/cluster_source.h"
@@ -129,25 +130,6 @@ void print_backup_note(const std::string& text) {
   std::fputs(fmt::format("{}: {}\n", backup_command, text).c_str(), stderr);
 }
 
-// While the password file cannot be read, the last login stays.
-backup::ClusterSource::ReadUrls rereading_login(const Flags& flags, const ClusterFlags& cluster,
-                                                std::vector<client::RedisUrl> urls) {
-  const bool has_file =
-      flags.given("--password-file") && can_read_file_again(flags.value("--password-file"));
-  return [&cluster, has_file, urls = std::move(urls), problem = std::string()]() mutable {
-    if (!has_file) return urls;
-    std::string failure;
-    for (client::RedisUrl& url : urls) {
-      const Result<client::RedisUrl> fresh = cluster.login().apply(url);
-      if (fresh) url = *fresh;
-      if (!fresh) failure = fresh.error().message;
-    }
-    if (std::exchange(problem, failure) != failure && !failure.empty())
-      print_backup_note("the backup keeps the login that it has: " + failure);
-    return urls;
-  };
-}
-
 Result<void> verify_new_backup(object_store::ObjectStore& store, backup::Source& source,
                                const backup::PartHeader& head, const backup::Reading& reading) {
   COTERIE_TRY(chains, backup::read_chain_ends(store));
@@ -259,17 +241,16 @@ int back_up(Arguments arguments) {
   if (!options) return wrong_backup_flags(backup_command, options.error().message, cluster.json());
   // Standard output may be taken by the backup itself.
   const bool json_errors = cluster.json() && wishes.to != "-";
-  const auto urls = cluster.urls();
+  const auto urls = node_urls(cluster);
   if (!urls)
     return report_failure(backup_command, urls.error(), json_errors,
                           exit_code_for_login(urls.error()));
   const auto keys = key_flags.read();
   if (!keys) return report_failure(backup_command, keys.error(), json_errors);
   options->keys = *keys;
-  backup::ClusterSource source(*urls);
+  backup::ClusterSource source(*urls, &backup_requests);
   if (wishes.continuous) {
     catch_backup_signals();
-    source = {rereading_login(flags, cluster, *urls), backup_requests};
     if (key_flags.can_read_again()) options->read_keys = [&key_flags] { return key_flags.read(); };
   }
   const auto report = run_backup(source, wishes, *options);

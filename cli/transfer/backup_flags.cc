@@ -35,12 +35,8 @@ Result<std::shared_ptr<const store::Keyring>> BackupKeyFlags::read() const {
 }
 
 bool BackupKeyFlags::can_read_again() const {
-  return !command_.empty() || can_read_file_again(file_);
-}
-
-bool can_read_file_again(const std::string& path) {
   std::error_code ignored;
-  return std::filesystem::is_regular_file(path, ignored);
+  return !command_.empty() || std::filesystem::is_regular_file(file_, ignored);
 }
 
 Result<StoredBackup> open_backup(const std::string& from, const std::string& chain) {

@@ -43,9 +43,6 @@ Result<backup::Replayed> load_stream(const std::string& from, const backup::Read
 // Both outlive the result.
 backup::Reading reading_with(const store::Keyring* keys, Progress& progress);
 
-// Whether a file has the same bytes for each reader, as a pipe or a terminal does not.
-bool can_read_file_again(const std::string& path);
-
 // Prints the mistake, and returns exit_usage.
 int wrong_backup_flags(std::string_view who, const std::string& mistake, bool json);
 

@@ -8,6 +8,7 @@
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
+#include "cli/transfer/node_urls.h"
 #include "coterie/tools/backup/cluster_source.h"
 #include "coterie/tools/backup/node_finder.h"
 #include "coterie/tools/backup/stream.h"
@@ -144,7 +145,7 @@ int verify_backup(Arguments arguments) {
   }
   std::optional<std::vector<client::RedisUrl>> urls;
   if (flags.given("--url")) {
-    const auto given = cluster.urls();
+    const auto given = node_urls(cluster);
     if (!given)
       return report_failure(verify_command, given.error(), json,
                             exit_code_for_login(given.error()));

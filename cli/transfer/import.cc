@@ -16,6 +16,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
+#include "cli/transfer/node_urls.h"
 #include "coterie/client/stream.h"
 #include "coterie/server/tls/context.h"
 #include "coterie/tools/import/survey.h"
@@ -168,11 +169,7 @@ importer::Options import_options(const ImportFlags& given, std::vector<client::R
     std::fputs(fmt::format("{}: {}\n", import_name, line).c_str(), stderr);
   };
   options.progress = [&progress](const std::function<std::string()>& text) {
-    try {
-      if (progress.due()) progress.show(text());
-    } catch (const std::system_error&) {
-      return;
-    }
+    if (progress.due()) progress.show(text());
   };
   return options;
 }
@@ -262,7 +259,7 @@ int import_data(Arguments arguments) {
   };
   if (const std::string mistake = given.mistake(); !mistake.empty())
     return failure({Fault::invalid, mistake}, exit_usage);
-  const Result<std::vector<client::RedisUrl>> target = cluster.urls();
+  const Result<std::vector<client::RedisUrl>> target = node_urls(cluster);
   if (!target) return failure(target.error(), exit_code_for_login(target.error()));
   if (names_a_database(cluster.address())) {
     return failure({Fault::invalid, "--url: each key stays in its database: leave out the number"},

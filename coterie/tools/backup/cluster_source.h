@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -17,15 +16,11 @@ struct Requests {
 
 class ClusterSource final : public Source {
  public:
-  using ReadUrls = std::function<std::vector<client::RedisUrl>()>;
+  // `requests` outlives the source. Null: there are none.
+  explicit ClusterSource(std::vector<client::RedisUrl> urls, Requests* requests = nullptr)
+      : urls_(std::move(urls)), requests_(requests) {}
 
-  explicit ClusterSource(std::vector<client::RedisUrl> urls)
-      : read_urls_([urls = std::move(urls)] { return urls; }) {}
-  // For a program that runs on. `requests` outlives the source.
-  ClusterSource(ReadUrls read_urls, Requests& requests)
-      : read_urls_(std::move(read_urls)), requests_(&requests) {}
-
-  std::vector<client::RedisUrl> urls() override { return read_urls_(); }
+  std::vector<client::RedisUrl> urls() override { return urls_; }
   Result<std::unique_ptr<Link>> connect(const client::RedisUrl& node) override;
   Instant now() const override;
   uint32_t random() override;
@@ -38,7 +33,7 @@ class ClusterSource final : public Source {
  private:
   bool is_interrupted() const { return stopping() || (requests_ != nullptr && requests_->reload); }
 
-  ReadUrls read_urls_;
+  std::vector<client::RedisUrl> urls_;
   Requests* requests_ = nullptr;
 };
 

@@ -31,7 +31,7 @@ class Link {
 class Source {
  public:
   virtual ~Source() = default;
-  // The nodes that the user has named, at least one, with the login that its file has at present.
+  // The nodes that the user has named, at least one.
   virtual std::vector<client::RedisUrl> urls() = 0;
   virtual Result<std::unique_ptr<Link>> connect(const client::RedisUrl& node) = 0;
 

@@ -10,23 +10,6 @@
 
 namespace coterie::backup {
 
-namespace {
-
-// A node has the login and the TLS settings of the first URL, unless it was named with its own.
-client::RedisUrl with_login(const client::RedisUrl& node,
-                            const std::vector<client::RedisUrl>& given) {
-  const auto named = std::ranges::find(given, node.address(), &client::RedisUrl::address);
-  if (named == given.end()) return given.front().at(node);
-  client::RedisUrl url = *named;
-  if (url.login().empty()) {
-    url.user = given.front().user;
-    url.password = given.front().password;
-  }
-  return url;
-}
-
-}  // namespace
-
 NodeFinder::NodeFinder(Source& source, ClusterId cluster)
     : source_(&source), router_({.urls = source.urls()}, source.now()), cluster_(cluster) {}
 
@@ -65,7 +48,7 @@ Result<ReachedNode> NodeFinder::connect_to(RouteId route) {
 
 Result<Feed> NodeFinder::open(RouteId route) {
   if (!knows(route)) return fail(Fault::timed_out, "the node has left the cluster, or has moved");
-  return Feed::connect(*source_, with_login(router_.url(route), source_->urls()));
+  return Feed::connect(*source_, router_.url(route));
 }
 
 // The status comes first, because a node that hangs is given less time for it.
