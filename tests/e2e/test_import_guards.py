@@ -9,8 +9,10 @@ import signal
 import socket
 import subprocess
 import threading
+import types
 import unittest
 
+from forwarder import Forwarder
 from harness import BINARY, PATIENCE_S, free_ports, wait_until
 from importing import LIBRARY, Importer, ImportTest, contents, fill, run
 
@@ -26,6 +28,21 @@ def restart(server, *flags):
 
 def has_unfinished_import(target):
     return run(target, "COTERIE IMPORT STATUS")[0][1] != b""
+
+
+class Cutter(Forwarder):
+    """Once it is given a `word`, it loses the next request that has it: it calls `meanwhile`, and ends the connection."""
+
+    word = meanwhile = None
+
+    def _recorder(self):
+        def look(data):
+            if self.word and self.word in data:
+                self.word = None
+                self.meanwhile()
+                raise ConnectionAbortedError
+
+        return look
 
 
 class LeftRunning(ImportTest):
@@ -83,6 +100,39 @@ class LeftRunning(ImportTest):
         self.assert_stops(importer, "--merge")
         self.assertEqual(run(self.client, "GET a"), [b"renewed"])
         self.assertTrue(self.imported(Importer(self, self.source.url, self.node, "--merge").result())["resumed"])
+
+    def follow_through_cutter(self):
+        cutter = self.enterContext(contextlib.closing(Cutter(self.node.resp_port)))
+        return cutter, Importer(self, self.source.url, types.SimpleNamespace(resp_port=cutter.port), "--follow").wait_following()
+
+    def assert_spares_a_write_during_a_failover(self, word, cause_removal):
+        cutter, importer = self.follow_through_cutter()
+        cutter.meanwhile, cutter.word = lambda: self.node.client().set("a", "renewed"), word
+        cause_removal()
+        run(self.source.client, "SET later 1")
+        wait_until(lambda: importer.process.poll() is not None or run(self.client, "EXISTS later") == [1], "the import to stop or to go on")
+        self.assertEqual(run(self.client, "GET a"), [b"renewed"])
+        self.assert_stops(importer, "others have written")
+
+    def test_a_deletion_that_is_sent_again_spares_what_was_written_meanwhile(self):
+        self.assert_spares_a_write_during_a_failover(b"UNLINK", lambda: run(self.source.client, "UNLINK a"))
+
+    def test_a_new_copy_that_is_sent_again_spares_what_was_written_meanwhile(self):
+        self.assert_spares_a_write_during_a_failover(b"FLUSHALL", lambda: restart(self.source))
+
+    def test_a_deletion_is_sent_again_if_nobody_has_written(self):
+        cutter, importer = self.follow_through_cutter()
+        cutter.meanwhile, cutter.word = lambda: None, b"UNLINK"
+        run(self.source.client, "UNLINK a")
+        self.imported(importer.switch())
+        self.assertEqual((cutter.word, run(self.client, "EXISTS a")), (None, [0]))
+
+    def test_a_server_that_has_too_many_clients_is_waited_for(self):
+        importer = self.follow()
+        run(self.source.client, "CONFIG SET maxclients 1", "CLIENT KILL TYPE replica", "SET a new")
+        wait_until(lambda: "max number of clients" in importer.said(), "the import to be turned away")
+        run(self.source.client, "CONFIG SET maxclients 100")
+        self.imported(importer.wait_following(2).switch())
 
     def test_a_cache_follows_deletions_although_it_evicts(self):
         run(self.client, "CONFIG SET maxmemory-policy allkeys-lru")
@@ -209,6 +259,15 @@ class Sources(ImportTest):
         subprocess.run([BINARY, "import", "--from", source.url, "--url", f"redis://127.0.0.1:{free_ports(1)[0]},{node.url()}"], check=True,
                        capture_output=True, timeout=PATIENCE_S)
         self.assertEqual(node.client().get("k"), "v")
+
+    def test_the_login_of_the_first_node_is_used_for_the_others(self):
+        node, source = self.cluster(1)[1], self.redis()
+        run(self.target(node), "ACL SETUSER mover on >secret ~* &* +@all", "ACL SETUSER default resetpass >other")
+        urls = f"redis://mover:secret@127.0.0.1:{free_ports(1)[0]},{node.url()}"
+        place = self.folder / "backup"
+        for words in ["import", "--from", source.url], ["backup", "--to", place], ["backup", "verify", "--from", place]:
+            done = subprocess.run([BINARY, *words, "--url", urls], capture_output=True, timeout=PATIENCE_S)
+            self.assertEqual(done.returncode, 0, done.stderr)
 
 
 if __name__ == "__main__":

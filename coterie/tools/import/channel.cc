@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/client/command.h"
 
 namespace coterie::importer {
 
@@ -132,7 +133,9 @@ bool is_temporary(std::string_view error) {
   constexpr std::string_view codes[] = {"ASK",      "BUSY",   "CLUSTERDOWN", "IMPORTGAP",
                                         "LOADING",  "MOVED",  "MASTERDOWN",  "NOMASTERLINK",
                                         "TRYAGAIN", "UNKNOWN"};
-  return std::ranges::count(codes, error.substr(0, error.find(' '))) > 0;
+  return std::ranges::count(codes, error.substr(0, error.find(' '))) > 0 ||
+         client::outcome_of({resp::Value::Kind::error, 0, std::string(error), {}}) ==
+             guard::Outcome::failed;
 }
 
 InfoFields info_fields(std::string_view text) {

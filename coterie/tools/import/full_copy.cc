@@ -25,10 +25,8 @@ bool has_lost_most_keys(const TargetStatus& status, const Origin& origin, const 
 
 constexpr std::string_view written_by_others =
     "the source must be copied again, which would delete what others have written to the target. "
-    "If "
-    "the clients have been switched, send COTERIE IMPORT END to the target. To delete their "
-    "writes, do "
-    "the same, and then import with --replace";
+    "If the clients have been switched, send COTERIE IMPORT END to the target. To delete their "
+    "writes, do the same, and then import with --replace";
 
 // Why the target's data stand in the way. Empty: they do not.
 std::string refusal_of_existing(const TargetStatus& status, const Origin& origin,
@@ -40,8 +38,7 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
   if (options.existing == Existing::merge) {
     if (origin.is_later) {
       return "the source must be copied again, which would overwrite what others have written to "
-             "its "
-             "keys in the target. To accept that, run the import again with --merge --force";
+             "its keys in the target. To accept that, run the import again with --merge --force";
     }
     if (!repeats || options.force || report.method == "file") return {};
     return "an earlier copy of this source is mixed with other keys, so keys that the source has "
@@ -65,8 +62,7 @@ std::string refusal_of_existing(const TargetStatus& status, const Origin& origin
     return fmt::format(
         "the server at {} does not seem to be the one that was copied before. To keep the earlier "
         "copy, send COTERIE IMPORT END to the target. To delete it, do the same, and then import "
-        "with "
-        "--replace",
+        "with --replace",
         origin.name);
   }
   if (repeats) return std::string(written_by_others);
@@ -151,11 +147,7 @@ Result<bool> begin_full_copy(const Origin& origin, Target& target, const Options
     return false;
   }
   ++report.full_copies;
-  if (!flushes) return true;
-  const std::string_view functions[] = {"FUNCTION", "FLUSH"}, keys[] = {"FLUSHALL"};
-  COTERIE_CHECK(target.add(0, functions));
-  COTERIE_CHECK(target.add(0, keys));
-  COTERIE_CHECK(target.commit());
+  if (flushes) COTERIE_CHECK(target.flush(!origin.may_replace));
   return true;
 }
 

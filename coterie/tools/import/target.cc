@@ -33,6 +33,32 @@ tl::unexpected<Error> target_refusal(std::string_view error) {
               fmt::format("the target refuses: {}{}", readable(error, 400), advice));
 }
 
+Result<std::map<std::string, resp::Value>> fields_of_status(const resp::Value& reply) {
+  if (reply.is_error()) return target_refusal(reply.text);
+  std::map<std::string, resp::Value> fields;
+  const std::vector<resp::Value>& flat = reply.elements;
+  for (size_t i = 0; i + 1 < flat.size(); i += 2) fields[flat[i].text] = flat[i + 1];
+  return fields;
+}
+
+// An eviction counts as a write of others. A cluster that evicts may lose any single key anyway.
+Result<std::string> objection_to_removal(Removal removal, const std::string& cause,
+                                         const TargetLink::Ask& ask) {
+  COTERIE_TRY(status, ask({"COTERIE", "IMPORT", "STATUS"}));
+  COTERIE_TRY(fields, fields_of_status(status));
+  if (fields["shared"].integer == 0) return std::string();
+  if (removal == Removal::named) {
+    COTERIE_TRY(info, ask({"INFO", "memory"}));
+    const std::string policy = info_fields(info.text)["maxmemory_policy"];
+    if (!policy.empty() && policy != "noeviction") return std::string();
+  }
+  return fmt::format(
+      "others have written to the target, and {} might delete their writes. If the clients have "
+      "been switched, send COTERIE IMPORT END to the target. Otherwise run the import again with "
+      "--merge",
+      cause);
+}
+
 }  // namespace
 
 Result<std::vector<resp::Value>> Target::ask(Requests requests) {
@@ -42,20 +68,18 @@ Result<std::vector<resp::Value>> Target::ask(Requests requests) {
 }
 
 // Waits for the steps that were sent, but leaves the next one unsent.
-Result<std::vector<resp::Value>> Target::exchange(std::initializer_list<std::string_view> words) {
+Result<resp::Value> Target::exchange(std::initializer_list<std::string_view> words) {
   while (link_.unanswered() > 0) COTERIE_CHECK(await_step());
   Requests request;
   request.add(words);
   link_.send(std::move(request));
-  return link_.receive();
+  COTERIE_TRY(replies, link_.receive());
+  return std::move(replies[0]);
 }
 
 Result<TargetStatus> Target::ask_status(std::initializer_list<std::string_view> words) {
-  COTERIE_TRY(replies, exchange(words));
-  if (replies[0].is_error()) return target_refusal(replies[0].text);
-  std::map<std::string, resp::Value> fields;
-  const std::vector<resp::Value>& flat = replies[0].elements;
-  for (size_t i = 0; i + 1 < flat.size(); i += 2) fields[flat[i].text] = flat[i + 1];
+  COTERIE_TRY(reply, exchange(words));
+  COTERIE_TRY(fields, fields_of_status(reply));
   const auto number = [&](const char* name) { return static_cast<uint64_t>(fields[name].integer); };
   clock_ahead_ms_ = fields["time-ms"].integer - wall_clock_ms();
   const std::string& stored = fields["position"].text;
@@ -123,37 +147,39 @@ Result<void> Target::add(uint64_t db, Words words, bool joined) {
   if (const Removal removal = spares_others_ ? removal_by(words) : Removal::nothing;
       removal > removal_) {
     removal_ = removal;
-    removing_command_ = readable(words[0]) + (words.size() > 1 ? " " + readable(words[1]) : "");
+    cause_of_removal_ =
+        "the source's " + readable(words[0]) + (words.size() > 1 ? " " + readable(words[1]) : "");
   }
   return {};
 }
 
-// An eviction counts as a write of others. A cluster that evicts may lose any single key anyway.
-Result<void> Target::check_removal() {
+Result<void> Target::flush(bool spares_others) {
+  const std::string_view functions[] = {"FUNCTION", "FLUSH"}, keys[] = {"FLUSHALL"};
+  COTERIE_CHECK(add(0, functions));
+  COTERIE_CHECK(add(0, keys, true));
+  removal_ = spares_others ? Removal::everything : Removal::nothing;
+  cause_of_removal_ = "a new full copy";
+  return commit();
+}
+
+// Returns the same check for the case that the step is sent again, which may be a minute later.
+Result<TargetLink::Objection> Target::check_removal() {
   const Removal removal = std::exchange(removal_, Removal::nothing);
-  const bool is_due = removal == Removal::everything || link_.unanswered() == 0 ||
-                      Stream::now() - removal_checked_at_ >= removal_check_interval;
-  if (removal == Removal::nothing || !is_due) return {};
-  COTERIE_TRY(found, ask_status({"COTERIE", "IMPORT", "STATUS"}));
-  removal_checked_at_ = Stream::now();
-  if (!found.shared) return {};
-  if (removal == Removal::named) {
-    COTERIE_TRY(info, exchange({"INFO", "memory"}));
-    const std::string policy = info_fields(info[0].text)["maxmemory_policy"];
-    if (!policy.empty() && policy != "noeviction") return {};
+  if (removal == Removal::nothing) return TargetLink::Objection();
+  TargetLink::Objection check = std::bind_front(objection_to_removal, removal, cause_of_removal_);
+  if (removal == Removal::everything || link_.unanswered() == 0 ||
+      Stream::now() - removal_checked_at_ >= removal_check_interval) {
+    COTERIE_TRY(objection, check(std::bind_front(&Target::exchange, this)));
+    if (!objection.empty()) return fail(Fault::refused, objection);
+    removal_checked_at_ = Stream::now();
   }
-  return fail(
-      Fault::refused,
-      fmt::format("others have written to the target, and the source's {} might delete their "
-                  "writes. If the clients have been switched, send COTERIE IMPORT END to the "
-                  "target. Otherwise run the import again with --merge",
-                  removing_command_));
+  return check;
 }
 
 Result<void> Target::send_step() {
   const bool is_large = words_.size() > steps_under_way_max * step_bytes_usual;
   while (link_.unanswered() >= (is_large ? 1 : steps_under_way_max)) COTERIE_CHECK(await_step());
-  COTERIE_CHECK(check_removal());
+  COTERIE_TRY(check, check_removal());
   sent_position_ = position();
   sent_at_ = Stream::now();
   const std::string number = std::to_string(++step_);
@@ -166,7 +192,7 @@ Result<void> Target::send_step() {
   step.bytes += words_;
   words_.clear();
   word_count_ = command_count_ = 0;
-  link_.send(std::move(step));
+  link_.send(std::move(step), std::move(check));
   return {};
 }
 

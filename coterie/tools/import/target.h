@@ -40,6 +40,8 @@ class Target {
   // Until the next begin(), a step that removes something is an error if others have written to the
   // cluster, because it might remove their writes.
   void spare_others() { spares_others_ = true; }
+  // Removes all keys and functions, and commits. `spares_others`: as above, for this step alone.
+  Result<void> flush(bool spares_others);
 
   // Says how far the source is covered by the commands that were added. It is stored with each step.
   std::function<std::string()> position = [] { return std::string(); };
@@ -58,8 +60,8 @@ class Target {
  private:
   Result<void> send_step();
   Result<void> await_step();
-  Result<void> check_removal();
-  Result<std::vector<resp::Value>> exchange(std::initializer_list<std::string_view> words);
+  Result<TargetLink::Objection> check_removal();
+  Result<resp::Value> exchange(std::initializer_list<std::string_view> words);
   Result<TargetStatus> ask_status(std::initializer_list<std::string_view> words);
 
   const Options& options_;
@@ -72,7 +74,7 @@ class Target {
   size_t word_count_ = 0, command_count_ = 0;
   bool spares_others_ = false;
   Removal removal_ = Removal::nothing;  // the widest in the next step
-  std::string removing_command_;
+  std::string cause_of_removal_;
   Instant removal_checked_at_;
   std::string sent_position_;
   Instant sent_at_;

@@ -61,9 +61,24 @@ Result<void> TargetLink::open(client::RouteId route) {
               Channel::open(router_.url(route), std::min(options_.patience, reply_patience_max)));
   channel_.emplace(std::move(opened));
   COTERIE_CHECK(check_cluster());
-  COTERIE_CHECK(learn_members());
-  for (const Requests& requests : unanswered_) COTERIE_CHECK(channel_->send(requests.bytes));
-  return {};
+  return learn_members();
+}
+
+// Returns an objection. Empty: they have been sent.
+Result<std::string> TargetLink::repeat_unanswered() {
+  for (const Unanswered& one : unanswered_) {
+    if (!one.to_repeating) continue;
+    COTERIE_TRY(objection, one.to_repeating(std::bind_front(&TargetLink::ask_directly, this)));
+    if (!objection.empty()) return objection;
+  }
+  for (const Unanswered& one : unanswered_) COTERIE_CHECK(channel_->send(one.requests.bytes));
+  return std::string();
+}
+
+Result<resp::Value> TargetLink::ask_directly(std::initializer_list<std::string_view> words) {
+  COTERIE_TRY(reply, channel_->ask(words));
+  if (reply.is_error() && is_temporary(reply.text)) return fail(Fault::io, readable(reply.text));
+  return reply;
 }
 
 Result<void> TargetLink::check_cluster() {
@@ -109,18 +124,18 @@ Result<void> TargetLink::learn_members() {
 bool TargetLink::knows_route() const { return std::ranges::count(router_.routes(), route_) > 0; }
 
 // An import may outlast all the members that it knew at first.
-void TargetLink::send(Requests requests) {
+void TargetLink::send(Requests requests, Objection to_repeating) {
   const bool learns = channel_ && unanswered_.empty() && client::now() >= learn_at_;
   if (learns && !learn_members()) channel_.reset();
   if (channel_ && !channel_->send(requests.bytes)) channel_.reset();
-  unanswered_.push_back(std::move(requests));
+  unanswered_.push_back({std::move(requests), std::move(to_repeating)});
 }
 
 Result<std::vector<resp::Value>> TargetLink::read_oldest() {
   if (!channel_) return fail(Fault::io, "the connection is closed");
   std::vector<resp::Value> replies;
-  replies.reserve(unanswered_.front().count);
-  while (replies.size() < unanswered_.front().count) {
+  replies.reserve(unanswered_.front().requests.count);
+  while (replies.size() < unanswered_.front().requests.count) {
     COTERIE_TRY(reply, channel_->reply());
     if (reply.is_error() && is_temporary(reply.text)) return fail(Fault::io, readable(reply.text));
     replies.push_back(std::move(reply));
@@ -147,12 +162,22 @@ Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
                                [this](client::RouteId one) { return foreign_.contains(one); });
   };
   Result<std::vector<resp::Value>> replies;
+  const auto repeat_at = [&](client::RouteId route) -> Result<void> {
+    COTERIE_CHECK(open(route));
+    COTERIE_TRY(objection, repeat_unanswered());
+    if (!objection.empty()) {  // no other node is tried
+      replies = fail(Fault::refused, objection);
+      return {};
+    }
+    COTERIE_TRY(oldest, read_oldest());
+    replies = std::move(oldest);
+    return {};
+  };
   const auto attempt = [&](client::RouteId route) -> Result<void> {
-    const Result<void> opened = open(route);
-    replies = opened ? read_oldest() : tl::unexpected(opened.error());
-    if (replies) return {};
+    const Result<void> repeated = repeat_at(route);
+    if (repeated) return {};
     channel_.reset();
-    Error error = replies.error();
+    Error error = repeated.error();
     if (client::now() < refusals_count_from) error.fault = Fault::io;
     if (is_gone())
       error = {Fault::refused,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,10 @@ namespace coterie::importer {
 
 class TargetLink {
  public:
+  using Ask = std::function<Result<resp::Value>(std::initializer_list<std::string_view>)>;
+  // Asks the cluster, and returns the reason why some requests must not be sent. Empty: they may.
+  using Objection = std::function<Result<std::string>(const Ask&)>;
+
   // REQUIRES: Options::target is not empty
   explicit TargetLink(const Options& options);
 
@@ -24,18 +29,25 @@ class TargetLink {
   Result<void> connect();
   const std::string& cluster() const { return cluster_; }  // its id; empty: not known
 
-  // REQUIRES: repeating the requests does no harm
-  void send(Requests requests);
+  // REQUIRES: repeating the requests does no harm, or `to_repeating` objects if it would
+  void send(Requests requests, Objection to_repeating = {});
   size_t unanswered() const { return unanswered_.size(); }
   // The replies to the oldest unanswered send(). Fault::outcome_unknown: no node has answered for
-  // Options::patience. Fault::refused: the login is refused, or the cluster is gone.
+  // Options::patience. Fault::refused: the login is refused, the cluster is gone, or an objection.
   Result<std::vector<resp::Value>> receive();
 
  private:
   // How the user may ask for the members. The node logs each refusal, so it is remembered.
   enum class Survey { status, cluster_nodes, none };
 
+  struct Unanswered {
+    Requests requests;
+    Objection to_repeating;
+  };
+
   Result<void> open(client::RouteId route);
+  Result<std::string> repeat_unanswered();
+  Result<resp::Value> ask_directly(std::initializer_list<std::string_view> words);
   Result<void> check_cluster();
   Result<void> check_id(const std::string& found, std::string& known);
   Result<void> learn_members();
@@ -51,7 +63,7 @@ class TargetLink {
   std::set<client::RouteId> foreign_;       // the routes that last led to another cluster
   Survey survey_ = Survey::status;
   Instant learn_at_;
-  std::deque<Requests> unanswered_;
+  std::deque<Unanswered> unanswered_;
 };
 
 }  // namespace coterie::importer
