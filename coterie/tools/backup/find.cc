@@ -38,6 +38,16 @@ void as_arguments_of_acl(std::vector<std::string_view>& args) {
   }
 }
 
+// Retention removes the manifest first, and only if a whole chain follows.
+bool is_being_removed(const Chain& oldest, const std::vector<Chain>& chains) {
+  const auto supersedes = [&](const Chain& later) {
+    return later.name > oldest.name && later.problems.empty();
+  };
+  return !oldest.manifest &&
+         std::ranges::count(oldest.objects, part_name(oldest.name, PartKind::manifest)) == 0 &&
+         std::ranges::any_of(chains, supersedes);
+}
+
 class CommandSearch {
  public:
   CommandSearch(std::string_view name, const std::vector<std::string>& words)
@@ -106,6 +116,7 @@ Result<Findings> find_command(object_store::ObjectStore& store, const std::vecto
   std::map<ClusterId, LogPosition> searched;  // neighbouring chains overlap
   for (const Chain& chain : chains) {
     if (!chain.manifest && chain.segments.empty()) continue;  // an interrupted snapshot
+    if (searched.empty() && is_being_removed(chain, chains)) continue;
     findings.problems.insert(findings.problems.end(), chain.problems.begin(), chain.problems.end());
     if (!chain.manifest) continue;
     LogPosition& before = searched[chain.manifest->cluster];
