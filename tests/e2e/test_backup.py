@@ -301,6 +301,28 @@ class Backups(ClusterTest):
         self.assertEqual(self.old.shard("add", "--end-backup", at=self.old[2]).returncode, 0)
         self.assertEqual(backup.wait(PATIENCE_S), 1)
 
+    def test_sharding_does_not_end_a_continuous_backup_that_has_lost_its_node(self):
+        self.begin(5)
+        wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
+        self.old.make_leader(self.old[2])
+        self.continuous().send_signal(signal.SIGSTOP)
+        self.node.kill()
+        refused = self.old.shard("add", "--dry-run", at=self.old[2])
+        self.assertRegex(refused.stderr, "continuous backup .* does not answer.*--end-backup")
+        self.assertEqual(self.old.shard("add", "--dry-run", "--end-backup", at=self.old[2]).returncode, 0)
+
+    def test_a_chain_that_is_being_removed_does_not_fail_a_search(self):
+        self.begin()
+        for key in "key1", "key2":
+            self.back_up("--full")
+            self.client.delete(key)
+            self.back_up()
+        oldest = min(self.place.glob("*/manifest"))
+        oldest.write_text("damaged")
+        self.coterie("backup", "list", "--from", self.place, "--find", "DEL key2", code=65)
+        oldest.unlink()
+        self.coterie("backup", "list", "--from", self.place, "--find", "DEL key2")
+
     def test_a_mistake_is_found_and_the_undone_changes_of_users_are_named(self):
         self.begin()
         for name in "leaked", "app", "same":

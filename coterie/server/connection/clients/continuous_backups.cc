@@ -10,6 +10,9 @@ namespace coterie::server {
 
 namespace {
 
+// A continuous backup records its time every minute, and may need as long to give up a silent node.
+constexpr Duration backup_silence_max = seconds(150);
+
 std::vector<std::string> question_about_backups() { return {"coterie", "backup", "continuous"}; }
 
 std::string continuous_backup_here(const Services& services) {
@@ -25,13 +28,19 @@ std::string continuous_backup_here(const Services& services) {
 std::optional<std::string> find_continuous_backup(Services& services, const Client& client) {
   std::string here = continuous_backup_here(services);
   // Every backup records its time after its first round.
-  if (!here.empty() || services.cluster_settings().backups.taken_ms == 0) return here;
+  const int64_t taken_ms = services.cluster_settings().backups.taken_ms;
+  if (!here.empty() || taken_ms == 0) return here;
   const auto answers = services.other_nodes().inquire(client.info().id, question_about_backups());
   if (!answers) return std::nullopt;
   for (const std::string& answer : *answers) {
     if (!answer.empty()) return readable(answer);
   }
-  return "";
+  if (answers->size() + 1 >= services.nodes() ||
+      services.now().wall.ms - taken_ms > backup_silence_max.ms())
+    return "";
+  return fmt::format(
+      "to a node that does not answer, if there is one (a backup has run in the last {} s)",
+      backup_silence_max.ms() / 1'000);
 }
 
 std::optional<std::string> answer_about_backups(const Services& services,
