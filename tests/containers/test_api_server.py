@@ -174,6 +174,8 @@ class AtAnApiServer(WithFolder):
         before = self.uids("pods")
         self.set_ready(False, True, True)
         self.assertRaisesRegex(AssertionError, "coterie-0 is not ready", upgrade, 5000)
+        with self.assertRaisesRegex(AssertionError, "coterie-0 is not ready"):
+            helm(self.folder, "upgrade", RELEASE, CHART, "--reuse-values", "--set-string", "podAnnotations.restarted=1")
         helm(self.folder, "upgrade", RELEASE, CHART, values={"backup": {"enabled": True}})  # it restarts no pod
 
         # The repair, as docs/kubernetes.md describes it.
