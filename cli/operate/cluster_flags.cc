@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/exit_codes.h"
+#include "coterie/client/node_view.h"
 #include "coterie/server/state/data/drains.h"
 
 namespace coterie::cli {
@@ -66,10 +67,34 @@ Result<client::RedisUrl> ClusterFlags::url() const {
 
 Result<client::Client> ClusterFlags::client() const {
   COTERIE_TRY(all, urls());
+  return client(std::move(all));
+}
+
+Result<client::Client> ClusterFlags::client(std::vector<client::RedisUrl> urls) const {
   if (const auto valid = state::check_zone_name(zone_); !valid && !zone_.empty())
     return fail(Fault::invalid, "--zone: " + valid.error().message);
-  return client::Client::create(
-      {.urls = std::move(all), .zone = zone_, .discover = !no_discovery_});
+  return client::Client::create({.urls = std::move(urls),
+                                 .zone = zone_,
+                                 .discover = !no_discovery_,
+                                 .one_cluster = use_ == Use::administration});
+}
+
+Result<void> check_one_cluster(const std::vector<client::RedisUrl>& urls) {
+  if (urls.size() < 2) return {};
+  std::string cluster, address;
+  for (const client::RedisUrl& url : urls) {
+    const Result<client::NodeView> node =
+        client::ask_node(url.login().empty() ? urls.front().at(url) : url, seconds(2));
+    if (!node || node->cluster.empty()) continue;
+    if (!cluster.empty() && node->cluster != cluster) {
+      return fail(Fault::refused, fmt::format("{} and {} are in different clusters: name "
+                                              "only nodes of the one that you want to change",
+                                              address, url.address()));
+    }
+    cluster = node->cluster;
+    address = url.address();
+  }
+  return {};
 }
 
 int exit_code_for(Fault fault) {

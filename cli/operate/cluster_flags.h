@@ -19,7 +19,7 @@ class ClusterFlags {
   enum class Use {
     // Adds --zone and --no-discovery, and takes $COTERIE_URL if --url is missing.
     recipe,
-    // The environment never decides which cluster is changed.
+    // The environment never decides which cluster is changed, and client() stays with one.
     administration,
   };
 
@@ -33,6 +33,7 @@ class ClusterFlags {
   Result<client::RedisUrl> url() const;
   // A client for them, which has sent nothing yet. Errors as urls().
   Result<client::Client> client() const;
+  Result<client::Client> client(std::vector<client::RedisUrl> urls) const;
   std::string address() const;  // as it was written
   bool json() const { return json_; }
   const LoginFlags& login() const { return login_; }
@@ -47,6 +48,10 @@ class ClusterFlags {
   std::string zone_;
   bool no_discovery_ = false, json_ = false;
 };
+
+// Call it before a change, which would go to whichever node answers first. Fault::refused: two of the
+// nodes say that they are in different clusters. Those that do not say are left out.
+Result<void> check_one_cluster(const std::vector<client::RedisUrl>& urls);
 
 // The exit code for a fault, where the subcommand knows no better one.
 int exit_code_for(Fault fault);

@@ -263,10 +263,13 @@ int drain(Arguments arguments) {
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<DrainRequest> request = check_drain_request(given, grace, timeout);
   if (!request) return report_failure(drain_name, request.error(), cluster.json(), exit_usage);
-  const Result<client::Client> client = cluster.client();
+  const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
+  const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)
     return report_failure(drain_name, client.error(), cluster.json(),
                           exit_code_for_login(client.error()));
+  if (const auto one = request->target.empty() ? Result<void>() : check_one_cluster(*urls); !one)
+    return report_failure(drain_name, one.error(), cluster.json());
   DrainLink link(*client);
   const Result<int> exit_code = carry_out_drain(link, *request, cluster.json());
   if (exit_code) return *exit_code;

@@ -365,6 +365,8 @@ int carry_out_member_order(const MemberOrder& order, const std::vector<client::R
                           : member_table(*before));
     return exit_done;
   }
+  if (const Result<void> one = check_one_cluster(urls); !one)
+    return report_failure(member_command, one.error(), json);
   link.add_neighbours(*before);
   bool changed = false;
   const Result<void> done = [&] {

@@ -11,10 +11,6 @@ namespace coterie::cli {
 
 namespace {
 
-Result<client::Client> member_client(const std::vector<client::RedisUrl>& urls) {
-  return client::Client::create({.urls = urls, .discover = false});
-}
-
 // A map has the same elements in both protocols.
 const resp::Value& listed_field(const resp::Value& map, std::string_view name) {
   static const resp::Value none;
@@ -55,7 +51,7 @@ const ListedMember* MemberList::find(uint64_t node) const {
 }
 
 MemberLink::MemberLink(std::vector<client::RedisUrl> urls)
-    : urls_(std::move(urls)), client_(member_client(urls_)) {}
+    : urls_(std::move(urls)), client_(client::Client::create({.urls = urls_, .discover = false})) {}
 
 Result<resp::Value> MemberLink::ask(const std::vector<std::string>& words, Duration keep_trying) {
   if (!client_) return tl::unexpected(client_.error());
@@ -101,7 +97,7 @@ void MemberLink::add_neighbours(const MemberList& list) {
     const Result<client::RedisUrl> address = client::parse_redis_url(member.resp);
     if (member.state == "up" && address) urls_.push_back(urls_.front().at(*address));
   }
-  client_ = member_client(urls_);
+  client_ = client::Client::create({.urls = urls_, .discover = false, .one_cluster = true});
 }
 
 }  // namespace coterie::cli

@@ -26,8 +26,8 @@ struct MemberList {
   const ListedMember* find(uint64_t node) const;
 };
 
-// Asks the first of its nodes that answers. It sends nothing but COTERIE MEMBER, which may be the only
-// command that its user is allowed.
+// Asks the first of its nodes that answers. COTERIE MEMBER may be the only command that its user is
+// allowed, and it sends no other before add_neighbours().
 class MemberLink {
  public:
   explicit MemberLink(std::vector<client::RedisUrl> urls);
@@ -38,7 +38,7 @@ class MemberLink {
   // The words behind COTERIE MEMBER. False: the cluster already was as asked.
   Result<bool> change(const std::vector<std::string>& words, Duration keep_trying = {});
 
-  // Lets it turn to the other members, with the same login.
+  // Lets it turn to the other members, with the same login. From then on it stays with one cluster.
   void add_neighbours(const MemberList& list);
 
  private:

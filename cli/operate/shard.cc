@@ -38,7 +38,8 @@ constexpr const char* shard_actions = R"(Actions:
   pin TAG GROUP          keep the keys with this hash tag in that group
   unpin TAG              let them move again
 The work goes on if this command is interrupted. Run it again to go on watching.
-Exit code 1: the cluster has refused, and nothing was changed. 75: the work is not done yet.)";
+Exit code 1: the cluster has refused, and nothing was changed; or a later change has replaced this one.
+75: the work is not done yet.)";
 
 struct ShardOrder {
   std::string action;
@@ -99,7 +100,7 @@ Result<void> take_shard_options(ShardOrder& order) {
 
 // A shell variable that is not set must not drop a rule or a limit without a word.
 Result<void> check_no_rule_is_empty(const Flags& flags) {
-  for (const char* flag : {"--copies", "--zones", "--rate"}) {
+  for (const char* flag : {"--copies", "--zones", "--rate", "--replace-after"}) {
     if (flags.given(flag) && flags.value(flag).empty())
       return fail(Fault::invalid, fmt::format("{} is empty: give a value, or leave it out", flag));
   }
@@ -123,6 +124,9 @@ Result<void> check_shard_order(ShardOrder& order, const Flags& flags) {
         fmt::format("'{}' is not one of list, add, remove, rebalance, move, set, pin and unpin",
                     readable(order.action)));
   }
+  if (flags.given("FIRST") && order.operands[0].empty())
+    return fail(Fault::invalid,
+                fmt::format("the word after {} is empty: give a value", order.action));
   std::erase(order.operands, "");
   const bool is_optional = !form->second.empty() && form->second[0].starts_with('[');
   const bool fits = order.operands.empty()
@@ -179,22 +183,79 @@ std::string shard_table(const ShardList& list) {
   return text;
 }
 
-// ADD is sent as a total, so that it adds nothing if it is repeated after a lost reply. The same total
-// tells that this is an earlier command, run again.
-Result<ShardPlan> ask_for_shard_plan(const ShardLink& link, const ShardOrder& order,
-                                     const ShardList& before, bool quiet) {
-  if (order.action != "add") return link.change(shard_words(order, order.operands));
+// A node lists what it knows, which is old if it lags or is cut off. A change, even a dry run, is
+// planned from the newest map.
+Result<ShardList> newest_shard_list(const ShardLink& link) {
+  const Result<ShardPlan> plan = link.change({"set", "RATE", "0", "DRYRUN"});
+  const bool is_unsharded = !plan && plan.error().fault == Fault::invalid;
+  if (!plan && !is_unsharded) return tl::unexpected(plan.error());
+  const uint64_t version = plan ? plan->version : 0;
+  COTERIE_TRY(list, link.list(version));
+  if (list.version >= version) return list;
+  return fail(Fault::timed_out, "no node that answers knows the newest shard map: try again");
+}
+
+// The map records only the total of an add. But each new group gets its share of the slots, so the
+// size of the plan shows if that add was for fewer groups.
+bool is_add_under_way(const ShardOrder& order, uint64_t count, const ShardList& list) {
+  const uint64_t present = list.count(order.pinned_only);
+  const auto earlier = parsed_shard_words(shard_words(order, {"total", std::to_string(present)}));
+  if (!earlier || earlier->words != list.cause || count > present) return false;
+  const uint64_t share = (state::slots - list.pins.size()) / present;
+  return order.pinned_only || list.slots_planned + share / 2 >= count * share;
+}
+
+// ADD is sent as a total, so that it adds nothing if it is repeated after a lost reply.
+Result<std::vector<std::string>> repeatable_shard_words(const ShardLink& link,
+                                                        const ShardOrder& order, bool quiet) {
+  if (order.action != "add") return shard_words(order, order.operands);
   COTERIE_TRY(wanted, parsed_shard_words(shard_words(order, order.operands)));
-  const auto with_total = [&](uint64_t total) {
-    return shard_words(order, {"total", std::to_string(total)});
-  };
-  if (order.total) return link.change(with_total(wanted.count));
-  const uint64_t present = before.count(order.pinned_only);
-  const Result<node::ShardChange> earlier = parsed_shard_words(with_total(present));
-  if (!earlier || earlier->words != before.cause)
-    return link.change(with_total(present + wanted.count));
-  if (!quiet) fmt::print("an earlier add is still under way, so no further group is added\n");
-  return link.change(with_total(present));
+  uint64_t total = wanted.count;
+  if (!order.total) {
+    COTERIE_TRY(list, newest_shard_list(link));
+    const bool is_repeated = is_add_under_way(order, wanted.count, list);
+    if (is_repeated && !quiet)
+      fmt::print("an earlier add is still under way, so no further group is added\n");
+    total = list.count(order.pinned_only) + (is_repeated ? 0 : wanted.count);
+  }
+  return shard_words(order, {"total", std::to_string(total)});
+}
+
+bool has_even_slots(const ShardList& list, uint64_t pins) {
+  uint64_t least = state::slots, most = 0;
+  for (const ListedGroup& group : list.groups) {
+    if (group.pinned_only) continue;
+    least = std::min(least, group.slot_count);
+    most = std::max(most, group.slot_count);
+  }
+  return most <= least + 1 + pins;
+}
+
+// A later change replaces the plan, so a map that is settled may not be the one that was asked for.
+bool is_as_asked(const node::ShardChange& change, const ShardList& before, const ShardList& after) {
+  using enum node::ShardChange::Kind;
+  const auto group = std::ranges::find(after.groups, change.group.value, &ListedGroup::id);
+  const bool has_group = group != after.groups.end();
+  const auto pinned = std::ranges::find_if(
+      after.pins, [&](const auto& one) { return one.first == readable(change.tag); });
+  switch (change.kind) {
+    case add:
+      return after.count(change.pinned_only.value_or(false)) >= change.count;
+    case rebalance:
+      return has_even_slots(after, before.pins.size() + after.pins.size());
+    case move:
+      return has_group && group->has_slots(change.slots.first, change.slots.last);
+    case set:
+      return !change.group || (has_group && (!change.copies || *change.copies == group->copies) &&
+                               (!change.zones || *change.zones == group->zones) &&
+                               (!change.pinned_only || *change.pinned_only == group->pinned_only));
+    case pin:
+      return pinned != after.pins.end() && pinned->second == change.group.value;
+    case unpin:
+      return pinned == after.pins.end();
+    default:
+      return true;  // a removal cannot be cancelled
+  }
 }
 
 Result<ShardList> await_settled_shards(const ShardLink& link, const ShardOrder& order,
@@ -203,7 +264,7 @@ Result<ShardList> await_settled_shards(const ShardLink& link, const ShardOrder& 
   const Clock::time_point began = Clock::now();
   Progress progress{shard_command};
   for (Clock::time_point answered = began;; std::this_thread::sleep_for(shard_poll_interval)) {
-    Result<ShardList> list = link.list();
+    Result<ShardList> list = link.list(version);
     if (list && list->settled && list->version >= version) return list;
     if (list) answered = Clock::now();
     const std::string where = list ? list->waits_for() : list.error().message;
@@ -216,7 +277,9 @@ Result<ShardList> await_settled_shards(const ShardLink& link, const ShardOrder& 
 
 Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& order,
                                    const ShardList& before, bool json) {
-  COTERIE_TRY(plan, ask_for_shard_plan(link, order, before, json));
+  COTERIE_TRY(words, repeatable_shard_words(link, order, json));
+  COTERIE_TRY(change, parsed_shard_words(words));
+  COTERIE_TRY(plan, link.change(words));
   const bool waits = !order.dry_run && !order.no_wait;
   if (!json) {
     for (const std::string& step : plan.steps)
@@ -226,7 +289,11 @@ Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& orde
     std::fflush(stdout);
   }
   if (waits) {
-    COTERIE_CHECK(await_settled_shards(link, order, plan.version));
+    COTERIE_TRY(after, await_settled_shards(link, order, plan.version));
+    if (!is_as_asked(change, before, after)) {
+      return fail(Fault::refused,
+                  "a later change has replaced this one: `coterie shard list` shows the result");
+    }
     if (!json && !plan.steps.empty()) fmt::print("done\n");
   }
   if (json) fmt::print("{}\n", plan.json);
@@ -269,7 +336,8 @@ int manage_shards(Arguments arguments) {
   const bool json = cluster.json();
   if (const Result<void> valid = check_shard_order(order, flags); !valid)
     return report_failure(shard_command, valid.error(), json, exit_usage);
-  const Result<client::Client> client = cluster.client();
+  const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
+  const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)
     return report_failure(shard_command, client.error(), json, exit_code_for_login(client.error()));
   const ShardLink link(*client);
@@ -279,6 +347,8 @@ int manage_shards(Arguments arguments) {
     fmt::print("{}", json ? before->json + "\n" : shard_table(*before));
     return exit_done;
   }
+  if (const Result<void> one = check_one_cluster(*urls); !one)
+    return report_failure(shard_command, one.error(), json);
   const Result<void> done = carry_out_shard_order(link, order, *before, json);
   if (done) return exit_done;
   const bool refused = done.error().fault == Fault::invalid || done.error().fault == Fault::refused;

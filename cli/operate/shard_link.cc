@@ -2,6 +2,7 @@
 #include "cli/operate/shard_link.h"
 
 #include <algorithm>
+#include <sstream>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
@@ -69,7 +70,40 @@ tl::unexpected<Error> malformed_shard_reply() {
   return fail(Fault::corrupt, "the node's reply to COTERIE SHARD is malformed");
 }
 
+Result<ShardList> parse_shard_list(const std::string& text) {
+  try {
+    const boost::json::value json = boost::json::parse(text);
+    const auto pin = [](const boost::json::value& one) {
+      return std::pair(shard_text(one.at("tag")), shard_count(one.at("group")));
+    };
+    return ShardList{text,
+                     json.at("sharded").as_bool(),
+                     json.at("settled").as_bool(),
+                     shard_count(json.at("version")),
+                     shard_count(json.at("rate")),
+                     shard_count(json.at("control").at("slot_count")),
+                     shard_count(json.at("slots_planned")),
+                     shard_array(json.at("groups"), listed_group),
+                     shard_array(json.at("pins"), pin),
+                     shard_text(json.at("cause")),
+                     shard_array(json.at("pending"), shard_text),
+                     shard_array(json.at("problems"), shard_text)};
+  } catch (const std::exception&) {
+    return malformed_shard_reply();
+  }
+}
+
 }  // namespace
+
+bool ListedGroup::has_slots(uint64_t first, uint64_t last) const {
+  std::istringstream ranges(slots);
+  for (uint64_t from = 0; ranges >> from; ranges.ignore()) {
+    uint64_t to = from;
+    if (ranges.peek() == '-') ranges.ignore() >> to;
+    if (from <= first && first <= to) first = to + 1;
+  }
+  return first > last;
+}
 
 uint64_t ShardList::count(bool pinned_only) const {
   return static_cast<uint64_t>(std::ranges::count_if(groups, [&](const ListedGroup& group) {
@@ -83,12 +117,13 @@ std::string ShardList::waits_for() const {
   return problems.empty() ? line : line + "; " + problems.front();
 }
 
-Result<std::string> ShardLink::ask(const std::vector<std::string>& words,
-                                   Duration keep_trying) const {
+Result<std::string> ShardLink::ask(const std::vector<std::string>& words, Duration keep_trying,
+                                   uint64_t version) const {
   client::Command command{"COTERIE", "SHARD"};
   command.insert(command.end(), words.begin(), words.end());
-  const auto passes_on = [](const resp::Value& reply) {
-    return reply.is_error() && !reply.text.starts_with("ERR ") && !reply.text.starts_with("NO");
+  const auto passes_on = [version](const resp::Value& reply) {
+    if (reply.is_error()) return !reply.text.starts_with("ERR ") && !reply.text.starts_with("NO");
+    return version != 0 && parse_shard_list(reply.text).value_or(ShardList{}).version < version;
   };
   const auto with_advice = [](const Error& error) {
     return fail(error.fault, error.message + login_advice(error));
@@ -108,27 +143,9 @@ Result<std::string> ShardLink::ask(const std::vector<std::string>& words,
   return fail(text.starts_with("UNKNOWN") ? Fault::outcome_unknown : Fault::timed_out, text);
 }
 
-Result<ShardList> ShardLink::list() const {
-  COTERIE_TRY(text, ask({"LIST"}, {}));
-  try {
-    const boost::json::value json = boost::json::parse(text);
-    const auto pin = [](const boost::json::value& one) {
-      return std::pair(shard_text(one.at("tag")), shard_count(one.at("group")));
-    };
-    return ShardList{text,
-                     json.at("sharded").as_bool(),
-                     json.at("settled").as_bool(),
-                     shard_count(json.at("version")),
-                     shard_count(json.at("rate")),
-                     shard_count(json.at("control").at("slot_count")),
-                     shard_array(json.at("groups"), listed_group),
-                     shard_array(json.at("pins"), pin),
-                     shard_text(json.at("cause")),
-                     shard_array(json.at("pending"), shard_text),
-                     shard_array(json.at("problems"), shard_text)};
-  } catch (const std::exception&) {
-    return malformed_shard_reply();
-  }
+Result<ShardList> ShardLink::list(uint64_t version) const {
+  COTERIE_TRY(text, ask({"LIST"}, {}, version));
+  return parse_shard_list(text);
 }
 
 Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const {

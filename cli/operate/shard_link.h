@@ -18,12 +18,14 @@ struct ListedGroup {
   std::vector<uint64_t> members;
   std::vector<std::string> zones;
   bool pinned_only = false, leaving = false;
+
+  bool has_slots(uint64_t first, uint64_t last) const;
 };
 
 struct ShardList {
   std::string json;  // the whole reply
   bool sharded = false, settled = false;
-  uint64_t version = 0, rate = 0, control_slots = 0;
+  uint64_t version = 0, rate = 0, control_slots = 0, slots_planned = 0;
   std::vector<ListedGroup> groups;
   std::vector<std::pair<std::string, uint64_t>> pins;  // tag and group
   std::string cause;
@@ -48,12 +50,14 @@ class ShardLink {
 
   // Errors of both: Fault::invalid, the cluster has said no; Fault::refused, it does not accept the
   // login; others may pass.
-  Result<ShardList> list() const;
+  // list() prefers a node that knows this version of the map, or a later one.
+  Result<ShardList> list(uint64_t version = 0) const;
   // The words behind COTERIE SHARD. They must be safe to repeat, which ADD is only with TOTAL.
   Result<ShardPlan> change(const std::vector<std::string>& words) const;
 
  private:
-  Result<std::string> ask(const std::vector<std::string>& words, Duration keep_trying) const;
+  Result<std::string> ask(const std::vector<std::string>& words, Duration keep_trying,
+                          uint64_t version = 0) const;
 
   client::Client client_;
 };

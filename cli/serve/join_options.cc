@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/files.h"
+#include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
 #include "coterie/base/host.h"
 #include "coterie/base/readable.h"
@@ -41,6 +42,7 @@ class JoinByClientPort final : public server::JoinTarget {
   }
 
   Result<void> change(const std::vector<std::string>& words) override {
+    COTERIE_CHECK(check_one_cluster(urls_));
     COTERIE_CHECK(MemberLink(urls_).change(words));
     return {};
   }

@@ -142,8 +142,9 @@ Result<Client> Client::create(ClientOptions options) {
     if (!loaded) return fail(Fault::invalid, loaded.error().message);
     context = *std::move(loaded);
   }
-  const RouterOptions routing{std::move(urls), options.zone,        options.discover,
-                              options.silence, options.hedge_reads, random_bits()};
+  const RouterOptions routing{std::move(urls),    options.zone,        options.discover,
+                              options.silence,    options.hedge_reads, random_bits(),
+                              options.one_cluster};
   return Client(std::make_shared<Shared>(
       options.timeout, std::move(options.zone),
       std::make_unique<Dispatcher>(routing, std::move(context), options.connect_timeout)));

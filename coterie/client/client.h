@@ -49,6 +49,8 @@ struct ClientOptions {
   // A read is sent to a second node sooner, when it has taken much longer than most reads do.
   bool hedge_reads = true;
   Duration connect_timeout = seconds(2);  // of one connection, after which it is tried again
+  // True: it uses only the first cluster that it meets, even if a restored one takes over `urls`.
+  bool one_cluster = false;
 };
 
 // For Client::ask().

@@ -130,13 +130,17 @@ class Dispatcher::Call {
         attempt.replies.push_back(std::move(reply));
       if (attempt.stage == Attempt::waiting || attempt.replies[0].is_error()) return judge(attempt);
       connection.takes_transactions = true;
-    } else if (!connection.is_identified &&
-               (request_.rules.kind != CallKind::ask || dispatcher_.options_.discover)) {
+    } else if (!connection.is_identified && needs_greeting()) {
       const Result<bool> known = unlocked([&] { return attempt.hello.advance(connection); });
       if (!known && !is_left_to_command(known.error())) return tl::unexpected(known.error());
       if (known && !*known) return move_bytes(attempt);
     }
     return send(attempt);
+  }
+
+  bool needs_greeting() const {
+    const RouterOptions& options = dispatcher_.options_;
+    return request_.rules.kind != CallKind::ask || options.discover || options.one_cluster;
   }
 
   // The server's reply to an administrative command says best why it will not do it.

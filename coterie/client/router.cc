@@ -165,7 +165,7 @@ bool Router::learn(RouteId id, const NodeView& view, Instant now) {
     const bool is_alone = std::ranges::all_of(routes_, [&](const auto& one) {
       return one.first == id || one.second.suspect || one.second.retired;
     });
-    if (!source.given || !is_alone) return false;
+    if (options_.one_cluster || !source.given || !is_alone) return false;
   }
   if (view.cluster.empty()) return true;
   cluster_ = view.cluster;

@@ -40,6 +40,7 @@ struct RouterOptions {
   Duration silence = milliseconds(250);
   bool hedge_reads = true;
   uint64_t seed = 1;
+  bool one_cluster = false;
 };
 
 // The right to make one attempt at a node.
@@ -76,7 +77,7 @@ class Router {
 
   // Takes in what the node at this address says. False: it is not of this client's cluster. A cluster
   // at a given address takes the place of the known one when all other nodes are suspect, as after a
-  // restore.
+  // restore, unless the options say `one_cluster`.
   bool learn(RouteId route, const NodeView& view, Instant now);
 
   // The nodes to ask for their status now: suspect ones, those where calls block, and one to keep the
