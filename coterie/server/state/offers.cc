@@ -9,6 +9,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 
@@ -21,9 +22,19 @@ std::optional<ValueType> type_taken_by(const CommandDefinition& command) {
   return command.group == "list" ? ValueType::list : ValueType::sorted_set;
 }
 
+// A group that comes from a snapshot or a dump has no index yet.
+void index_for_claims(StateData& state, uint8_t db, const KeyPlace& place, std::string_view name) {
+  const Record* record = state.keyspace.find(db, place, state.now_ms);
+  if (record == nullptr || !record->value.is(ValueType::stream)) return;
+  const StreamGroup* group = record->value.stream().get().groups.find(name);
+  if (group == nullptr || group->by_delivery().size() == group->pending().size()) return;
+  Stream& stream = state.keyspace.find_for_write(db, place, state.now_ms)->value.stream().change();
+  stream.groups.change(name)->index_deliveries();
+}
+
 }  // namespace
 
-std::optional<Supply> supply_for(const StateData& state, const Waiter& waiter,
+std::optional<Supply> supply_for(StateData& state, const Waiter& waiter,
                                  std::span<const Bytes> keys) {
   const auto command = CommandView::trusted(waiter.command.view());
   const std::optional<ValueType> type = type_taken_by(*command_by_number(command.command()));
@@ -32,9 +43,12 @@ std::optional<Supply> supply_for(const StateData& state, const Waiter& waiter,
   std::vector<std::string_view> args;
   if (of_streams) command.args(args);
   const std::string_view group = of_streams ? streams::group_of_reader(args) : "";
+  const bool claims = of_streams && streams::waits_to_claim(args);
   std::optional<Supply> found;
   for (const Bytes& key : keys) {
-    const Record* record = state.keyspace.find(waiter.db, KeyPlace(key.view()), state.now_ms);
+    const KeyPlace place(key.view());
+    if (claims) index_for_claims(state, waiter.db, place, group);
+    const Record* record = state.keyspace.find(waiter.db, place, state.now_ms);
     if (record == nullptr || !record->value.is(*type)) continue;
     const uint64_t reserved = state.waiters.reserved(waiter.db, key.view(), group);
     const uint64_t count = of_streams ? streams::deliverable(record->value.stream().get(), args,

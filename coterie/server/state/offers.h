@@ -34,8 +34,8 @@ struct Supply {
 };
 
 // Looks at these keys of the waiter, and prefers data that are not reserved. None: it would take nothing
-// from them.
-std::optional<Supply> supply_for(const StateData& state, const Waiter& waiter,
+// from them. It may build an index, but changes nothing that is replicated.
+std::optional<Supply> supply_for(StateData& state, const Waiter& waiter,
                                  std::span<const Bytes> keys);
 
 // What a node that has missed entries must know of an applied request: its reply, offer_notice, or an

@@ -6,6 +6,7 @@
 
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/time_reset.h"
+#include "coterie/server/state/values/stream.h"
 
 namespace coterie::state {
 namespace {
@@ -85,6 +86,21 @@ TEST_F(OffersTest, AConsumerClaimsIdleEntriesOnlyWhenItsNodeAccepts) {
   EXPECT_TRUE(is_offered(a, 1));
   EXPECT_THAT(log.run(producer, {"XPENDING", "s", "g"}), HasSubstr("first"));
   EXPECT_THAT(accept(a, 1), HasSubstr("job"));
+}
+
+// Otherwise each waiting consumer would sort all pending entries anew.
+TEST_F(OffersTest, AGroupFromASnapshotKeepsTheIndexThatAnOfferBuilds) {
+  log.run(producer, {"XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"});
+  log.run(producer, {"XADD", "s", "*", "f", "pending"});
+  log.run(producer, {"XREADGROUP", "GROUP", "g", "first", "STREAMS", "s", ">"});
+  log.run(a, {"XREADGROUP", "GROUP", "g", "c", "CLAIM", "100", "BLOCK", "0", "STREAMS", "s", ">"});
+  Random random(1);
+  log.state = *load(snapshot_of(log.state, random), random);
+  log.stamp(log.now_ms + 100);
+  ASSERT_TRUE(is_offered(a, 1));
+  const Record* record = log.state.data().keyspace.find(0, KeyPlace("s"), log.now_ms);
+  EXPECT_EQ(record->value.stream().get().groups.find("g")->by_delivery().size(), 1U);
+  EXPECT_EQ(load(snapshot_of(log.state, random), random)->digest(), log.state.digest());
 }
 
 TEST_F(OffersTest, APushThroughTheSameNodeNeedsNone) {

@@ -24,6 +24,7 @@ int64_t next_claim_ms(const Execution& execution);
 // The group of a waiting XREADGROUP with these arguments.
 std::string_view group_of_reader(std::span<const std::string_view> args);
 // How many entries of the stream, new or claimed, consumers like it could get. Counts up to `most`.
+// REQUIRES: if it waits to claim, all deliveries of its group are indexed
 uint64_t deliverable(const Stream& stream, std::span<const std::string_view> args, int64_t now_ms,
                      uint64_t most);
 

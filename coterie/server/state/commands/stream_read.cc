@@ -451,15 +451,12 @@ uint64_t deliverable(const Stream& stream, std::span<const std::string_view> arg
   uint64_t count = stream.entries.count(StreamRange::after(group->last_delivered), most);
   const auto idle_ms = parse_integer(option_value(args, "CLAIM").value_or(""));
   if (!idle_ms || count == most) return count;
-  // Replicas differ in whether the group has its index yet. A copy shares everything else.
-  StreamGroup indexed = *group;
-  indexed.index_deliveries();
   const auto count_if_idle = [&](const StreamGroup::Delivery& delivery) {
     if (!group->pending().find(delivery.id)->is_idle_for(*idle_ms, now_ms)) return false;
     if (stream.entries.find(delivery.id)) ++count;
     return count < most;
   };
-  indexed.by_delivery().visit(0, count_if_idle);
+  group->by_delivery().visit(0, count_if_idle);
   return count;
 }
 
