@@ -2,8 +2,8 @@
 #include "coterie/server/state/data/feeds.h"
 
 #include <algorithm>
-#include <array>
 #include <memory>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -47,17 +47,13 @@ std::optional<Feed> read_feed(const StateData& state, snapshot::FrameReader& in)
   return feed;
 }
 
-size_t count_feed_owners(const std::vector<Feed>& all) {
-  std::array<std::optional<uint32_t>, Feeds::feeds_max> owners;
-  auto end = owners.begin();
-  for (const Feed& feed : all) {
-    if (end != owners.end() && std::find(owners.begin(), end, feed.owner) == end)
-      *end++ = feed.owner;
-  }
-  return static_cast<size_t>(end - owners.begin());
-}
-
 }  // namespace
+
+size_t count_feed_owners(const std::vector<Feed>& all) {
+  std::set<std::optional<uint32_t>> owners;
+  for (const Feed& feed : all) owners.insert(feed.owner);
+  return owners.size();
+}
 
 bool Feed::has_prefix_of(std::string_view key) const {
   return std::ranges::any_of(prefixes,
@@ -142,8 +138,7 @@ uint64_t feed_limit_bytes(const StateData& state, const Feed& feed) {
   if (of_data == 0) return feed.max_bytes;
   const std::vector<Feed>& all = state.feeds->all;
   const auto of_owner = static_cast<size_t>(std::ranges::count(all, feed.owner, &Feed::owner));
-  const size_t owners = of_owner == all.size() ? 1 : count_feed_owners(all);
-  return std::clamp<uint64_t>(of_data / 4 / owners / of_owner, Feed::max_bytes_least,
+  return std::clamp<uint64_t>(of_data / 4 / state.feeds->owners / of_owner, Feed::max_bytes_least,
                               feed.max_bytes);
 }
 

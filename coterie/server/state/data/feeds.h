@@ -45,12 +45,16 @@ struct Feed {
   bool has_prefix_of(std::string_view key) const;
 };
 
+// The feeds without an owner count as those of one more.
+size_t count_feed_owners(const std::vector<Feed>& all);
+
 // Never changed where it is shared: a change replaces the whole object.
 class Feeds {
  public:
   static constexpr size_t feeds_max = 64;
 
   std::vector<Feed> all;  // in the order of their creation; one at least
+  size_t owners = count_feed_owners(all);
 
   const Feed* find(uint8_t db, std::string_view name) const;  // nullptr: there is none
 };
