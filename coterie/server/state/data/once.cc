@@ -162,7 +162,11 @@ void OnceTable::bound_replies(OnceClient& newest, const std::optional<OnceRetent
     const auto& line = shared ? largest_share(shares_, cost).clients : with_replies_;
     const Bytes longest_silent = line.at(0)->client;
     OnceClient& client = *clients_.find_for_write(longest_silent.view());
-    shared&&& client == &newest ? drop_lowest_reply(client) : forget_replies(client);
+    if (shared && &client == &newest) {
+      drop_lowest_reply(client);
+    } else {
+      forget_replies(client);
+    }
   }
 }
 

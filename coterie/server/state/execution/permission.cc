@@ -126,8 +126,7 @@ std::string permission_error(const Permission& permission) {
       return "NOPERM this user may not read every key that has the feed's prefixes";
     case Denial::feed_owner:
       return "NOPERM this feed belongs to another user: only its creator, or a user who may use "
-             "all "
-             "keys, can drop it, trim it or change its limits";
+             "all keys, can drop it, trim it or change its limits";
     default:
       return fmt::format("NOPERM this user has no permissions to run the '{}' command",
                          permission.object);
