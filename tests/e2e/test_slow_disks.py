@@ -46,6 +46,11 @@ class SlowDisks(ClusterTest):
         client = cluster[2].client(retry=None)
         in_threads(16, lambda i: wait_until(lambda: client.set(f"key-{i}", "after"), "a write to each group"))
 
+    def test_a_transaction_across_groups_commits(self):
+        client = self.slowed(3, 1200, shards=4)[1].client(retry=None, socket_timeout=60)
+        self.assertTrue(client.mset({key: "new" for key in "abcd"}))
+        self.assertEqual([client.get(key) for key in "abcd"], ["new"] * 4)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -40,6 +40,8 @@ shard_bug(link-follows-deposed-leader GroupLink.BelievesNeitherAnEarlierTermNorA
 shard_bug(link-skips-kept-replies GroupLink.TheNextLeaderGivesTheRepliesAndMessagesThatTheLastCouldNotSend)
 shard_bug(rate-holds-writers LimitedCopy.HurriesRatherThanSlowTheWriters)
 shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)
+shard_bug(slow-calls-time-out ShardsOnSlowDisks.FailOverWithoutAnError)
+shard_bug(slow-syncs-untold ShardsOnSlowDisks.CommitTransactionsAcrossGroups)
 shard_bug(stream-skips-gap Channel.DeliversEachMessageOnceAndInOrderDespiteLossAndReordering)
 
 # Moves and placement

@@ -157,6 +157,8 @@ class Node : public world::Process, public Gateway {
   bool changes_members() const;  // a change_members() is not answered yet
   bool has_diverged() const { return !divergence_.refusal().empty(); }
   bool disk_is_full() const { return room_.full; }
+  Duration recent_sync() const;         // as Log::recent_sync()
+  void excuse_requests(Duration time);  // as Replica::excuse_requests()
   void set_memory_ceiling(uint64_t bytes);
   void divide_memory_ceilings(uint64_t divisor);  // those of all nodes, while this one leads
   void set_reluctant(bool reluctant);             // see raft::Raft

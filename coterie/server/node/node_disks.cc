@@ -33,6 +33,12 @@ void Node::check_own_disk() {
   world_.log(world::LogLevel::warning, line);
 }
 
+Duration Node::recent_sync() const { return log_->recent_sync(); }
+
+void Node::excuse_requests(Duration time) {
+  if (replica_) replica_->excuse_requests(time, world_.now());
+}
+
 // A commit needs a majority of those that answer.
 DiskRoom Node::room_of_majority() const {
   const auto is_limited = [](const auto& one) {

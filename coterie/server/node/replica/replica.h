@@ -134,6 +134,7 @@ class Replica {
   // Takes the time that this node has been busy since the last call out of all time limits, and
   // returns it.
   Duration excuse_own_work();
+  void excuse_requests(Duration time, Now now);  // that time does not count against their limits
   bool was_busy() const { return long_work_.has_own_work(); }  // since that call
   void on_link(NodeId peer, world::LinkChange change);
   void on_durable(uint64_t number);
@@ -256,7 +257,6 @@ class Replica {
   void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
   void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);
   bool sends_own_writes() const { return last_leader_ && options_.remote_sessions == nullptr; }
-  void excuse_requests(Duration time, Now now);
   void watch_followers(Now now);
   bool silence_is_excused(SessionId session, Instant now) const;
 

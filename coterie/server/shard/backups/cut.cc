@@ -46,7 +46,8 @@ void Cut::turn(Instant now) {
     tell_holders(CopyMessage::Kind::keep);
     return enter(Stage::made, FrozenCopies::idle_limit / 6);
   }
-  if (stage_ == Stage::pausing && now < deadline_) return lock();
+  if (stage_ == Stage::pausing && now < deadline_ + groups_.slow_sync() * syncs_of_a_request)
+    return lock();
   if (stage_ == Stage::pausing) {
     stage_ = Stage::failed;
     failure_ = fmt::format("CLUSTERDOWN not executed: a backup needs all groups, and group {} {}",
@@ -57,8 +58,9 @@ void Cut::turn(Instant now) {
   if (stage_ == Stage::freezing) return restart(obstacle_, patience_);
   // The other groups must not stay locked while one does not answer.
   const GroupId slow = attempt_->waits_for();
-  if (std::exchange(obstacle_, slow) == slow || !groups_.leader(slow))
-    return restart(slow, patience_);
+  if (std::exchange(obstacle_, slow) != slow) obstacle_since_ = now;
+  const Duration bearable = patience_ + groups_.slow_sync() * syncs_of_a_commit;
+  if (now - obstacle_since_ >= bearable || !groups_.leader(slow)) return restart(slow, patience_);
   enter(stage_, patience_);
 }
 

@@ -63,6 +63,7 @@ class Cut {
   Instant give_up_at_;  // of freezing
   bool waits_ = false;  // for its locks
   GroupId obstacle_;    // the group that it has waited for last
+  Instant obstacle_since_;
   std::unique_ptr<Attempt> attempt_;
   state::TransactionId id_;
   std::map<GroupId, Holder> holders_;

@@ -170,11 +170,15 @@ void GroupLink::on_peer_busy(NodeId peer, Now now) {
 }
 
 void GroupLink::excuse(Duration time, Now now) {
+  excuse_requests(time, now);
+  heard_at_ = std::min(heard_at_ + time, now.monotonic);
+}
+
+void GroupLink::excuse_requests(Duration time, Now now) {
   touch();
   session_.excuse(time, now);
   const Instant latest = now.monotonic + options_.request_timeout;
   for (Read& read : reads_) read.deadline = std::min(read.deadline + time, latest);
-  heard_at_ = std::min(heard_at_ + time, now.monotonic);
 }
 
 void GroupLink::on_segment(NodeId from, ToLink&& message, Now now) {

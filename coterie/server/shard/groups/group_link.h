@@ -69,7 +69,8 @@ class GroupLink {
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer, Now now);
-  void excuse(Duration time, Now now);  // see node/replica/long_work.h
+  void excuse(Duration time, Now now);           // see node/replica/long_work.h
+  void excuse_requests(Duration time, Now now);  // but not the leader's silence
 
   // A node has a link to every group, and most have nothing to do in most turns.
   bool is_due(Instant now) const { return now >= due_at_; }

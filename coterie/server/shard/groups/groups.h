@@ -38,7 +38,11 @@ struct GroupRead {
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.
-enum class Topic : uint8_t { transactions, placement, moves, clients, backups };
+enum class Topic : uint8_t { transactions, placement, moves, clients, backups, disks };
+
+// While disks are slow, time limits grow by so many syncs. A commit can wait for an earlier write and
+// for a new segment. A request can also wait for an election, the new leader's first entry and a session.
+inline constexpr int64_t syncs_of_a_commit = 4, syncs_of_a_request = 16;
 
 class Groups {
  public:
@@ -64,6 +68,8 @@ class Groups {
   virtual const state::State* local_state(GroupId group) const = 0;
   // Those of a majority, as this node has last heard. The group's data must not grow then.
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
+  // The time of a sync on the cluster's slowest disk (slow_syncs.h). 0: no disk is slow.
+  virtual Duration slow_sync() const { return {}; }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

@@ -47,6 +47,9 @@ NodeGroups::NodeGroups(world::World& world, node::Node& control, node::NodeOptio
       replicas_({world, *this, control, std::move(options)}) {}
 
 Result<void> NodeGroups::open() {
+  listen(Topic::disks, [this](NodeId from, const Payload& message) {
+    slow_syncs_.on_message(from, message, world_.now().monotonic);
+  });
   COTERIE_TRY(files, world_.disk().list());
   if (std::ranges::count(files, node::shard_map_file, &world::FileInfo::name) > 0) {
     if (std::optional<StoredMap> stored = file_.load()) {
@@ -396,6 +399,26 @@ void NodeGroups::excuse_own_work(Now now) {
   for (const auto& [group, replica] : replicas_.all()) replica->touch();
 }
 
+// Once in each tend_interval. It slows the time limits of calls down, so that those which are under way
+// when the disks turn slow get the longer limit too.
+void NodeGroups::excuse_slow_syncs() {
+  const Now now = world_.now();
+  Duration own_sync = control_.recent_sync();
+  for (const auto& [group, replica] : replicas_.all()) {
+    if (replica->node() != nullptr) own_sync = std::max(own_sync, replica->node()->recent_sync());
+  }
+  if (const std::optional<Payload> report = slow_syncs_.observe(own_sync, now.monotonic)) {
+    for (const NodeId peer : control_.peers()) send(peer, Topic::disks, *report);
+    send(self(), Topic::disks, *report);
+  }
+  const Duration extension = slow_sync() * syncs_of_a_request;
+  if (extension.ns == 0 || COTERIE_MUTANT("shard-slow-calls-time-out")) return;
+  const Duration limit = replicas_.options().replica.request_timeout + extension;
+  const Duration time = tend_interval * (extension.ns * 1'000 / limit.ns) / 1'000;
+  control_.excuse_requests(time);
+  for (const auto& [group, link] : links_) link->excuse_requests(time, now);
+}
+
 void NodeGroups::begin_turn() {
   const Now now = world_.now();
   replaced_maps_.clear();
@@ -416,6 +439,7 @@ void NodeGroups::tend(Instant now) {
         "the files `shards` and g*-* in the data directory belong to another cluster than the "
         "others: use an empty --data");
   }
+  excuse_slow_syncs();
   const std::optional<Now> complete_at = control_.freshness().complete_at;
   const Duration election_timeout = replicas_.options().replica.raft.election_timeout_min;
   const bool fresh =

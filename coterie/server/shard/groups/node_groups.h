@@ -18,6 +18,7 @@
 #include "coterie/server/shard/groups/map_file.h"
 #include "coterie/server/shard/groups/reconciler.h"
 #include "coterie/server/shard/groups/replicas.h"
+#include "coterie/server/shard/groups/slow_syncs.h"
 
 namespace coterie::shard {
 
@@ -44,6 +45,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
+  Duration slow_sync() const override { return slow_syncs_.slowest(); }
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
   NodeId self() const override { return replicas_.options().node; }
@@ -119,6 +121,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   void call_back();
   void tend(Instant now);
   void excuse_own_work(Now now);
+  void excuse_slow_syncs();
 
   world::World& world_;
   node::Node& control_;
@@ -130,6 +133,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
+  SlowSyncs slow_syncs_{replicas_.options().replica.raft.sync_time_max};
   std::map<GroupId, std::unique_ptr<GroupLink>> links_;
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;

@@ -130,7 +130,8 @@ void SlotBatch::turn() {
 
 // A lock that only waits counts too, since later transactions on its slots queue behind it.
 Instant SlotBatch::lock_deadline() const {
-  return attempt_ && stage_ != Stage::committing ? progress_at_ + patience_ : Instant::never();
+  if (!attempt_ || stage_ == Stage::committing) return Instant::never();
+  return progress_at_ + patience_ + groups_.slow_sync() * syncs_of_a_commit;
 }
 
 Instant SlotBatch::next_deadline() const {

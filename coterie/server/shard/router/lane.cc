@@ -147,9 +147,10 @@ void Lane::drop_finished(Instant now) {
 // Without a call, it has answered the first request.
 void Lane::begin_round(Instant now) {
   Request& first = queue_.front();
-  look_at_ = first.blocking ? Instant::never() : deadline_of(first);
+  const Instant deadline = deadline_of(first) + routing_.groups.slow_sync() * syncs_of_a_request;
+  look_at_ = first.blocking ? Instant::never() : deadline;
   catalog_ = routing_.coordinator.catalog();
-  if (now >= deadline_of(first)) {
+  if (now >= deadline) {
     return answer(first, not_executed(routing_.trouble_with(obstacle_)));
   }
   if (!first.shown.empty() && first.slot && !first.skip_to_shown_slot(routing_))

@@ -106,9 +106,15 @@ void TransactionRun::cancel_calls() {
   for (const CallId call : std::exchange(calls_, {})) routing_.groups.cancel(call);
 }
 
+// Locks that wait are taken one group after the other, each with a commit.
+Instant TransactionRun::gives_up_at() const {
+  return plan_.deadline +
+         routing_.groups.slow_sync() * (syncs_of_a_request + syncs_of_a_commit * groups_to_lock_);
+}
+
 Instant TransactionRun::next_deadline() const {
   if (stage_ == Stage::committing) return Instant::never();
-  return stage_ == Stage::awaiting ? stage_ends_at_ : std::min(stage_ends_at_, plan_.deadline);
+  return stage_ == Stage::awaiting ? stage_ends_at_ : std::min(stage_ends_at_, gives_up_at());
 }
 
 void TransactionRun::turn(Instant now) {
@@ -116,10 +122,11 @@ void TransactionRun::turn(Instant now) {
   if (unblocked_) return end({{reply_error("UNBLOCKED the request was cancelled")}});
   if (stage_ == Stage::awaiting) return end({{null_array()}});
   if (attempt_ != nullptr && attempt_->waits_for()) obstacle_ = attempt_->waits_for();
-  if (now >= plan_.deadline) return fail(not_executed(routing_.trouble_with(obstacle_)));
+  if (now >= gives_up_at()) return fail(not_executed(routing_.trouble_with(obstacle_)));
   if (stage_ == Stage::pausing) return begin_attempt();
+  const bool may_take_long = waits_ || routing_.groups.slow_sync().ns > 0;
   // Locks must not be held while a group is without a majority.
-  if (!waits_ || !routing_.groups.leader(obstacle_)) return restart_after(obstacle_);
+  if (!may_take_long || !routing_.groups.leader(obstacle_)) return restart_after(obstacle_);
   stage_ends_at_ = now + routing_.options.patience;
 }
 
@@ -229,6 +236,7 @@ void TransactionRun::lock(const std::set<std::string>& keys, bool first) {
         plan_.collects ? routing_.owner_of(state::key_slot(feed_->name)) : locks.rbegin()->first;
     const Duration patience = routing_.options.patience * (int64_t{1} << std::min(suspicions_, 4u));
     attempt_ = std::make_unique<Attempt>(routing_.coordinator, home, patience);
+    groups_to_lock_ = std::ssize(locks);
     known_.seed = mix_seed(attempt_->id().run, attempt_->id().number);
   }
   std::map<GroupId, std::vector<std::string>> asked;

@@ -65,6 +65,7 @@ class TransactionRun {
  private:
   enum class Stage : uint8_t { pausing, probing, locking, trying, committing, awaiting };
 
+  Instant gives_up_at() const;
   void begin_attempt();
   void restart(Duration pause = {});
   void restart_after(GroupId group);
@@ -111,6 +112,7 @@ class TransactionRun {
   bool waits_ = false;
   bool unblocked_ = false;
   unsigned moves_ = 0, widenings_ = 0, suspicions_ = 0;
+  int64_t groups_to_lock_ = 0;
   GroupId obstacle_;  // the group that it has last waited for
 
   Stage stage_ = Stage::pausing;
