@@ -126,6 +126,9 @@ class DiskFull(ClusterTest):
             self.assertEqual(reader.publish("news", "text"), 0)
         with self.assertRaisesRegex(redis.ResponseError, "DISKFULL"):
             client.pipeline().get("price").incr("price").execute()
+        with urllib.request.urlopen(f"http://127.0.0.1:{cluster[1].http_port}/readyz", timeout=5) as ready:
+            self.assertEqual(ready.read(), b"ok\n")
+            self.assertRegex(ready.headers.get("Coterie-Warning", ""), "disk.* full")
         self.assertEqual(cluster.leader().status()["term"], term)
 
     def test_a_crash_on_a_disk_that_others_have_filled_is_explained(self):

@@ -19,6 +19,10 @@ HttpReply health_page(const HealthSources& sources, const HttpRequest& request) 
     if (const std::optional<std::string> reason = sources.not_ready_reason()) {
       return {.status = 503, .body = refusal() ? "not ready\n" : "not ready: " + *reason + "\n"};
     }
+    // In a header, because probes compare the body with "ok".
+    const std::string warning = sources.warning ? sources.warning() : "";
+    if (!warning.empty() && !refusal())
+      return {.body = "ok\n", .headers = "Coterie-Warning: " + warning + "\r\n"};
   }
   return {.body = "ok\n"};
 }

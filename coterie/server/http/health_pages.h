@@ -20,6 +20,8 @@ struct HealthSources {
   // The reply to a client that may not see the status, and is not told why the node is not ready.
   // None: it may. Empty: everybody may.
   std::function<std::optional<HttpReply>(const HttpRequest&)> refusal = {};
+  // What keeps a ready node from accepting all writes, in one line. Empty: nothing.
+  std::function<std::string()> warning = {};
 };
 
 // 404 for other paths, 405 for other methods than GET and HEAD.

@@ -287,7 +287,8 @@ class Server {
          },
          .status_json =
              [this] { return status_json(node_->status(), node_->shards(), &protections_); },
-         .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_)});
+         .refusal = std::bind_front(&HttpLogins::refusal, &*http_logins_),
+         .warning = [this] { return node_->full_disk_warning(); }});
   }
 
   // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.

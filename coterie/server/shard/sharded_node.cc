@@ -334,6 +334,19 @@ std::string ShardedNode::not_ready_reason() const {
                      is_full ? ", but the disk is full: make room" : "");
 }
 
+std::string ShardedNode::full_disk_warning() const {
+  bool majority = groups_->has_full_disks(state::control_group), own = control_->disk_is_full();
+  if (const state::ShardMap* map = groups_->map()) {
+    for (const state::GroupRecord& group : map->groups) {
+      const node::Node* replica = groups_->node_of(group.id);
+      majority = majority || groups_->has_full_disks(group.id);
+      own = own || (replica != nullptr && replica->disk_is_full());
+    }
+  }
+  if (majority) return "the disks of a majority are full: delete keys or make room";
+  return own ? "the disk of this node is full: make room" : "";
+}
+
 node::NodeStatus ShardedNode::status() const {
   node::NodeStatus status = control_->status();
   if (const state::State* control = control_->local_state()) {

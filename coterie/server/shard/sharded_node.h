@@ -39,6 +39,7 @@ class ShardedNode final : public world::Process, public node::Gateway, private n
   // As the control group's. After a start it also waits, once, until its replicas of data groups have
   // caught up, so that a rolling restart takes no second copy from a group.
   std::string not_ready_reason() const;
+  std::string full_disk_warning() const;  // empty: no disk that it depends on is full
   // As in node::Node, for all groups.
   void shut_down(std::function<void()> done);
   void hurry();
