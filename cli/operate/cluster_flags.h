@@ -36,7 +36,6 @@ class ClusterFlags {
   Result<client::Client> client(std::vector<client::RedisUrl> urls) const;
   std::string address() const;  // as it was written
   bool json() const { return json_; }
-  const LoginFlags& login() const { return login_; }
 
  private:
   Flags& with_url(Flags& flags);
