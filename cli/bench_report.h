@@ -13,7 +13,7 @@ std::string bench_progress_heading();
 std::string bench_progress(const load::Plan& plan, Duration since_start, const load::Tally& recent);
 
 std::string bench_report(const load::Plan& plan, const load::Tally& tally);
-// One line. docs/bench.md lists the fields.
+// One line. docs/operate/bench.md lists the fields.
 std::string bench_json(const load::Plan& plan, const load::Tally& tally);
 
 }  // namespace coterie::cli

@@ -1,4 +1,4 @@
-// What `coterie certs` prints. docs/certificates.md describes the JSON.
+// What `coterie certs` prints. docs/secure/certificates.md describes the JSON.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// docs/configuration.md lists every setting of `coterie serve` with its default.
+// docs/reference/configuration.md lists every setting of `coterie serve` with its default.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@ namespace coterie::cli {
 namespace {
 
 TEST(ConfigurationPage, HasEverySettingWithItsDefault) {
-  const std::string page = file_text(source_path("docs/configuration.md"));
+  const std::string page = file_text(source_path("docs/reference/configuration.md"));
   const ServeSettings defaults;
   for (const ServeSetting& setting : serve_settings) {
     std::string value = defaults.*setting.member;

@@ -1,4 +1,4 @@
-# The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/testing/duration.md). The target tier_NAME builds
+# The tests come in tiers, so that `./dev test` builds and installs only what it runs (docs/internals/testing/duration.md). The target tier_NAME builds
 # what a tier needs. Tests carry the name of their tier as a label; those without such a label belong to the tier `server`.
 set(COTERIE_TIERS server recipes data course browser frameworks packages engines)
 

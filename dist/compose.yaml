@@ -1,4 +1,4 @@
-# Three nodes on one machine. docs/containers.md explains this file.
+# Three nodes on one machine. docs/operate/containers.md explains this file.
 #
 #   COTERIE_PASSWORD=... docker compose up --detach --wait
 name: coterie

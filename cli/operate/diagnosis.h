@@ -1,5 +1,5 @@
 // What `coterie doctor` knows about a machine or a cluster, and what it concludes. The judging is
-// pure: examine.h gathers the facts. docs/doctor.md lists the checks and their thresholds.
+// pure: examine.h gathers the facts. docs/operate/doctor.md lists the checks and their thresholds.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ enum class Severity { ok, warning, problem };
 
 struct Finding {
   Severity severity = Severity::ok;
-  std::string check;  // its name in docs/doctor.md
+  std::string check;  // its name in docs/operate/doctor.md
   std::string text;
   std::string advice{};  // empty if all is well
   uint64_t node = 0;     // 0: it is not about one node

@@ -113,7 +113,7 @@ class ClusterJudge {
       return alarm(node.id, "is not ready, and its disk is full", free_space_advice);
     if (!node.ready) {
       return alarm(node.id, "is not ready: " + node.not_ready_reason,
-                   "docs/monitoring.md explains each reason");
+                   "docs/operate/monitoring.md explains each reason");
     }
     if (!node.voter && !node.read_replica) {
       warn(node.id, "does not vote yet", "Wait until it has caught up before you stop a node");
@@ -240,7 +240,7 @@ class ClusterJudge {
                                      node->id, node->applied));
     }
     for (const std::string& difference : differences)
-      alarm(0, difference, "Follow \"Replicas that differ\" in docs/troubleshooting.md");
+      alarm(0, difference, "Follow \"Replicas that differ\" in docs/operate/troubleshooting.md");
     if (cluster_.nodes.size() < 2) return "";
     const std::string background = "the nodes' own comparisons have found no difference";
     if (first_at.empty()) return background;

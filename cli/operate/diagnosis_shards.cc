@@ -66,7 +66,7 @@ class ShardJudge {
       }
     }
     for (const std::string& problem : shards_.problems)
-      report(false, problem, "docs/sharding.md says how replicas are placed and replaced");
+      report(false, problem, "docs/operate/sharding.md says how replicas are placed and replaced");
     return fmt::format("all groups have a leader and all their copies ({})", data_.size());
   }
 

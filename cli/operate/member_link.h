@@ -10,7 +10,7 @@
 
 namespace coterie::cli {
 
-// The fields of COTERIE MEMBER LIST: see docs/members.md.
+// The fields of COTERIE MEMBER LIST: see docs/operate/members.md.
 struct ListedMember {
   uint64_t node = 0;
   std::string role, state, peer, resp;

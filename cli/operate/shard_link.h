@@ -11,7 +11,7 @@
 
 namespace coterie::cli {
 
-// The fields of COTERIE SHARD LIST: see docs/sharding.md.
+// The fields of COTERIE SHARD LIST: see docs/operate/sharding.md.
 struct ListedGroup {
   uint64_t id = 0, leader = 0, copies = 0, slot_count = 0, keys = 0, bytes = 0;
   std::string slots;

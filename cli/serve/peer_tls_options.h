@@ -1,4 +1,4 @@
-// The settings for TLS between nodes (docs/peer-tls.md).
+// The settings for TLS between nodes (docs/secure/peer-tls.md).
 #pragma once
 
 #include <string>

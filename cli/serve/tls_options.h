@@ -1,4 +1,4 @@
-// The settings for TLS on the client and HTTP ports (docs/tls.md).
+// The settings for TLS on the client and HTTP ports (docs/secure/tls.md).
 #pragma once
 
 #include "cli/serve/serve_options.h"

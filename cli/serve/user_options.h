@@ -1,4 +1,4 @@
-// The options of a node that concern users: --aclfile and --reset-default-user (docs/users.md).
+// The options of a node that concern users: --aclfile and --reset-default-user (docs/secure/users.md).
 #pragma once
 
 #include "cli/serve/serve_options.h"

@@ -1,4 +1,4 @@
-// coterie import: copies the data of Redis or Valkey into a cluster (docs/migration.md).
+// coterie import: copies the data of Redis or Valkey into a cluster (docs/operate/migration.md).
 #include "coterie/tools/import/import.h"
 
 #include <atomic>

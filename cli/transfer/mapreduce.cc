@@ -1,4 +1,4 @@
-// coterie mapreduce: runs any programs as mappers and reducers (docs/mapreduce.md).
+// coterie mapreduce: runs any programs as mappers and reducers (docs/data/mapreduce.md).
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// coterie pipe: copies keys, streams or files into PostgreSQL, a folder or Coterie (docs/pipe.md).
+// coterie pipe: copies keys, streams or files into PostgreSQL, a folder or Coterie (docs/data/pipe.md).
 #include "coterie/tools/pipe/pipe.h"
 
 #include <csignal>

@@ -1,4 +1,4 @@
-// The flags of `coterie pipe` (docs/pipe.md), and the source and the sink that they describe.
+// The flags of `coterie pipe` (docs/data/pipe.md), and the source and the sink that they describe.
 #pragma once
 
 #include <cstdint>

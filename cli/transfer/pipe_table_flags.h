@@ -1,5 +1,5 @@
-// The flags of `coterie pipe` for its files (docs/pipe-files.md) and for PostgreSQL
-// (docs/pipe-postgresql.md).
+// The flags of `coterie pipe` for its files (docs/data/pipe-files.md) and for PostgreSQL
+// (docs/data/pipe-postgresql.md).
 #pragma once
 
 #include <cstdint>

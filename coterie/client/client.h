@@ -1,6 +1,6 @@
 // A client for a whole cluster. It learns the members, prefers those in its own zone, and moves on when
 // a node dies or is drained. Writes are sent under ONCE and repeated until they are answered, so the
-// loss of a node shows neither as an error nor as a second execution. See docs/cpp-client.md.
+// loss of a node shows neither as an error nor as a second execution. See docs/develop/cpp-client.md.
 //
 // Any number of threads may use a client. Its copies share their connections.
 #pragma once

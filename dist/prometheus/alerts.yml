@@ -1,4 +1,4 @@
-# Alerts for Prometheus. docs/metrics.md lists them. The nodes of a cluster must share one job, with "coterie" in its name.
+# Alerts for Prometheus. docs/reference/metrics.md lists them. The nodes of a cluster must share one job, with "coterie" in its name.
 groups:
   - name: coterie
     rules:

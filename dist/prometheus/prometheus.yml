@@ -1,4 +1,4 @@
-# An example of how Prometheus scrapes a cluster: here the three nodes of `coterie up`. docs/metrics.md explains it.
+# An example of how Prometheus scrapes a cluster: here the three nodes of `coterie up`. docs/reference/metrics.md explains it.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-"""Coterie's client and recipes. coterie.asyncio has the same for asyncio. See docs/python-client.md."""
+"""Coterie's client and recipes. coterie.asyncio has the same for asyncio. See docs/develop/python-client.md."""
 
 from .barrier import Barrier, BarrierBroken, BarrierMember, Generation, Inside, Passage
 from .cached_value import CachedValue, CacheState

@@ -1,4 +1,4 @@
-"""A client for a whole cluster, for threads (Client) and for asyncio (AsyncClient). See docs/python-client.md.
+"""A client for a whole cluster, for threads (Client) and for asyncio (AsyncClient). See docs/develop/python-client.md.
 
 It learns the members, prefers those in its own zone, and moves on when a node dies, falls silent or is drained. Writes are sent under ONCE and repeated
 until they are answered, so the loss of a node shows neither as an error nor as a second execution.

@@ -1,4 +1,4 @@
-"""Reads a view as a Dask data frame, and stores one. See docs/dask.md and docs/data-frames.md."""
+"""Reads a view as a Dask data frame, and stores one. See docs/data/dask.md and docs/data/data-frames.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads a change feed in whole transactions, from any position. See docs/python-changes.md."""
+"""Reads a change feed in whole transactions, from any position. See docs/data/python-changes.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The records of views and the changes of feeds. The server sends both as the same list of names and values: see docs/feeds.md."""
+"""The records of views and the changes of feeds. The server sends both as the same list of names and values: see docs/data/feeds.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads a view as a Spark data frame, follows a feed or a stream as a streaming one, and stores frames. See docs/spark.md."""
+"""Reads a view as a Spark data frame, follows a feed or a stream as a streaming one, and stores frames. See docs/data/spark.md."""
 
 from __future__ import annotations
 

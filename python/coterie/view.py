@@ -1,4 +1,4 @@
-"""Reads a view: the data at one revision. See docs/python-changes.md."""
+"""Reads a view: the data at one revision. See docs/data/python-changes.md."""
 
 from __future__ import annotations
 

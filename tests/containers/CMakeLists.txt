@@ -1,5 +1,5 @@
 # The tarball, the container image, the Compose file and the Helm chart. A test is skipped, with its reason, if it may not create
-# namespaces or lacks Helm (docs/kubernetes.md).
+# namespaces or lacks Helm (docs/operate/kubernetes.md).
 if(COTERIE_SANITIZE OR NOT TARGET coterie)
   return()
 endif()

@@ -178,7 +178,7 @@ class AtAnApiServer(WithFolder):
             helm(self.folder, "upgrade", RELEASE, CHART, "--reuse-values", "--set-string", "podAnnotations.restarted=1")
         helm(self.folder, "upgrade", RELEASE, CHART, values={"backup": {"enabled": True}})  # it restarts no pod
 
-        # The repair, as docs/kubernetes.md describes it.
+        # The repair, as docs/operate/kubernetes.md describes it.
         self.assertIn("NO POD IS RESTARTED", upgrade(5000, updateStrategy="OnDelete"))
         self.assertEqual(replaced(), [])
         self.kubectl("delete", f"pod/{RELEASE}-coterie-0")

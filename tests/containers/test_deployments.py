@@ -91,7 +91,7 @@ class Chart(ImageTest):
         wait_until(lambda: self.client(release, 0).info().get("backup_last_verified_time"), "the verified backup to be recorded")
 
     def certificates_for_each_pod(self, count):
-        """As docs/kubernetes.md makes them."""
+        """As docs/operate/kubernetes.md makes them."""
         certs = self.folder / "certs"
         run(BINARY, "certs", "create", "--dir", certs, "--host", SERVICE, "--cluster", ",".join(f"{pod + 1}={pod_name(pod)}:7579" for pod in range(count)))
         return {kind: {"ca.crt": (certs / authority).read_bytes(),

@@ -1,4 +1,4 @@
-"""Runs other projects' test suites for JSON against a node of its own. The suites are not part of Coterie: docs/testing/json.md.
+"""Runs other projects' test suites for JSON against a node of its own. The suites are not part of Coterie: docs/internals/testing/json.md.
 
     json_suites.py jsonpath FOLDER            a checkout of jsonpath-standard/jsonpath-compliance-test-suite
     json_suites.py redis-py FOLDER PYTHON     a checkout of redis/redis-py, and a Python that has pytest, pytest-asyncio and ujson

@@ -201,7 +201,7 @@ class Workers(FramesTest):
         self.assert_no_secret(repr(access))
 
     def test_the_example_of_the_page(self):
-        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/dask.md").read_text(), re.DOTALL)[1]
+        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/data/dask.md").read_text(), re.DOTALL)[1]
         with unittest.mock.patch.dict(os.environ, COTERIE_URL=shared_node().url()), contextlib.redirect_stdout(io.StringIO()) as printed:
             exec(example, {})
         self.assertEqual(printed.getvalue().strip(), example.rpartition("# ")[2].strip())

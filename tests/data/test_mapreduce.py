@@ -51,7 +51,7 @@ class Examples(JobTest):
         self.assertEqual(summary["counters"], {"join": {"orders without a user": len(orders) - len(joined)}})
 
     def test_the_first_example_of_the_page(self):
-        block = re.search(r"```console\n(.*?)```", (SOURCE / "docs/mapreduce.md").read_text(), re.S)[1]
+        block = re.search(r"```console\n(.*?)```", (SOURCE / "docs/data/mapreduce.md").read_text(), re.S)[1]
         steps = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", block, re.M)
         (self.folder / "examples").symlink_to(SOURCE / "examples")
         self.assertGreater(len(steps), 2)

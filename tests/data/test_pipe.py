@@ -1,4 +1,4 @@
-"""`coterie pipe` from keys and streams into folders and into Coterie, with kills, gaps and failing programs (docs/pipe.md)."""
+"""`coterie pipe` from keys and streams into folders and into Coterie, with kills, gaps and failing programs (docs/data/pipe.md)."""
 import contextlib
 import csv
 import json
@@ -334,7 +334,7 @@ class Logs(PipeTest):
 
     def test_the_examples_of_the_page(self):
         """Runs the lines that begin with a prompt and need no PostgreSQL, and compares their output."""
-        page = (SOURCE / "docs/pipe.md").read_text()
+        page = (SOURCE / "docs/data/pipe.md").read_text()
         functions = f"coterie() {{ {shlex.quote(os.path.abspath(BINARY))} \"$@\"; }}; redis-cli() {{ command redis-cli -u {self.url} \"$@\"; }}; "
         examples = [block for block in page.split("\n\n") if block.startswith("    $ ") and "postgresql://" not in block]
         self.assertGreater(len(examples), 3)

@@ -1,4 +1,4 @@
-"""What `coterie pipe` stores in PostgreSQL, what it sets aside, and what ends it (docs/pipe-postgresql.md, docs/pipe-files.md)."""
+"""What `coterie pipe` stores in PostgreSQL, what it sets aside, and what ends it (docs/data/pipe-postgresql.md, docs/data/pipe-files.md)."""
 
 import datetime
 import gzip

@@ -210,7 +210,7 @@ class Package(FramesTest):
             self.assertIn(f"needs the extra coterie[{name}]", self.run_python(f"{without}, coterie.{name}"))
 
     def test_the_example_of_the_page(self):
-        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/python-changes.md").read_text(), re.DOTALL)[1]
+        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/data/python-changes.md").read_text(), re.DOTALL)[1]
         self.assertEqual(self.run_python(example), example.rpartition("# ")[2].strip())
 
 

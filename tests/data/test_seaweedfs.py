@@ -1,4 +1,4 @@
-"""docs/large-files.md: SeaweedFS with its metadata in Coterie, run with the page's own configuration and commands. Only the ports differ."""
+"""docs/data/large-files.md: SeaweedFS with its metadata in Coterie, run with the page's own configuration and commands. Only the ports differ."""
 
 import base64
 import hashlib
@@ -34,7 +34,7 @@ class LargeFiles(ClusterTest):
         self.folder = self.coterie.directory / "seaweedfs"
         self.folder.mkdir()
         self.environment = {"PATH": f"{WEED.parent}:{os.environ['PATH']}", "HOME": str(self.folder), "TMPDIR": str(self.folder)}
-        page = (ROOT / "docs/large-files.md").read_text()
+        page = (ROOT / "docs/data/large-files.md").read_text()
         self.ports = {port: free_ports(2) for port in re.findall(r" -port=(\d+)", page)}  # for HTTP and gRPC
         page = re.sub(r" -port=(\d+)", lambda found: " -port={} -port.grpc={}".format(*self.ports[found[1]]), page)
         page = page.replace(f"-master=127.0.0.1:{MASTER}", "-master=127.0.0.1:{}.{}".format(*self.ports[MASTER]))

@@ -101,7 +101,7 @@ class Examples(FramesTest):
         return json.loads(printed_by(example.main, ["--url", shared_node().url(), *words]))
 
     def test_the_example_of_the_page(self):
-        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/spark.md").read_text(), re.DOTALL)[1]
+        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/data/spark.md").read_text(), re.DOTALL)[1]
         with unittest.mock.patch.dict(os.environ, COTERIE_URL=shared_node().url()):
             self.assertEqual(printed_by(exec, example, {}), example.rpartition("# ")[2].strip())
 

@@ -1,4 +1,4 @@
-"""For the tests of docs/migration.md: data of all types, a comparison that uses nothing of Coterie's own, and `coterie import` as a process."""
+"""For the tests of docs/operate/migration.md: data of all types, a comparison that uses nothing of Coterie's own, and `coterie import` as a process."""
 
 import contextlib
 import json

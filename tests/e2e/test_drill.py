@@ -1,4 +1,4 @@
-"""The drill of docs/operations.md, under load: import from Redis, grow to five nodes, drain a zone, replace a node, shrink to three,
+"""The drill of docs/operate/operations.md, under load: import from Redis, grow to five nodes, drain a zone, replace a node, shrink to three,
 destroy everything, and restore to a point in time. `coterie check` then checks everything that the clients saw as one history.
 """
 

@@ -96,7 +96,7 @@ class Examples(ClusterTest):
 
     def check_every_type_is_copied(self, variable):
         if not os.environ.get(variable):
-            self.skipTest(f"{variable} does not name a server program: see docs/HACKING.md")
+            self.skipTest(f"{variable} does not name a server program: see docs/internals/HACKING.md")
         server = RedisServer(program=os.environ[variable])
         self.addCleanup(server.close)
         server.wait_ready()

@@ -1,6 +1,6 @@
 """Every command, with extreme arguments, alone, repeated in MULTI and in a script, against nodes with little memory. No node may die.
 
-The commands and their syntax come from docs/commands.md, which a test keeps equal to the command table. COTERIE_SEED chooses other draws.
+The commands and their syntax come from docs/reference/commands.md, which a test keeps equal to the command table. COTERIE_SEED chooses other draws.
 """
 
 import collections
@@ -16,7 +16,7 @@ import redis
 
 from harness import PATIENCE_S, ClusterTest
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/commands.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/commands.md"
 MIB = 1 << 20
 LONG = "m" * (MIB // 2)
 # It is their purpose to end a node, or to make it stop serving.

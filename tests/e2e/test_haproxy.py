@@ -1,4 +1,4 @@
-"""The HAProxy example of docs/clients.md, as it is written there, but for its addresses and its shorter timeouts."""
+"""The HAProxy example of docs/develop/clients.md, as it is written there, but for its addresses and its shorter timeouts."""
 
 import os
 import pathlib
@@ -11,7 +11,7 @@ import redis
 
 from harness import ClusterTest, free_ports, wait_until
 
-PAGE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "docs/clients.md"
+PAGE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2])) / "docs/develop/clients.md"
 
 
 @unittest.skipUnless(shutil.which("haproxy"), "haproxy is not installed")

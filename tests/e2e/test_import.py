@@ -1,4 +1,4 @@
-"""Moving in and out: docs/migration.md. The classes named Engine... belong to the tier `engines`."""
+"""Moving in and out: docs/operate/migration.md. The classes named Engine... belong to the tier `engines`."""
 
 import gzip
 import os

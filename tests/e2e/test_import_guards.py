@@ -1,4 +1,4 @@
-"""An import that is left running or run twice, or whose surroundings change: docs/migration.md."""
+"""An import that is left running or run twice, or whose surroundings change: docs/operate/migration.md."""
 
 import contextlib
 import os

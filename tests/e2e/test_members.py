@@ -1,4 +1,4 @@
-"""Members change while the cluster serves (docs/members.md): --join, COTERIE MEMBER and `coterie member`."""
+"""Members change while the cluster serves (docs/operate/members.md): --join, COTERIE MEMBER and `coterie member`."""
 
 import json
 import shutil

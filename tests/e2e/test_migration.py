@@ -1,4 +1,4 @@
-"""The first step of docs/migration.md: examples/check_commands.py."""
+"""The first step of docs/operate/migration.md: examples/check_commands.py."""
 
 import contextlib
 import pathlib

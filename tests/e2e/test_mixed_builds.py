@@ -1,7 +1,7 @@
 """One cluster of two different builds under seeded random commands: all nodes must give the same replies and end with the same digest.
 
 COTERIE_OTHER_BINARY names the second program: the same commit, built on another system or with another compiler. COTERIE_SEED and
-COTERIE_COMMANDS choose other commands, or more of them. See docs/testing.md.
+COTERIE_COMMANDS choose other commands, or more of them. See docs/internals/testing.md.
 """
 
 import os

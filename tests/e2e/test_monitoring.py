@@ -71,7 +71,7 @@ class Metrics(ClusterTest):
         self.assertNotRegex(metrics_text(node), "coterie_(group|shard)_")
         node.client().execute_command("COTERIE SHARD ADD")
         served = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", metrics_text(node), re.M))
-        page = (SOURCE / "docs/metrics.md").read_text()
+        page = (SOURCE / "docs/reference/metrics.md").read_text()
         rows = re.findall(r"^\| (`.*?`) \| (gauge|counter|histogram) \|", page, re.M)
         self.assertEqual({name: kind for names, kind in rows for name in re.findall(r"`(\w+)", names)}, served)
         alerts = (SOURCE / "dist/prometheus/alerts.yml").read_text()

@@ -1,4 +1,4 @@
-"""docs/s3.md, against a mock whose tokens contain '+' and whose bucket has Object Lock. tests/engines/test_s3.py has real servers."""
+"""docs/operate/s3.md, against a mock whose tokens contain '+' and whose bucket has Object Lock. tests/engines/test_s3.py has real servers."""
 
 import functools
 import json

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/security.md, and those of docs/members.md that add a node, as they stand there but for ports and host names.
+"""Runs the commands of docs/secure/security.md, and those of docs/operate/members.md that add a node, as they stand there but for ports and host names.
 Checks that the clusters are secured."""
 
 import json

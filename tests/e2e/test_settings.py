@@ -53,7 +53,7 @@ class Settings(ClusterTest):
         self.assertEqual([client.info()[name] for name in counters], [0, 0])
 
     def test_every_cluster_parameter_is_a_flag_that_overrides_the_file(self):
-        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/parameters.md").read_text().split("\n## ")[1]
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/parameters.md").read_text().split("\n## ")[1]
         names = {name for row in re.findall(r"^\| (`.*?`) \|", page, re.MULTILINE) for name in re.findall("`(.*?)`", row)}
         self.assertIn("once-retention", names)
         self.assertEqual(names - set(re.findall(r"--([\w-]+)", subprocess.check_output([BINARY, "serve", "--help"], text=True))), set())

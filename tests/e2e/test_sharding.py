@@ -1,4 +1,4 @@
-"""An operator shards a cluster of real processes and changes its groups, while clients write (docs/sharding.md)."""
+"""An operator shards a cluster of real processes and changes its groups, while clients write (docs/operate/sharding.md)."""
 
 import json
 import shutil

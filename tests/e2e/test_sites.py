@@ -103,7 +103,7 @@ class Sites(ClusterTest):
     def test_a_read_replica_runs_the_manuals_example_and_refuses_when_it_is_alone(self):
         cluster = self.start_in(self.cluster(2, start=False), ["a", "b"])
         replica = cluster.join(read_replica=True, flags=["--zone", "far"])
-        example = (SOURCE / "docs/read-replicas.md").read_text().split("```python\n")[1].split("```")[0]
+        example = (SOURCE / "docs/develop/read-replicas.md").read_text().split("```python\n")[1].split("```")[0]
         ports = iter([cluster[1].resp_port, replica.resp_port])
         example = re.sub(r'"[\d.]+", port=\d+', lambda _: f'"127.0.0.1", port={next(ports)}', example)
         self.assertEqual(re.findall(r'host="(.*?)"', example), ["127.0.0.1"] * 2)

@@ -1,4 +1,4 @@
-"""TLS on the client and HTTP ports: docs/tls.md."""
+"""TLS on the client and HTTP ports: docs/secure/tls.md."""
 
 import contextlib
 import pathlib

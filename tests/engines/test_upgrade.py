@@ -1,4 +1,4 @@
-"""A cluster of the release 18bf11b is upgraded node by node under load, rolled back, and upgraded for good (docs/upgrades.md).
+"""A cluster of the release 18bf11b is upgraded node by node under load, rolled back, and upgraded for good (docs/operate/upgrades.md).
 
 COTERIE_RELEASED names that release's program. Without it, the program is built from the git history into COTERIE_ENGINES, once.
 """

@@ -1,4 +1,4 @@
-# Programs written for Redis, unmodified, on three nodes whose leader is killed: docs/frameworks.md. They come from Debian, and those
+# Programs written for Redis, unmodified, on three nodes whose leader is killed: docs/develop/frameworks.md. They come from Debian, and those
 # for Node.js from npm, into the build folder.
 coterie_tier(frameworks)
 if(NOT TARGET coterie)

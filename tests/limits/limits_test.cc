@@ -1,4 +1,4 @@
-// docs/limits.md is written from the limits in the code, each with its reason. The test
+// docs/reference/limits.md is written from the limits in the code, each with its reason. The test
 // fails when the page is stale or when a limit of one of the structs below has no row; with
 // COTERIE_REWRITE=1 it writes the page anew.
 #include <string>
@@ -526,7 +526,7 @@ std::string page() {
   return text;
 }
 
-TEST(LimitsReference, IsUpToDate) { expect_golden("docs/limits.md", page()); }
+TEST(LimitsReference, IsUpToDate) { expect_golden("docs/reference/limits.md", page()); }
 
 }  // namespace
 }  // namespace coterie

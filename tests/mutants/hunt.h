@@ -41,7 +41,7 @@ std::vector<Runs> test_run();
 std::optional<Found> hunt_in_test_run(const std::string& mutant);
 
 // What the table of planted bugs says of each: the seed that found it, and the number of nodes.
-inline constexpr std::string_view table_path = "docs/testing/planted-bugs.md";
+inline constexpr std::string_view table_path = "docs/internals/testing/planted-bugs.md";
 std::map<std::string, Found> documented_seeds();
 // The runs of the test run and no others, beginning with the documented one.
 std::optional<Found> hunt_documented_first(const std::string& mutant);

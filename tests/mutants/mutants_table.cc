@@ -1,7 +1,7 @@
 // Tries planted bugs, two at a time.
 //
 //   mutants_table [NAME...]            with the runs of the test run and no others; prints the table
-//                                      of docs/testing/planted-bugs.md. Without names: all bugs
+//                                      of docs/internals/testing/planted-bugs.md. Without names: all bugs
 //   mutants_table --all NAME...        lists every run of the test run that finds the bug
 //   mutants_table --seeds N [NAME...]  with seeds 1 to N
 //   mutants_table --write              rewrites that table, adds to tests/sim/seeds.txt the seeds

@@ -1,4 +1,4 @@
-// The planted bugs of the traps in docs/testing/shards.md, each sought by the clients that are aimed at it.
+// The planted bugs of the traps in docs/internals/testing/shards.md, each sought by the clients that are aimed at it.
 #include <algorithm>
 #include <fstream>
 #include <set>

@@ -1,5 +1,5 @@
 // Every planted bug must be found by whole clusters on trial, with the seeds that the test run has
-// (tests/sim/seeds.txt). The table in docs/testing/planted-bugs.md says which of them found it when
+// (tests/sim/seeds.txt). The table in docs/internals/testing/planted-bugs.md says which of them found it when
 // it was last made: that one is tried first, so that the test takes seconds; when the code has
 // moved on, all others follow.
 #include <algorithm>

@@ -49,7 +49,7 @@ class Installed(ClusterTest):
         # A repository of its own, so that uncommitted changes count.
         clone = self.folder / "repository"
         clone.mkdir()
-        self.run_outside("cp", "-a", "--parents", "pyproject.toml", "LICENSE", "docs/python-client.md", "python", "coterie/client", clone, cwd=ROOT)
+        self.run_outside("cp", "-a", "--parents", "pyproject.toml", "LICENSE", "docs/develop/python-client.md", "python", "coterie/client", clone, cwd=ROOT)
         for words in ["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--no-gpg-sign", "-m", "All"]:
             self.run_outside("git", *words, cwd=clone)
         self.install_and_run_the_readme(f"git+{clone.as_uri()}")

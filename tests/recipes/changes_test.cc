@@ -17,7 +17,7 @@ void write_to(const client::Client& client, const client::Command& command) {
   ASSERT_TRUE(reply) << reply.error().message;
 }
 
-// The example of docs/views.md.
+// The example of docs/data/views.md.
 Result<void> mirror_users(const client::Client& client, std::map<std::string, Record>& users) {
   COTERIE_CHECK(create_feed(client, "users-feed", {.prefixes = {"user:"}}));
   COTERIE_TRY(view, View::open(client, {.feed = "users-feed"}));

@@ -34,7 +34,7 @@ add_test(NAME sim.chosen_seeds COMMAND chosen_seeds)
 set_tests_properties(sim.chosen_seeds PROPERTIES LABELS slow TIMEOUT 1800 PROCESSORS 2)
 add_test(NAME sim.five_nodes COMMAND coterie sim --seeds 1..100 --duration 5 --nodes 5)
 add_test(NAME sim.shards COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/shards_test.sh $<TARGET_FILE:coterie>
-         ${CMAKE_SOURCE_DIR}/docs/testing.md)
+         ${CMAKE_SOURCE_DIR}/docs/internals/testing.md)
 add_test(NAME sim.quick COMMAND coterie sim --seeds 2001..2040 --duration 5)
 add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --encryption)
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)

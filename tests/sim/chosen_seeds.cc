@@ -129,7 +129,7 @@ int print_list(uint64_t first, uint64_t last, size_t most) {
   const std::vector<SeedRun> chosen = choose(runs, most);
   const size_t covered = situations_of(chosen);
   fmt::print(
-      "# The seeds that the test run puts on trial: docs/testing.md. Made by\n"
+      "# The seeds that the test run puts on trial: docs/internals/testing.md. Made by\n"
       "#   build/release/chosen_seeds --choose {}..{} --take {} >tests/sim/seeds.txt\n"
       "# They come to {} of the {} situations that all of those came to.\n"
       "# situations {}\n",

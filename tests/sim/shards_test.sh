@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The two recipes of docs/testing.md, taken from the page itself, on a small campaign: the merged shards must say what one
+# The two recipes of docs/internals/testing.md, taken from the page itself, on a small campaign: the merged shards must say what one
 # process says. GNU parallel is used when it is there, else the same lines run one after the other; Slurm is played by its variables.
 set -euo pipefail
 coterie=$1 page=$2

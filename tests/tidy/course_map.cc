@@ -74,7 +74,7 @@ Targets targets_in(const std::vector<SourceFile>& tree) {
       if (file.is_cpp()) read_lab_rows(file, lab.rows);
     }
     for (const std::string& line : file.lines) {
-      if (file.path == "docs/commands.md" && line.starts_with("| `"))
+      if (file.path == "docs/reference/commands.md" && line.starts_with("| `"))
         targets.commands.insert(line.substr(3, line.find_first_of(" `", 3) - 3));
       if (file.path == "cli/dispatch.cc" && line.starts_with("    {\""))
         targets.subcommands.insert(line.substr(6, line.find('"', 6) - 6));

@@ -36,7 +36,7 @@ void each_line(const SourceFile& page, Visit visit) {
   }
 }
 
-// "docs/testing" and "../limits.md" -> "docs/limits.md"
+// "docs/testing" and "../limits.md" -> "docs/reference/limits.md"
 std::string joined(std::string_view folder, std::string_view link) {
   std::string path = (std::filesystem::path(folder) / link).lexically_normal().generic_string();
   while (path.ends_with('/')) path.pop_back();
@@ -53,7 +53,7 @@ std::vector<std::string> links_in(std::string_view line) {
   return links;
 }
 
-// The pages below docs/ that a line of other text names: "see docs/limits.md".
+// The pages below docs/ that a line of other text names: "see docs/reference/limits.md".
 std::vector<std::string> pages_named_in(std::string_view line) {
   std::vector<std::string> pages;
   for (size_t at = line.find("docs/"); at != std::string_view::npos;

@@ -1,5 +1,5 @@
 // The picture of the modules and their dependencies, made from coterie/LAYERS: an SVG
-// (docs/architecture.svg) and the same in text for docs/ARCHITECTURE.md. Modules stand above those
+// (docs/internals/architecture.svg) and the same in text for docs/internals/ARCHITECTURE.md. Modules stand above those
 // they use; dependencies that others imply are left out.
 #pragma once
 

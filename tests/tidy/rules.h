@@ -22,7 +22,7 @@ std::vector<Finding> check_lengths(const std::vector<SourceFile>& tree);
 // Names that may not stand in certain modules, each finding with its replacement.
 std::vector<Finding> check_names(const std::vector<SourceFile>& tree);
 
-// Private words for what has a name in the field, or a name of its own in docs/glossary.md.
+// Private words for what has a name in the field, or a name of its own in docs/reference/glossary.md.
 std::vector<Finding> check_vocabulary(const std::vector<SourceFile>& tree);
 
 // Headers open with their idea and have #pragma once.
@@ -38,7 +38,7 @@ std::vector<Finding> check_built(const std::vector<SourceFile>& tree,
                                  std::string_view compile_commands);
 
 // Promises on the page of promises that name no test, or one that does not exist.
-inline constexpr std::string_view promises_page = "docs/promises.md";
+inline constexpr std::string_view promises_page = "docs/internals/promises.md";
 std::vector<Finding> check_promises(const std::vector<SourceFile>& tree);
 
 // Links of our pages that lead to no file or heading, and pages below docs/ that other text names

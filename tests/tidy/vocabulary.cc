@@ -1,4 +1,4 @@
-// Finds words for which the project has a better one: docs/glossary.md. See rules.h.
+// Finds words for which the project has a better one: docs/reference/glossary.md. See rules.h.
 #include <algorithm>
 
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 // An entry of a change feed or a record of a view, decoded. Both have the same fields
-// (docs/feeds.md, docs/views.md), so a program handles its backfill and what follows with one function.
+// (docs/data/feeds.md, docs/data/views.md), so a program handles its backfill and what follows with one function.
 #pragma once
 
 #include <cstdint>

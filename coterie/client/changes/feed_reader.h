@@ -1,4 +1,4 @@
-// Reads a change feed (docs/feeds.md) from a position on. The cluster keeps nothing about its readers: a
+// Reads a change feed (docs/data/feeds.md) from a position on. The cluster keeps nothing about its readers: a
 // program stores the position together with what it has made of the changes, and resumes from there.
 #pragma once
 

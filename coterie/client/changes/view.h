@@ -1,4 +1,4 @@
-// A view (docs/views.md): the data at one revision, for as long as its lease is renewed. Every node has its
+// A view (docs/data/views.md): the data at one revision, for as long as its lease is renewed. Every node has its
 // own copy, and a cursor means the same in all of them. So when a node dies or has lost its copy, a scan
 // continues at another, and the caller notices nothing.
 #pragma once

@@ -22,7 +22,7 @@ endif()
 set(declarations "")
 set(calls "")
 set(texts *.md diagrams/*.svg ../exercises/*.md ../exercises/*/*.md ${PROJECT_SOURCE_DIR}/docs/formats/exercise.md
-          ${PROJECT_SOURCE_DIR}/docs/consistency-models.md)
+          ${PROJECT_SOURCE_DIR}/docs/course/consistency-models.md)
 set(sources ${CMAKE_CURRENT_BINARY_DIR}/all.cc)
 set(tests labs_test.cc)
 if(NOT COTERIE_LAB)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws docs/lab-locks.png anew: the story of the lab `locks`, as its page shows it in a browser.
+"""Draws docs/course/lab-locks.png anew: the story of the lab `locks`, as its page shows it in a browser.
 
     coterie/course/labs/picture.py build/release/coterie
 """

@@ -1,4 +1,4 @@
-// A record of the audit log, and its text: one JSON object on one line (docs/audit.md).
+// A record of the audit log, and its text: one JSON object on one line (docs/secure/audit.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// docs/commands.md is written from the definitions of the commands. The test fails when
+// docs/reference/commands.md is written from the definitions of the commands. The test fails when
 // the page is stale; with COTERIE_REWRITE=1 it writes it anew.
 #include <string>
 #include <vector>
@@ -100,7 +100,7 @@ std::string page() {
   return text;
 }
 
-TEST(CommandsReference, IsUpToDate) { expect_golden("docs/commands.md", page()); }
+TEST(CommandsReference, IsUpToDate) { expect_golden("docs/reference/commands.md", page()); }
 
 TEST(CommandsReference, HasEveryPublicCommand) {
   const std::string text = page();

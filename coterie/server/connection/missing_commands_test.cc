@@ -18,7 +18,7 @@ namespace {
 
 // What stands in backticks in the first column, as "ACL|SETUSER".
 std::set<std::string> documented() {
-  std::ifstream page(source_path("docs/differences-from-redis.md"));
+  std::ifstream page(source_path("docs/reference/differences-from-redis.md"));
   std::set<std::string> names;
   bool within = false;
   for (std::string line; std::getline(page, line);) {

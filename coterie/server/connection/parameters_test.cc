@@ -12,7 +12,7 @@ namespace {
 using testing::HasSubstr;
 
 TEST(Parameters, EachTakesItsOwnValueAndIsDocumented) {
-  const std::string page = file_text(source_path("docs/parameters.md"));
+  const std::string page = file_text(source_path("docs/reference/parameters.md"));
   for (const Parameter& parameter : parameters()) {
     Settings node;
     state::SettingValues cluster;

@@ -1,4 +1,4 @@
-// The console: a page that shows a node and its cluster, and changes nothing (docs/monitoring.md). Its
+// The console: a page that shows a node and its cluster, and changes nothing (docs/operate/monitoring.md). Its
 // files are the same for everybody. Its script asks for /console.json again and again.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The page /metrics, in the text format of Prometheus. Everything is collected when the page is asked
-// for; docs/metrics.md lists it. No label holds a key, a user, an address or any other text of a
+// for; docs/reference/metrics.md lists it. No label holds a key, a user, an address or any other text of a
 // client, so the number of series is bounded by the commands, the members and the groups.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The rules for TLS between nodes (docs/peer-tls.md). Both sides of a link present a certificate of
+// The rules for TLS between nodes (docs/secure/peer-tls.md). Both sides of a link present a certificate of
 // the peers' authority, and each checks that the other's certificate names the member that it claims
 // to be. The source address of a connection is never used for that.
 #pragma once

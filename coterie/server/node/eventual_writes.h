@@ -1,4 +1,4 @@
-// EVENTUAL, as far as the node is concerned (docs/eventual.md). A write is answered once it is in the
+// EVENTUAL, as far as the node is concerned (docs/develop/eventual.md). A write is answered once it is in the
 // backlog on this node's disk. Whenever there is a leader, the oldest writes go through the node's
 // session as one request, and the next request follows when that one is answered.
 //

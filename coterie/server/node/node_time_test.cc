@@ -1,5 +1,5 @@
 // Deadlines when machines are suspended and clocks are set: see "What time means" in
-// docs/differences-from-redis.md.
+// docs/reference/differences-from-redis.md.
 #include <gtest/gtest.h>
 
 #include "coterie/server/node/node_test_util.h"

@@ -29,7 +29,7 @@ inline void put_files(sim::SimDisk& disk, const Directory& files) {
   disk.run_completions();
 }
 
-// As docs/backup.md says: stop, copy, start.
+// As docs/operate/backup.md says: stop, copy, start.
 inline Directory back_up(NodeCluster& cluster, uint64_t id) {
   EXPECT_TRUE(cluster.stop(id));
   Directory backup = files_of(cluster.disk(id));

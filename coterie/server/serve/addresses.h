@@ -1,5 +1,5 @@
 // Settles where a node listens for its peers and what it announces to clients, as far as that takes
-// the name service and the routing table. See docs/configuration.md, "Addresses".
+// the name service and the routing table. See docs/reference/configuration.md, "Addresses".
 #pragma once
 
 #include <string>

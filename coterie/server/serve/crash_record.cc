@@ -113,13 +113,13 @@ std::string describe(const CrashRecord::Death& death) {
   if (group != 0) {
     return fmt::format(
         "this node has died {} times while it applied {}. Give it more memory. If no replica of "
-        "the group gets past the entry, restore a backup (docs/recovery.md)",
+        "the group gets past the entry, restore a backup (docs/operate/recovery.md)",
         death.times, what);
   }
   return fmt::format(
       "this node has died {} times while it applied {}. Give it more memory. If no node gets past "
       "the entry, stop all of them and run `coterie recover --skip-entry {}` on one "
-      "(docs/recovery.md)",
+      "(docs/operate/recovery.md)",
       death.times, what, index);
 }
 

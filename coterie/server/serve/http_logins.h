@@ -1,4 +1,4 @@
-// Decides who may read the status over HTTP (docs/monitoring.md). HTTP has no sessions, so every
+// Decides who may read the status over HTTP (docs/operate/monitoring.md). HTTP has no sessions, so every
 // request logs in anew, against the users as far as this node has applied them.
 #pragma once
 

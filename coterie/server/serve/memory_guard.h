@@ -1,6 +1,6 @@
 // Keeps a node's process within its memory: fits the ceiling of the data and the limits of all
 // buffers to what the process may use, reserves what applying needs, and tells the log when memory
-// runs short or when the process before died within an entry (docs/memory.md).
+// runs short or when the process before died within an entry (docs/operate/memory.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Turns what happens on a node into records of its audit log (docs/audit.md). A command is recorded
+// Turns what happens on a node into records of its audit log (docs/secure/audit.md). A command is recorded
 // when its outcome is known, so it is kept here until it is answered or its client leaves.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Watches a node for /metrics and the console: takes a reading every second and when a page is asked
-// for, and lets only those see the pages who may read the status (docs/monitoring.md).
+// for, and lets only those see the pages who may read the status (docs/operate/monitoring.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Logins with signed tokens on one node (docs/tokens.md): follows the file of keys, keeps signature
+// Logins with signed tokens on one node (docs/secure/tokens.md): follows the file of keys, keeps signature
 // checks within a share of the event loop's time, and closes connections whose token has ended.
 #pragma once
 

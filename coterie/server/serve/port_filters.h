@@ -1,5 +1,5 @@
 // The checks that a new connection passes on each port before anything is read from it, and so before
-// any TLS handshake (docs/quotas.md). A client that is refused is told why in its port's protocol.
+// any TLS handshake (docs/secure/quotas.md). A client that is refused is told why in its port's protocol.
 #pragma once
 
 #include "coterie/server/net/address.h"

@@ -1,4 +1,4 @@
-// TLS on a node's ports (docs/tls.md): what the client and HTTP listeners need for it, the reloading
+// TLS on a node's ports (docs/secure/tls.md): what the client and HTTP listeners need for it, the reloading
 // of all certificates, and what INFO and CONFIG GET show. Without TLS it does nothing.
 #pragma once
 

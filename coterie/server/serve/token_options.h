@@ -1,4 +1,4 @@
-// The options for logins with signed tokens: docs/tokens.md.
+// The options for logins with signed tokens: docs/secure/tokens.md.
 #pragma once
 
 #include <string>

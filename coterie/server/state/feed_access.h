@@ -1,4 +1,4 @@
-// Who may use a feed (docs/feeds.md). Its stream holds the values of other keys, so the right to the
+// Who may use a feed (docs/data/feeds.md). Its stream holds the values of other keys, so the right to the
 // stream's own key is not enough. Apart from may_read_prefixes(), all of this allows everything below
 // feature level 10.
 #pragma once

@@ -1,4 +1,4 @@
-// FEED and its subcommands (docs/feeds.md), and what keeps other commands from harming a feed.
+// FEED and its subcommands (docs/data/feeds.md), and what keeps other commands from harming a feed.
 #pragma once
 
 #include <cstdint>

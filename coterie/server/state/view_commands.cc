@@ -1,4 +1,4 @@
-// VIEW (docs/views.md). OPEN, RENEW and CLOSE change the leases, and so go through the log. SCAN and GET read
+// VIEW (docs/data/views.md). OPEN, RENEW and CLOSE change the leases, and so go through the log. SCAN and GET read
 // this node's own copy, and so never stand in it.
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// The names in a folder of certificates (docs/certificates.md):
+// The names in a folder of certificates (docs/secure/certificates.md):
 //
 //   ca.crt, ca.key             the authority for servers and clients
 //   peer-ca.crt, peer-ca.key   the authority for connections between nodes

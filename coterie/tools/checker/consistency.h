@@ -1,6 +1,6 @@
 // Which consistency models allow a small history of reads and writes? Each verdict has a witness:
 // orders that explain every read, or a few operations that the model forbids even alone. The
-// checker sees only what the clients saw. docs/consistency-models.md defines the models.
+// checker sees only what the clients saw. docs/course/consistency-models.md defines the models.
 //
 //   linearizable - sequential -+- causal+ --------+- causal, and the four session guarantees
 //        |                     +- causal memory --+

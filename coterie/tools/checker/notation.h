@@ -1,5 +1,5 @@
 // Histories as textbooks print them: a line for each client, and time from left to right. An
-// operation lasts for the columns that it covers. docs/consistency-models.md has the rules.
+// operation lasts for the columns that it covers. docs/course/consistency-models.md has the rules.
 //
 //   Ann: W(x)1.........           |
 //   Ben:    R(x)1  R(x)nil        |  R(x)1

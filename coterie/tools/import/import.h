@@ -1,5 +1,5 @@
 // Copies the data of Redis or Valkey into a cluster, from an RDB file or from a running server
-// (docs/migration.md). Nothing is written until all of the copy has been read and examined. An import
+// (docs/operate/migration.md). Nothing is written until all of the copy has been read and examined. An import
 // that was interrupted is resumed by running it again.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What a run of the load generator is to do. docs/bench.md explains it to users.
+// What a run of the load generator is to do. docs/operate/bench.md explains it to users.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Parses what a user wants sent: "9: SET {key} {value}; WAIT 2 0" is a weight, and two commands that
-// count as one request. Words are quoted as in redis-cli. docs/bench.md lists the placeholders.
+// count as one request. Words are quoted as in redis-cli. docs/operate/bench.md lists the placeholders.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Runs a job from its input to its committed output (docs/mapreduce.md).
+// Runs a job from its input to its committed output (docs/data/mapreduce.md).
 #pragma once
 
 #include "coterie/tools/mapreduce/journal.h"

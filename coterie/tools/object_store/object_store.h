@@ -82,7 +82,7 @@ class ObjectStore {
 };
 
 // `location` is a directory, which is created with the first object, or s3://BUCKET[/PREFIX]. S3
-// takes its settings and credentials from the usual sources of AWS (docs/s3.md). No object is read or
+// takes its settings and credentials from the usual sources of AWS (docs/operate/s3.md). No object is read or
 // written yet.
 // Fault::invalid: the location or a setting is wrong.
 Result<std::unique_ptr<ObjectStore>> open_store(const std::string& location);

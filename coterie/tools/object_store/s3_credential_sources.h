@@ -1,4 +1,4 @@
-// The places that AWS credentials come from, in the order of AWS' own tools (docs/s3.md).
+// The places that AWS credentials come from, in the order of AWS' own tools (docs/operate/s3.md).
 #pragma once
 
 #include <ctime>

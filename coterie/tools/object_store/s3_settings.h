@@ -1,4 +1,4 @@
-// Which bucket to use, and how to reach it (docs/s3.md). The settings are those of AWS' own tools.
+// Which bucket to use, and how to reach it (docs/operate/s3.md). The settings are those of AWS' own tools.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Reads keys: first all of them from a view, then their changes from a feed (docs/feeds.md).
+// Reads keys: first all of them from a view, then their changes from a feed (docs/data/feeds.md).
 //
 // The position names the view and its cursor during the backfill, so a restart continues there for as long as
 // the view lives. A value that the feed has only as a delta is fetched from a new view, and the transaction

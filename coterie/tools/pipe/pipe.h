@@ -1,4 +1,4 @@
-// The loop of a pipe (docs/pipe.md): it reads batches, passes them through the middle, and commits them to
+// The loop of a pipe (docs/data/pipe.md): it reads batches, passes them through the middle, and commits them to
 // the sink together with the source's position. After every failure, and after a crash, it asks the sink
 // what was committed and reads on from there.
 //

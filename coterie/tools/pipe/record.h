@@ -1,4 +1,4 @@
-// What flows through a pipe (docs/pipe.md): changes of keys, or rows without a key.
+// What flows through a pipe (docs/data/pipe.md): changes of keys, or rows without a key.
 #pragma once
 
 #include <cstddef>

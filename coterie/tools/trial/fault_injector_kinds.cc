@@ -11,7 +11,7 @@ namespace coterie::trial {
 
 namespace {
 // A write that went astray is noticed as damage only when good ones follow it: a bad last one
-// cannot be told from one that was being written, and is cut (docs/promises.md).
+// cannot be told from one that was being written, and is cut (docs/internals/promises.md).
 constexpr uint64_t writes_behind_astray = 4;
 }  // namespace
 

@@ -21,7 +21,7 @@ using Names = std::set<std::string>;
 const Names never_succeed = {"function|kill", "script|kill"};
 
 // The model has no rule for these. Their replies are compared with the log and their effects between
-// the replicas, and tests in server/state compare them with Redis. docs/testing.md has the same list.
+// the replicas, and tests in server/state compare them with Redis. docs/internals/testing.md has the same list.
 const Names not_judged = {"digest",       "function|stats",  "geohash",
                           "memory|usage", "object|encoding", "object|refcount",
                           "pfdebug",      "xcfgset",         "xidmprecord"};

@@ -76,7 +76,7 @@ class Script {
   virtual uint64_t conversations() const = 0;
 };
 
-// The kinds of clients there are; docs/testing.md has them in words.
+// The kinds of clients there are; docs/internals/testing.md has them in words.
 enum class Kind : uint8_t {
   strings,     // GET, SET, DEL, INCR, APPEND, SETNX, SET IFEQ on few keys
   sets,        // SADD, SREM, SISMEMBER, SMEMBERS; ZADD, ZREM, ZSCORE

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/operate/kubernetes.md explains these values.
 
 image:
   # Where you have pushed the image that `./dev package` makes.
@@ -18,12 +18,12 @@ membersHook:
 # OnDelete: a pod gets a change only when you delete it.
 updateStrategy: RollingUpdate
 
-# The data groups of a sharded cluster (docs/sharding.md). 0: the cluster is not sharded. A hook adds groups, and never removes one.
+# The data groups of a sharded cluster (docs/operate/sharding.md). 0: the cluster is not sharded. A hook adds groups, and never removes one.
 shards: 0
 # Opens port 7429, at which Cluster clients see the shards.
 clusterPort: false
 
-# Further settings of `coterie serve` (docs/configuration.md), such as maxmemory-policy: allkeys-lru.
+# Further settings of `coterie serve` (docs/reference/configuration.md), such as maxmemory-policy: allkeys-lru.
 settings: {}
 
 # A Secret with the key `password`, for the default user. Empty: the chart creates one with a random password.
@@ -46,7 +46,7 @@ storage:
   # Empty: the default class.
   className: ""
 
-# The ceiling for the data follows from the memory limit (docs/memory.md).
+# The ceiling for the data follows from the memory limit (docs/operate/memory.md).
 resources:
   requests:
     cpu: 500m

@@ -1,4 +1,4 @@
-// valkey-glide, in the configurations that docs/clients.md names.
+// valkey-glide, in the configurations that docs/develop/clients.md names.
 const assert = require("node:assert/strict");
 const { GlideClient, GlideClusterClient, NodeDiscoveryMode } = require("@valkey/valkey-glide");
 const { all, killLeader, node, other, range, run, until } = require("./scenario");

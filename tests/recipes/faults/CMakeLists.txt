@@ -1,4 +1,4 @@
-# The fault suite of the recipes: docs/testing/recipes.md. It starts hundreds of processes, so it runs alone.
+# The fault suite of the recipes: docs/internals/testing/recipes.md. It starts hundreds of processes, so it runs alone.
 add_executable(fault_actor actor.cc)
 target_link_libraries(fault_actor PRIVATE coterie_recipes)
 add_executable(fault_child child.cc)

@@ -1,4 +1,4 @@
-"""Every recipe, through every front, under every fault. See docs/testing/recipes.md.
+"""Every recipe, through every front, under every fault. See docs/internals/testing/recipes.md.
 
     COTERIE_BINARY=build/release/coterie /usr/bin/python3 tests/recipes/faults/test_faults.py
 

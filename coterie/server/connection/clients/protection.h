@@ -1,5 +1,5 @@
 // Passwords, TLS, encryption and the like are settings of each node, and a cluster is only as well
-// protected as its weakest node. This compares the nodes (docs/doctor.md).
+// protected as its weakest node. This compares the nodes (docs/operate/doctor.md).
 #pragma once
 
 #include <array>

@@ -17,7 +17,7 @@
 
 namespace coterie::server {
 
-// What a connection may cost. docs/ARCHITECTURE.md, "Flow control", says what happens at each bound
+// What a connection may cost. docs/internals/ARCHITECTURE.md, "Flow control", says what happens at each bound
 // and what frees it. A limit that ends a connection says so to the client first where it can, and
 // in the log.
 struct ConnectionLimits {
@@ -77,7 +77,7 @@ struct ParameterValue {
 };
 using RewriteFile = std::function<Result<void>(const std::vector<ParameterValue>&)>;
 
-// The kind of Redis that a node appears as: docs/cluster-and-sentinel.md.
+// The kind of Redis that a node appears as: docs/develop/cluster-and-sentinel.md.
 enum class Personality {
   any,       // a single server in INFO, HELLO and ROLE, which also answers CLUSTER and SENTINEL
   single,    // and which sends no client to another node

@@ -1,4 +1,4 @@
-// Keeps the clients of a node from crowding each other out (docs/quotas.md): the allow-lists, and the
+// Keeps the clients of a node from crowding each other out (docs/secure/quotas.md): the allow-lists, and the
 // limits on the connections, the request rate and the failed logins of each user and each address.
 // The limits of users are replicated (server/state/data/user_limits.h), but each node counts by
 // itself.

@@ -1,4 +1,4 @@
-// The subcommands of COTERIE for memory quotas and for the limits of users (docs/quotas.md), and the
+// The subcommands of COTERIE for memory quotas and for the limits of users (docs/secure/quotas.md), and the
 // section of INFO on them. Changes go through the log. What is shown is this node's state, as with
 // CONFIG GET, so it can be seen without a majority too.
 #pragma once

@@ -1,4 +1,4 @@
-// The commands with which data move in and out (docs/migration.md).
+// The commands with which data move in and out (docs/operate/migration.md).
 #pragma once
 
 #include "coterie/server/connection/clients/local_command.h"

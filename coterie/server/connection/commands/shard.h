@@ -1,5 +1,5 @@
 // COTERIE SHARD: lists the groups of the cluster, and asks the node to change them
-// (server/shard/placement). See docs/sharding.md.
+// (server/shard/placement). See docs/operate/sharding.md.
 #pragma once
 
 #include <string>

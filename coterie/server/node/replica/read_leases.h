@@ -1,5 +1,5 @@
 // Read leases let a replica answer linearizable reads without a round trip (Gray & Cheriton, "Leases",
-// 1989; for followers, Moraru et al., "Paxos Quorum Leases", 2014). docs/read-leases.md states what
+// 1989; for followers, Moraru et al., "Paxos Quorum Leases", 2014). docs/develop/read-leases.md states what
 // they assume of clocks, and docs/decisions/0065-read-leases.md why they work like this.
 //
 //   1. While reads arrive, the leader asks the voters for promises. A voter that promises takes no

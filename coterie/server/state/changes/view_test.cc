@@ -1,4 +1,4 @@
-// Views, as docs/views.md describes them.
+// Views, as docs/data/views.md describes them.
 #include <map>
 #include <set>
 

@@ -150,7 +150,7 @@ class Beside : public testing::Test {
 using BesideRedis8 = Beside<Oracle::redis_8>;
 using BesideValkey = Beside<Oracle::valkey>;
 
-// Connections answer WAIT and WAITAOF; docs/differences-from-redis.md explains the other two.
+// Connections answer WAIT and WAITAOF; docs/reference/differences-from-redis.md explains the other two.
 const std::set<std::string> not_of_the_state = {"wait", "waitaof", "migrate", "pfselftest"};
 
 TEST_F(BesideRedis8, NoDataCommandIsMissing) { expect_all_data_commands(not_of_the_state); }

@@ -1,7 +1,7 @@
 // Differential test: the same commands on a State and on a real redis-server; every reply must be
 // the same, in RESP2 and in RESP3. Where Redis leaves the order free, replies are compared sorted;
 // times to live within a tolerance, because Redis' clock runs.
-// docs/differences-from-redis.md lists what is known to differ.
+// docs/reference/differences-from-redis.md lists what is known to differ.
 #include <map>
 #include <memory>
 #include <optional>

@@ -1,4 +1,4 @@
-// The rules of the change feeds (docs/feeds.md). A feed's entries are in an ordinary stream of the
+// The rules of the change feeds (docs/data/feeds.md). A feed's entries are in an ordinary stream of the
 // same name, which changes/feed_writer.h appends to.
 //
 // An entry's id is EPOCH-NUMBER. Numbers count up by one. The epoch is the log time at which the feed

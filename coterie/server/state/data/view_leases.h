@@ -1,4 +1,4 @@
-// The leases of the open views (docs/views.md). They are replicated, and say which views exist. The
+// The leases of the open views (docs/data/views.md). They are replicated, and say which views exist. The
 // data of a view are each node's own: changes/view_copies.h.
 #pragma once
 

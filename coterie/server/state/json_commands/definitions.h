@@ -1,4 +1,4 @@
-// The JSON.* commands (docs/json.md), by the file that has them.
+// The JSON.* commands (docs/develop/json.md), by the file that has them.
 #pragma once
 
 #include <span>

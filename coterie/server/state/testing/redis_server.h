@@ -114,7 +114,7 @@ class RedisConnection {
   std::string received_;
 };
 
-// Debian's Redis, and the newer servers whose programs these variables name (docs/HACKING.md).
+// Debian's Redis, and the newer servers whose programs these variables name (docs/internals/HACKING.md).
 enum class Oracle : uint8_t { debian, redis_8, valkey };
 
 class RedisServer {
@@ -135,7 +135,7 @@ class RedisServer {
   static std::string why_skipped(Oracle oracle) {
     if (oracle == Oracle::debian) return "redis-server is not installed";
     return std::string(variable_of(oracle)) +
-           " does not name a server program: see docs/HACKING.md";
+           " does not name a server program: see docs/internals/HACKING.md";
   }
 
   // Null: it could not be started.

@@ -1,4 +1,4 @@
-// CSV and JSON-lines files as the source of a pipe (docs/pipe-files.md).
+// CSV and JSON-lines files as the source of a pipe (docs/data/pipe-files.md).
 //
 // Each file is read twice, in bounded memory. The first pass finds its encoding, its columns and their
 // types, so that a file that cannot be understood is refused before anything is written, and a value

@@ -1,4 +1,4 @@
-// A table in PostgreSQL as the sink of a pipe (docs/pipe-postgresql.md).
+// A table in PostgreSQL as the sink of a pipe (docs/data/pipe-postgresql.md).
 //
 // The checkpoint is a row of the table coterie_pipes, and the rejected records are rows of
 // coterie_rejected, both in the schema of the user's table. Each transaction begins by locking and

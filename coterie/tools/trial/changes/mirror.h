@@ -1,4 +1,4 @@
-// A reader's copy of the keys of a feed, kept as docs/feeds.md describes. It shares no code with the server's
+// A reader's copy of the keys of a feed, kept as docs/data/feeds.md describes. It shares no code with the server's
 // feeds and views.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What a trial asks of the limits on memory (docs/memory.md). The rules are stated here a second
+// What a trial asks of the limits on memory (docs/operate/memory.md). The rules are stated here a second
 // time, from the documentation, and use nothing of server/state/data/memory_limits.h. Each function says
 // which rule is broken, if any.
 #pragma once

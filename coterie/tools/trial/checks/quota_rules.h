@@ -1,4 +1,4 @@
-// What a trial asks of memory quotas (docs/quotas.md). The rules are stated here a second time, from
+// What a trial asks of memory quotas (docs/secure/quotas.md). The rules are stated here a second time, from
 // the documentation, and use nothing of server/state/execution/quota_checks.h. Each function says which
 // rule is broken, if any.
 #pragma once

@@ -1,5 +1,5 @@
 // Descriptions of the planted bugs: for `coterie sim --mutant list` and the table in
-// docs/testing/planted-bugs.md. The bugs themselves stand where such mistakes are made
+// docs/internals/testing/planted-bugs.md. The bugs themselves stand where such mistakes are made
 // (base/mutant.h); a test compares the names there with those here.
 #pragma once
 

@@ -16,7 +16,7 @@ namespace coterie::trial {
 struct Plan;
 struct PlanOptions;
 
-// docs/testing/shards.md says what each kind sends, and what must hold.
+// docs/internals/testing/shards.md says what each kind sends, and what must hold.
 enum class ShardClientKind : uint8_t {
   accounts,
   items,

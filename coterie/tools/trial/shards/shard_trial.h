@@ -1,6 +1,6 @@
 // A trial of a cluster that is sharded while its clients work, and whose slots and replicas then keep
 // moving. It has the plan, the faults and the report of any trial (trial.h), but checks of its own,
-// because the audit follows a single log. docs/testing/shards.md lists them.
+// because the audit follows a single log. docs/internals/testing/shards.md lists them.
 #pragma once
 
 #include "coterie/tools/trial/shrink.h"

@@ -1,4 +1,4 @@
-// The workloads of sharded runs, one for each ShardClientKind. docs/testing/shards.md lists their checks.
+// The workloads of sharded runs, one for each ShardClientKind. docs/internals/testing/shards.md lists their checks.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
 // A path selects nodes of a document. One that begins with `$` is JSONPath (RFC 9535). Any other is
 // a legacy path of Redis, such as `.`, `.a.b` or `a["b"][0]`: it selects the same nodes as with `$`
-// in front, and only the replies of commands differ. docs/json-paths.md describes the language.
+// in front, and only the replies of commands differ. docs/reference/json-paths.md describes the language.
 //
 // Matches, errors and the steps that are charged depend only on the text of the path and the content
 // of the document, so writes can evaluate paths when they are applied.
