@@ -101,10 +101,11 @@ Group requests() {
        {"vertices of `BYPOLYGON`", count(state::geo::polygon_vertices_max), "error",
         "each nearby member is tested against every edge"},
        {"arguments", "as many as fit into a request", "", "each takes at least six bytes"},
-       {"a reply", bytes(reply_bytes_max) + ", or a quarter of the [memory ceiling](memory.md)",
+       {"a reply",
+        bytes(reply_bytes_max) + ", or a quarter of the [memory ceiling](../operate/memory.md)",
         "error", "it is built in one piece, which blocks the node"},
        {"data that a transaction or script adds beyond the memory limit", "a quarter of the limit",
-        "[`OOM`](memory.md#what-one-request-may-do)", "every node must survive it"},
+        "[`OOM`](../operate/memory.md#what-one-request-may-do)", "every node must survive it"},
        {"an inline command or a header line", bytes(clients.request.inline_bytes_max),
         "protocol error, and the connection is closed", "as in Redis"},
        {"a request before `AUTH`",
@@ -141,7 +142,8 @@ Group scripts() {
                                         bytes(state::ScriptCache::bytes_max));
   return {
       "Scripts",
-      "Every node runs each [script](scripts.md#budgets), and serves no clients meanwhile.",
+      "Every node runs each [script](../develop/scripts.md#budgets), and serves no clients "
+      "meanwhile.",
       {{"steps of a call",
         count(state::default_cluster_settings(feature_level_known).script_steps_max),
         "error, and the script is rolled back",
@@ -170,7 +172,7 @@ Group connections() {
       "Clients",
       "At a limit that the node can clear by itself, the client waits. At a limit that only the "
       "client can clear, the node closes the connection and logs the reason. See [flow "
-      "control](ARCHITECTURE.md#flow-control).",
+      "control](../internals/ARCHITECTURE.md#flow-control).",
       {{"connected clients", count(clients.clients_max),
         "`max number of clients reached`, and the connection is closed",
         "as in Redis; set by `maxclients`, and reduced if the open file limit is too low"},
@@ -227,7 +229,7 @@ Group subscriptions() {
                     state::SessionSubscribers::overhead_bytes),
         "`SUBSCRIBE` to a new one is refused",
         "every node stores the channels and patterns of all nodes, so a node also has at most its "
-        "share of the [working memory](memory.md#what-one-request-may-do)"},
+        "share of the [working memory](../operate/memory.md#what-one-request-may-do)"},
        {"worst-case steps to match a channel against the patterns",
         count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
         "every node does the matching"},
@@ -248,8 +250,9 @@ Group subscriptions() {
 
 Group client_sockets() {
   return {"Client sockets",
-          "[Handshakes](tls.md#limits) have limits of their own, and you can set more for [users "
-          "and addresses](quotas.md).",
+          "[Handshakes](../secure/tls.md#limits) have limits of their own, and you can set more "
+          "for [users "
+          "and addresses](../secure/quotas.md).",
           {{"input received from a connection per turn", bytes(sockets.read_bytes_max),
             "the rest waits for the next turn", "it takes one system call"},
            {"output sent to a connection per turn", bytes(sockets.send_bytes_each),
@@ -317,9 +320,10 @@ Group data() {
         "they are in memory and in snapshots"},
        {"`ONCE`: memory for client names",
         bytes(static_cast<uint64_t>(defaults.once_memory)) + ", 11 to 19 bytes each",
-        fmt::format("the oldest name is forgotten if it is older than {} s. Otherwise a new name "
-                    "gets `ONCEFULL`, once its user's [reserve](clients.md#once) is used up",
-                    defaults.once_retention),
+        fmt::format(
+            "the oldest name is forgotten if it is older than {} s. Otherwise a new name "
+            "gets `ONCEFULL`, once its user's [reserve](../develop/clients.md#once) is used up",
+            defaults.once_retention),
         "set by `once-memory` and `once-retention`; at most a quarter of the memory limit"},
        {"`ONCE`: a client's name", bytes(Limits::once_client_bytes_max), "refused",
         "they are in memory and in snapshots"},
@@ -395,7 +399,7 @@ Group documents() {
           "",
           {{"arrays and objects within each other", count(state::json::depth_max),
             "error, nothing is changed", "as in Redis"},
-           {"the [estimate](formats/document.md#the-estimate-of-memory) of a document",
+           {"the [estimate](../formats/document.md#the-estimate-of-memory) of a document",
             bytes(state::JsonValue::content_bytes_max), "error, nothing is changed",
             "its text must fit into a reply"},
            {"a string or a name in a document", bytes(state::json::string_bytes_max),
@@ -404,7 +408,7 @@ Group documents() {
             "error, nothing is changed", "every node parses them in one piece"},
            {"steps of a command, for its [paths](json-paths.md) and its work on their matches",
             count(state::json::PathLimits::steps_max) +
-                ", or one for each 64 bytes of the [memory ceiling](memory.md)",
+                ", or one for each 64 bytes of the [memory ceiling](../operate/memory.md)",
             "error, nothing is changed", "a path can select a value many times"}}};
 }
 
@@ -414,7 +418,7 @@ Group changes() {
   return {
       "Feeds and views",
       "",
-      {{"[feeds](feeds.md)",
+      {{"[feeds](../data/feeds.md)",
         count(state::Feeds::feeds_max) + ", and a quarter of that for one restricted user",
         "`FEED CREATE` is refused", "each write is compared with all of them"},
        {"prefixes of a feed", count(Feed::prefixes_max), "`FEED CREATE` is refused", "the same"},
@@ -423,7 +427,7 @@ Group changes() {
        {"the entries of a feed", bytes(Feed().max_bytes) + " by default (`MAXBYTES`)",
         "the oldest are dropped, and their readers get `OVERTAKEN`",
         "a slow reader must not stop the writers"},
-       {"open [views](views.md)",
+       {"open [views](../data/views.md)",
         count(ViewLeases::views_max) + ", and a quarter of that for one user",
         "`VIEW OPEN` is refused", "their leases are replicated"}}};
 }
@@ -453,10 +457,10 @@ Group cluster() {
   return {
       "Cluster and HTTP",
       "Handshakes on the peer port have [limits of their "
-      "own](peer-tls.md#strangers-on-the-peer-port).",
+      "own](../secure/peer-tls.md#strangers-on-the-peer-port).",
       {{"nodes of a cluster", count(cli::cluster_nodes_max), "refused",
         "all are members of one group, so each slows its writes. More than nine are of use only "
-        "with [shards](sharding.md)"},
+        "with [shards](../operate/sharding.md)"},
        {"idle time of a node's session",
         fmt::format("{} s", Limits::session_silence_ms_max / 1'000),
         "the session is closed, and that node's blocked clients get `UNBLOCKED`",

@@ -84,7 +84,7 @@ std::string page() {
       "*connection*: by the connection alone. *cluster*: by the node, about itself or the "
       "cluster.\n\n"
       "A test generates this page from the definitions of the commands "
-      "([HACKING](HACKING.md)):\n"
+      "([HACKING](../internals/HACKING.md)):\n"
       "`COTERIE_REWRITE=1 build/release/connection_test --gtest_filter='CommandsReference.*'`.\n";
   for (const Group& group : groups) {
     text +=
