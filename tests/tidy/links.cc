@@ -36,7 +36,7 @@ void each_line(const SourceFile& page, Visit visit) {
   }
 }
 
-// "docs/testing" and "../limits.md" -> "docs/reference/limits.md"
+// "docs/formats" and "../reference/limits.md" -> "docs/reference/limits.md"
 std::string joined(std::string_view folder, std::string_view link) {
   std::string path = (std::filesystem::path(folder) / link).lexically_normal().generic_string();
   while (path.ends_with('/')) path.pop_back();

@@ -114,32 +114,4 @@ std::string draw_svg(const Layers& layers) {
   return svg + "</svg>\n";
 }
 
-std::string draw_text(const Layers& layers) {
-  size_t widest = 0;
-  for (const std::string& module : layers.order) widest = std::max(widest, module.size());
-  std::string text = "```\n";
-  const auto rows = rows_of(layers);
-  for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
-    for (const std::string& module : *row) {
-      text += fmt::format("{:<{}}  uses", module, widest);
-      if (uses_everything(layers, module)) text += " everything";
-      if (layers.uses.at(module).empty()) text += " nothing";
-      for (const std::string& used : layers.uses.at(module)) {
-        if (used != "*") text += " " + used;
-      }
-      text += "\n";
-    }
-    if (row + 1 != rows.rend()) text += "\n";
-  }
-  return text + "```\n";
-}
-
-std::string with_generated_part(const std::string& page, const std::string& generated,
-                                std::string_view begin_mark, std::string_view end_mark) {
-  const size_t begin = page.find(begin_mark);
-  const size_t end = page.find(end_mark);
-  if (begin == std::string::npos || end == std::string::npos || end < begin) return page;
-  return page.substr(0, begin + begin_mark.size()) + generated + page.substr(end);
-}
-
 }  // namespace coterie::tidy

@@ -139,13 +139,6 @@ TEST(Picture, FollowsTheLayers) {
   const std::string svg = draw_svg(small_project());
   EXPECT_THAT(svg, HasSubstr(">world/sim</text>"));
   EXPECT_NE(svg, draw_svg(parse_layers("base <-\nworld <- base\n").value()));
-  EXPECT_THAT(draw_text(small_project()), HasSubstr("node       uses base world\n"));
-  const std::string page = "before\n" + std::string(generated_begin) + "stale\n" +
-                           std::string(generated_end) + "\nafter\n";
-  EXPECT_EQ(with_generated_part(page, "fresh\n"), "before\n" + std::string(generated_begin) +
-                                                      "fresh\n" + std::string(generated_end) +
-                                                      "\nafter\n");
-  EXPECT_EQ(with_generated_part("no marks\n", "fresh\n"), "no marks\n");
 }
 
 std::string function_of(size_t lines) {

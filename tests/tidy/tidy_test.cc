@@ -68,9 +68,6 @@ TEST(Tidy, EverySourceIsBuilt) {
 
 TEST(Tidy, ThePictureOfTheModulesIsFresh) {
   expect_fresh(root / "docs/internals/architecture.svg", draw_svg(layers()), "coterie/LAYERS");
-  const std::filesystem::path page = root / "docs/internals/ARCHITECTURE.md";
-  ASSERT_NE(read_text(page).find(generated_begin), std::string::npos);
-  expect_fresh(page, with_generated_part(read_text(page), draw_text(layers())), "coterie/LAYERS");
 }
 
 TEST(Tidy, TheMapOfTheCourseIsTrue) { expect_none(check_course_map(tree())); }
