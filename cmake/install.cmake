@@ -25,7 +25,7 @@ endfunction()
 # To be called once, when all libraries are known.
 function(coterie_install)
   set(package ${PROJECT_BINARY_DIR}/package)
-  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+  write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for 0.1 accept it
   install(EXPORT coterie NAMESPACE coterie:: FILE coterieTargets.cmake DESTINATION lib/cmake/coterie COMPONENT development)
   install(FILES ${PROJECT_SOURCE_DIR}/cmake/coterieConfig.cmake ${package}/coterieConfigVersion.cmake DESTINATION lib/cmake/coterie
           COMPONENT development)
