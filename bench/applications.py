@@ -16,7 +16,7 @@ import queues
 import servers
 from harness import BINARY
 from loads import Figures, Load, fill, measure
-from record import append, command_line
+from record import append, build_of, command_line
 from tables import print_table, program
 from throughput import Rounds, summarize
 
@@ -157,7 +157,8 @@ def main() -> None:
         # In the order of ROWS, because BullMQ begins by removing all keys.
         results = {name: summarize(take_turns(columns, row, arguments)) for name, row in ROWS.items() if name in arguments.rows}
     print_results(results, list(columns))
-    append("applications", command_line("applications"), rounds=arguments.rounds, seconds=arguments.seconds, rows=results)
+    builds = {f"before {number}": build_of(binary) for number, binary in enumerate(arguments.before, 1)}
+    append("applications", command_line("applications"), rounds=arguments.rounds, seconds=arguments.seconds, before_builds=builds, rows=results)
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ def main() -> None:
     build = pathlib.Path(os.environ["COTERIE_BINARY"]).parent
     subprocess.run(["cmake", "--build", str(build), "--target", "frames_bench"], check=True, stdout=subprocess.DEVNULL)
     with tempfile.NamedTemporaryFile() as text:
-        text.write(b"".join(page.read_bytes() for page in sorted((ROOT / "docs").glob("*.md"))))
+        text.write(b"".join(page.read_bytes() for page in sorted((ROOT / "docs").rglob("*.md"))))
         text.flush()
         cases = [json.loads(line) for line in output_of(build / "frames_bench", text.name, arguments.mebibytes).splitlines()]
     print_table("Compressed frames", [["", "frame KiB", "ratio", "compress MB/s", "decompress MB/s"]] + [

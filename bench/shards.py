@@ -144,7 +144,7 @@ def main() -> int:
         small, large = memory(arguments.keys).values()
         results["memory"] = {"MiB": {"3 nodes": small, "9 nodes": large, "9 ÷ 3": large / small}}
         show("Resident memory of a node, with three copies", results["memory"])
-    append("shards", command_line("shards"), **results)
+    append("shards", command_line("shards"), rounds=arguments.rounds, seconds=arguments.seconds, **results)
     return 0
 
 

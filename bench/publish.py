@@ -1,0 +1,171 @@
+#!/usr/bin/python3 -B
+"""Writes the newest complete runs of results.jsonl into the pages, between `<!-- generated: NAME -->` and `<!-- end -->`.
+
+docs/performance.md notes the time of the newest published run. --check ignores later runs, so that trying a benchmark does not fail the tests.
+"""
+
+import argparse
+import json
+import pathlib
+import re
+import statistics
+import sys
+import textwrap
+from collections.abc import Callable
+from typing import Any
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+sys.path.append(str(ROOT / "tests/e2e"))  # the benchmarks import its harness
+
+import applications  # noqa: E402
+import throughput  # noqa: E402
+
+Run = dict[str, Any]
+PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md")
+BLOCK = re.compile(r"(<!-- generated: (\S+) -->\n).*?(<!-- end -->)", re.DOTALL)
+HEADLINE_ROWS = ("set", "get", "eval", "set-16k")  # the weakest load is added to these
+OTHERS = {"redis-always": "Redis, `appendfsync always`", "redis": "Redis, no files", "redis-wait": "Redis, 2 replicas, `WAIT 2`", "etcd": "etcd, 3 members"}
+SHARDED_LOADS = ("GET", "SET", "SET, pipelines of 16")
+
+
+def peers(run: Run) -> list[str]:
+    return [name for name in run["rows"]["set"] if name.startswith(("Redis", "Valkey"))]
+
+
+COMPLETE: dict[str, Callable[[Run], bool]] = {
+    "applications": lambda run: run["rounds"] >= 5 and set(applications.ROWS) - {"bullmq"} <= set(run["rows"]) and bool(peers(run)),
+    "throughput": lambda run: run["rounds"] >= 5 and all({"coterie", *OTHERS} <= set(run["rows"].get(row, ())) for row in throughput.ROWS),
+    "failover-kill": lambda run: bool(run["rounds"] >= 20),
+    "failover-stop": lambda run: bool(run["rounds"] >= 20),
+    "shards": lambda run: "plain" in run and run["rounds"] >= 5,
+}
+
+
+def newest(runs: list[Run], bench: str) -> Run:
+    for run in reversed(runs):
+        if run["bench"] == bench and "processor_model" in run and COMPLETE[bench](run):
+            return run
+    sys.exit(f"results.jsonl has no complete run of {bench}: see bench/README.md")
+
+
+def paragraph(text: str) -> str:
+    return textwrap.fill(text, 160, break_on_hyphens=False)
+
+
+def table(heading: list[str], rows: list[list[str]]) -> str:
+    first, *others = ("| " + " | ".join(row) + " |" for row in [heading, *rows])
+    return "\n".join([first, "|---|" + "---:|" * (len(heading) - 1), *others])
+
+
+def machine(run: Run) -> str:
+    return f"{run['cores']} cores ({run['processor_model']})"
+
+
+def method(run: Run) -> str:
+    rounds = f"{run['rounds']} rounds" + (f" of {run['seconds']:g} s" if "seconds" in run else "")
+    command = " ".join(run["command"].split()[:2])
+    return paragraph(f"Measured by `{command}` in {rounds} on {machine(run)}, with the {run['build']} build of commit {run['commit']}. {run.get('note', '')}")
+
+
+def ratio(row: Run, other: str) -> str:
+    return f"{row[other]['ratio']:.2f}" if other in row else "-"
+
+
+def rate_row(run: Run, name: str, others: list[str]) -> list[str]:
+    row = run["rows"][name]
+    return [applications.ROWS[name].title, f"{round(row['coterie']['per_s'], -2):,}", *(ratio(row, other) for other in others)]
+
+
+def applications_table(run: Run) -> str:
+    others = {peer: peer for peer in peers(run)}
+    others |= {column: f"the {build} build" for column, build in run["before_builds"].items() if build != run["build"]}
+    counted = [row for name, row in run["rows"].items() if applications.ROWS[name].counts_in_mean()]
+    means = [f"{statistics.geometric_mean(row[other]['ratio'] for row in counted):.2f}" for other in others]
+    return table(["load", "Coterie, per second", *(f"÷ {title}" for title in others.values())],
+                 [*(rate_row(run, name, list(others)) for name in run["rows"]), [f"geometric mean of the first {len(counted)}", "", *means]])
+
+
+def throughput_table(run: Run) -> str:
+    return table(["load", *(f"÷ {title}" for title in OTHERS.values())],
+                 [[row.title, *(ratio(run["rows"][name], other) for other in OTHERS)] for name, row in throughput.ROWS.items()])
+
+
+def latency_table(run: Run) -> str:
+    return table(["milliseconds", "Coterie", *OTHERS.values()],
+                 [[f"{throughput.ROWS[name].title}, {rank}", *(f"{run['rows'][name][server][rank + '_ms']:.2f}" for server in ("coterie", *OTHERS))]
+                  for name in ("set-1", "set-50") for rank in ("p50", "p99")])
+
+
+def milliseconds(seconds: float) -> str:
+    return f"{seconds * 1000:,.0f} ms"
+
+
+def failover_table(killed: Run, frozen: Run) -> str:
+    return table(["the leader is", "median pause", "longest pause", "errors"],
+                 [[title, milliseconds(run["median_s"]), milliseconds(run["worst_s"]), str(run["errors"])]
+                  for title, run in (("killed (`kill -9`)", killed), ("frozen (SIGSTOP)", frozen))])
+
+
+def sharded_ratio(run: Run, load: str) -> str:
+    return ratio(run["plain"], f"{load} a second at one node: not sharded, 4 groups on 6 nodes")
+
+
+def sharding_cost(run: Run) -> str:
+    reads, writes, pipelined = (sharded_ratio(run, load) for load in SHARDED_LOADS)
+    return paragraph(f"With four shards on six nodes that share {machine(run)}, clients without Cluster support reach {reads} of the unsharded rate for GET, "
+                     f"{writes} for SET, and {pipelined} for pipelined SET.")
+
+
+def headline(run: Run, killed: Run, frozen: Run) -> list[str]:
+    peer, rows = peers(run)[0], run["rows"]
+    weakest = min((name for name in rows if peer in rows[name]), key=lambda name: float(rows[name][peer]["ratio"]))
+    shown = [rate_row(run, name, [peer]) for name in [*(name for name in HEADLINE_ROWS if name != weakest), weakest]]
+    shown[-1][0] += " (the weakest load)"
+    where = "" if machine(killed) == machine(run) else f" on another machine, {killed['processor_model']}"
+    return [paragraph(f"Three nodes ({run['build']} build) are compared with one {peer}. Both sync every write. Servers and clients share {machine(run)}. "
+                      f"Figures are medians of {run['rounds']} rounds, with 50 clients unless stated."),
+            table(["load", "requests per second", f"÷ {peer}"], shown),
+            paragraph(f"Writes pause for {milliseconds(killed['median_s'])} when the leader is killed, and for {milliseconds(frozen['median_s'])} when it "
+                      f"freezes (medians of {killed['rounds']} rounds{where}).")]
+
+
+def blocks(runs: list[Run]) -> dict[str, list[str]]:
+    """The paragraphs and tables of each block, by its name."""
+    chosen = [newest(runs, bench) for bench in COMPLETE]
+    loads, compared, killed, frozen, shards = chosen
+    return {
+        "headline": [*headline(loads, killed, frozen), sharding_cost(shards)],
+        "applications": [applications_table(loads), method(loads)],
+        "throughput": [throughput_table(compared), method(compared)],
+        "latency": [latency_table(compared)],
+        "failover": [failover_table(killed, frozen), method(killed)],
+        "shards": [table(["load", "sharded ÷ unsharded"], [[load, sharded_ratio(shards, load)] for load in SHARDED_LOADS]), method(shards)],
+        "sharding-cost": [sharding_cost(shards)],
+        "published": [f"<!-- runs until {max(run['when'] for run in chosen)} -->"],
+    }
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if a page differs from the published runs")
+    parser.add_argument("--root", type=pathlib.Path, default=ROOT, help="the folder with the pages and bench/results.jsonl")
+    arguments = parser.parse_args()
+    runs = [json.loads(line) for line in (arguments.root / "bench/results.jsonl").read_text().splitlines()]
+    pages = {page: (arguments.root / page).read_text() for page in PAGES}
+    if arguments.check and (until := re.search(r"<!-- runs until (\S+) -->", pages["docs/performance.md"])):
+        runs = [run for run in runs if run["when"] <= until[1]]
+    texts = blocks(runs)
+    if unmatched := set(texts) ^ {block[2] for text in pages.values() for block in BLOCK.finditer(text)}:
+        sys.exit(f"the pages and bench/publish.py must have the same blocks, but differ in: {', '.join(sorted(unmatched))}")
+    for page, old in pages.items():
+        new = BLOCK.sub(lambda block: block[1] + "\n" + "\n\n".join([*texts[block[2]], block[3]]), old)
+        if new == old:
+            continue
+        if arguments.check:
+            sys.exit(f"{page} differs from bench/results.jsonl: run bench/publish.py")
+        (arguments.root / page).write_text(new)
+        print(f"wrote {page}")
+
+
+if __name__ == "__main__":
+    main()
