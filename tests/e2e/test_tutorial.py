@@ -1,0 +1,91 @@
+"""Runs the examples of the tutorial, the README and the page on consistency on free ports, and compares their output with what the pages show."""
+
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from harness import BINARY, PATIENCE_S, free_ports_for_up
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SHOWN_PORT, SHOWN_FOLDER = 7379, "/tmp/tutorial"
+VARYING = re.compile(r"""
+    \d{8}T\d{9}Z-\w{8} | [\d-]{10}T[\d:.]{12}Z | \b[0-9a-f]{32}\b    # a chain, a time, a cluster
+  | \d\ \(pid\ \d+\) | \d+(?=\ /)                                    # the killed node, a pid before its folder
+  | (?<=index\ )\d+ | [\d.]+(?=\ KiB) | \d+\ log\ entr(?:y|ies) | (?<=digests\ compared:\ )\d+
+  | (?<=STALETOKEN\ )\d+ | (?<=is\ below\ )\d+
+""", re.VERBOSE)
+
+
+def steps(page):
+    """Each command with its output. A Python program shows its output in its last comment."""
+    for language, block in re.findall(r"^```(console|python)\n(.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL):
+        if language == "python":
+            yield shlex.join([sys.executable, "-B", "-c", block]), block.rpartition("# ")[2]
+        else:
+            yield from (step.split("\n", 1) for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:])
+
+
+def comparable(output):
+    return VARYING.sub("*", re.sub(" +", " ", output))
+
+
+class Pages(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie-e2e-"))).resolve()
+        self.port = free_ports_for_up()
+        programs = self.folder / "bin"
+        programs.mkdir()
+        (programs / "coterie").symlink_to(os.path.abspath(BINARY))
+        # Replies as a terminal shows them.
+        (programs / "redis-cli").write_text(f'#!/bin/sh\nexec {shutil.which("redis-cli")} --no-raw "$@"\n')
+        (programs / "redis-cli").chmod(0o755)
+        self.environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT / "python")}
+        self.environment.pop("COTERIE_URL", None)
+        self.addCleanup(self.stop_clusters)
+
+    def stop_clusters(self):
+        for lock in self.folder.glob("*/up.lock"):
+            subprocess.run([BINARY, "down", "--data", lock.parent], capture_output=True, timeout=PATIENCE_S)
+
+    def localized(self, text):
+        return re.sub(r"(?:(?<=-p )|(?<=127\.0\.0\.1:))\d+", lambda port: str(int(port[0]) - SHOWN_PORT + self.port), text)
+
+    def shell(self, command):
+        command = self.localized(command).replace("coterie up", f"coterie up --port {self.port}")
+        done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=2 * PATIENCE_S)
+        self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}")
+        return done.stdout.replace(str(self.folder), SHOWN_FOLDER)
+
+    def follow(self, page, *expected_commands):
+        survivor, commands = "-p 7380", ""
+        for command, shown in steps(page):
+            output = self.shell(command.replace("-p 7380", survivor))
+            pattern = "".join(r"(?:.*\n)+" if line == "..." else re.escape(line) + "\n" for line in comparable(self.localized(shown)).splitlines())
+            self.assertTrue(re.fullmatch(pattern, comparable(output)), f"$ {command}\n{output}but {page} shows:\n{shown}")
+            if output.startswith("sent KILL to node 2"):  # on a busy machine, node 1 may have lost the lead
+                survivor = "-p 7379"
+            commands += command + "\n"
+        for expected in expected_commands:
+            self.assertIn(expected, commands)
+
+    def test_the_tutorial(self):
+        self.follow("docs/start.md", "coterie kill leader", "coterie lock", "coterie backup", "coterie restore", "import coterie")
+
+    def test_the_readme(self):
+        self.shell("coterie up --detach")
+        self.follow("README.md", "coterie kill leader")
+
+    def test_the_choices_of_consistency(self):
+        self.shell("coterie up --detach")
+        self.follow("docs/concepts/consistency.md", "ONCE", "MAXSTALE")
+
+
+if __name__ == "__main__":
+    unittest.main()
