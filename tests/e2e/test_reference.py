@@ -1,5 +1,5 @@
 """The pages of docs/reference that are generated from the program: subcommands, settings, exit codes and metrics. A test fails if its page is stale, and
-rewrites the page if COTERIE_REWRITE=1. In the tables of settings and metrics, the explanations are edited in the page; a new row gets the program's own text."""
+rewrites the page if COTERIE_REWRITE=1. In the tables of settings and metrics, the explanations are edited in the page; a new row gets the program's text."""
 
 import difflib
 import os
@@ -24,7 +24,8 @@ def read_page(name):
 
 def help_of(*words):
     """The help text, or None if this build lacks the subcommand."""
-    done = subprocess.run([BINARY, *words, "--help"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    environment = {name: value for name, value in os.environ.items() if name != "TMPDIR"}  # it changes a default
+    done = subprocess.run([BINARY, *words, "--help"], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     if done.returncode != 0 and re.search("this build has no|needs the program coterie-tools", done.stderr):
         return None
     assert done.returncode == 0, (words, done.stderr)
@@ -42,8 +43,8 @@ def entries(text, title):
         split = len(line) if more and "  " not in line.strip() else HELP_COLUMN
         syntax, description = line[:split].strip(), " ".join((line[split:] + more).split())
         default = ""
-        # CLI11 prints --flag VALUE=DEFAULT, but a VALUE such as KEY=VALUE or 1=HOST:PORT has an equals sign of its own.
-        if given := re.fullmatch(r"(.*?)=(?![A-Z][A-Z:,.\[\]]*(?: \.\.\.| REQUIRED)*$)(.*?)( \.\.\.)?", syntax):
+        # CLI11 prints --flag VALUE=DEFAULT, but a VALUE such as NAME=VALUE or [NODE=]HOST has an equals sign of its own.
+        if given := re.fullmatch(r"(.*?)=(?!VALUE|\]?HOST)(.*?)( \.\.\.)?", syntax):
             syntax, default = given[1] + (given[3] or ""), f"`{given[2]}`"
         elif given := re.fullmatch(r"(.*) (?:\[([^]]*)\]|\(default: (.*)\))", description):
             description, default = given[1], given[2] or given[3]
@@ -53,8 +54,8 @@ def entries(text, title):
 
 
 def prose(text):
-    """Plain text as Markdown: flags become code, and nothing else becomes markup."""
-    parts = text.split("`")
+    """Plain text as Markdown: flags and a closing example become code, and nothing else becomes markup."""
+    parts = re.sub(r": ((?:coterie |--command )[^`]*)$", r": `\1`", text).split("`")
     parts[::2] = [re.sub(r"(?<![\w-])(--[a-z][a-z0-9-]*|\$[A-Z_]+)", r"`\1`", re.sub(r"([\\*])", r"\\\1", part)).replace("<", "&lt;") for part in parts[::2]]
     return "`".join(parts)
 
@@ -154,7 +155,7 @@ class Reference(ClusterTest):
         self.expect_page("exit-codes.md", with_table(page, ("code", "name", "meaning"), rows))
 
     def test_every_exit_code_in_a_help_text_is_explained(self):
-        sections = dict(re.findall(r"^#+ (.*)\n([^#].*\n(?:(?!#).*\n)*)", read_page("exit-codes.md"), re.M))
+        sections = dict(re.findall(r"^#+ (.*)\n((?:(?!#).*\n)*)", read_page("exit-codes.md").lower(), re.M))
         for name in subcommands():
             section = sections.get(name, "")
             if "(#recipes)" in section:
