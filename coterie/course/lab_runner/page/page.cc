@@ -185,8 +185,9 @@ ReadmeHtml words_html(const PageInput& input) {
   ReadmeHtml words = readme_html(readme, place);
   if (words.why.empty()) return {};
   if (!input.solutions.empty()) {
-    words.rest += "<details class=\"solutions\"><summary>Solutions</summary>\n" +
-                  solutions_html(input.solutions, place) + "</details>\n";
+    const size_t at = std::min(words.rest.find("<h2>Do it for real"), words.rest.size());
+    words.rest.insert(at, "<details class=\"solutions\"><summary>Solutions</summary>\n" +
+                              solutions_html(input.solutions, place) + "</details>\n");
   }
   return {"<section class=\"words why\">\n" + words.why + "</section>\n",
           "<article class=\"words\">\n" + words.rest + "</article>\n"};

@@ -220,6 +220,18 @@ TEST_F(PageTest, WhatDoesNotFitIsLeftOutAndSaid) {
   EXPECT_EQ(times(page, "has no room for the further plots"), 1u);
 }
 
+TEST_F(PageTest, SolutionsComeBetweenTheExerciseAndTheRealCommands) {
+  PageInput input = this->input();
+  input.readme = "## Why\n\n## Exercise\n\n## Do it for real\n\n```sh\ncoterie up\n```\n";
+  input.solutions = "# Solutions\n\nNone.\n";
+  const std::string page = lab_page(input);
+  size_t at = 0;
+  for (const char* part : {"<h2>Exercise", "<summary>Solutions", "<h2>Do it", "coterie up"}) {
+    at = page.find(part, at);
+    ASSERT_NE(at, std::string::npos) << part;
+  }
+}
+
 TEST_F(PageTest, DiagramAndWhyComeBeforeTheClaimsWhichAreFoldedUnlessOneFails) {
   PageInput input = this->input();
   input.readme = "## Why\n\n## Exercise\n";
