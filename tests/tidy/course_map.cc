@@ -24,9 +24,13 @@ struct Row {
 struct Status {
   std::string_view name, meaning;
 };
-constexpr std::array<Status, 4> statuses{{
+constexpr std::array<Status, 5> statuses{{
     {"usable", "You can use it with real data: in the server, its client, a tool or a recipe."},
-    {"lesson", "The subject is something to understand, and a lab or a page teaches it."},
+    {"through another engine",
+     "You can use it with real data, but PostgreSQL, Spark or SeaweedFS does the work."},
+    {"lesson",
+     "A lab or a page teaches it. Its algorithm, if it has one, is meant for study, and runs in "
+     "the simulator or, where listed, under `coterie algorithm`."},
     {"model only",
      "The subject is something to use, but it exists only as a simulation or a toy example."},
     {"missing", "Nothing covers the subject itself, though a related feature may be listed."},
@@ -122,12 +126,13 @@ bool is_product(std::string_view reference) {
 std::string_view status_fault(const Row& row) {
   if (std::none_of(statuses.begin(), statuses.end(),
                    [&](const Status& one) { return one.name == row.status; }))
-    return "has no status: write usable, lesson, model only or missing";
+    return "has no status: write usable, through another engine, lesson, model only or missing";
   if (row.where.empty() && row.status != "missing") return "is covered nowhere, so it is missing";
-  if (row.status == "usable" && std::none_of(row.where.begin(), row.where.end(), is_product))
+  const bool usable = row.status == "usable" || row.status == "through another engine";
+  if (usable && std::none_of(row.where.begin(), row.where.end(), is_product))
     return "is called usable, but refers only to the course";
   if (row.status == "lesson" && !row.lacks.empty()) return "lacks a feature, so it is no lesson";
-  if (row.lacks.empty() && (row.status == "usable" || row.status == "lesson")) return "";
+  if (row.lacks.empty() && (usable || row.status == "lesson")) return "";
   for (const char* part : {"server: ", "client: ", "database: "})
     if (row.lacks.starts_with(part)) return "";
   return "has a gap: close it, or name it after 'server: ', 'client: ' or 'database: '";

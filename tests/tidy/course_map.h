@@ -4,7 +4,7 @@
 //   row     R36
 //   text    the course texts that have the subject
 //   what    the subject
-//   status  usable, lesson, model only or missing; the generated page defines them
+//   status  usable, through another engine, lesson, model only or missing; the page defines them
 //   where   labs (lab:NAME), commands (command:NAME), subcommands (cli:NAME) and paths
 //   lacks   what is still missing, after "server: ", "client: " or "database: "
 #pragma once
