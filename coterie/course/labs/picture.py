@@ -10,8 +10,8 @@ import subprocess
 import sys
 import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "tests", "picture"))
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
+sys.path.insert(0, os.path.join(ROOT, "tests", "picture"))
 from browser import Browser  # noqa: E402
 
 # From the title of the story to the end of its diagram.
@@ -28,7 +28,7 @@ def main(program):
         subprocess.run([program, "lab", "run", "locks", "--html", path], check=True, stdout=subprocess.DEVNULL)
         page = browser.page(path, 1280, 6000, fragment="#open=1", calm=True)
         shot = page.call("Page.captureScreenshot", format="png", clip=page.run(PLACE) | {"scale": 1.5})
-        with open(os.path.join(HERE, "..", "docs", "lab-locks.png"), "wb") as file:
+        with open(os.path.join(ROOT, "docs", "course", "lab-locks.png"), "wb") as file:
             file.write(base64.b64decode(shot["data"]))
 
 
