@@ -37,6 +37,10 @@ function(coterie_install)
   install(FILES dist/coterie.toml README.md DESTINATION share/doc/coterie COMPONENT server)
   install(DIRECTORY docs examples DESTINATION share/doc/coterie COMPONENT server
           PATTERN CMakeLists.txt EXCLUDE PATTERN "*.cmake" EXCLUDE PATTERN __pycache__ EXCLUDE REGEX "/examples/coterie$" EXCLUDE)
+  install(CODE "set(moved_pages \"${package}/moved_pages\")
+file(REMOVE_RECURSE \"${package}/moved_pages\")
+include(\"${PROJECT_SOURCE_DIR}/dist/moved_pages.cmake\")" COMPONENT server)
+  install(DIRECTORY ${package}/moved_pages/ DESTINATION share/doc/coterie/docs COMPONENT server)
   # The examples import the Python package from their own folder. In a checkout, that is a symbolic link.
   install(DIRECTORY python/coterie DESTINATION share/doc/coterie/examples COMPONENT server PATTERN __pycache__ EXCLUDE PATTERN lua EXCLUDE)
   install(DIRECTORY coterie/client/functions/lua DESTINATION share/doc/coterie/examples/coterie COMPONENT server)
