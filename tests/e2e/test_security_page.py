@@ -1,5 +1,5 @@
 """Runs the commands of docs/secure/security.md, and those of docs/operate/members.md that add a node, as they stand there but for ports and host names.
-Checks that the clusters are secured."""
+Checks that the clusters are secured, and that the recommended rules of docs/secure/users.md confine a user."""
 
 import json
 import os
@@ -27,7 +27,7 @@ class SecurityPage(unittest.TestCase):
         (self.folder / "bin" / "coterie").symlink_to(os.path.abspath(BINARY))
         self.environment = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}"}
 
-    def commands(self, heading, page="security.md"):
+    def commands(self, heading, page="secure/security.md"):
         block = re.search(f"^## {heading}\n.*?^```sh\n(.*?)^```", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)[1]
         commands = block.replace("\\\n", " ").splitlines()
         self.assertLessEqual(len(commands), 5)
@@ -58,16 +58,19 @@ class SecurityPage(unittest.TestCase):
         self.addCleanup(subprocess.run, [BINARY, "down", "--data", self.folder / "coterie-data"], stdout=subprocess.DEVNULL)
         said = [self.shell(command.replace("coterie up", f"coterie up --port {port}").replace("7379", str(port)))
                 for command in self.commands("On one machine")]
-        self.assertEqual(said[-2:], ["OK\n", "OK\n"])
-        as_app = self.commands("On one machine")[-1].replace("7379", str(port)).partition(" SET ")[0]
-        for request in ("SCAN 0", "RANDOMKEY", "CLUSTER GETKEYSINSLOT 0 1", "FUNCTION FLUSH", "SCRIPT FLUSH", "FENCE app:r 1 SET app:k v"):
+        create, write = (command.replace("7379", f"{port} --tls --cacert coterie-data/certs/ca.crt")
+                         for command in self.commands("Recommended rules", "secure/users.md"))
+        said += [self.shell(f"REDISCLI_AUTH=$(cat password) {create}"), self.shell(write)]
+        self.assertEqual(said[-3:], ["OK\n"] * 3)
+        as_app = write.partition(" SET ")[0]
+        for request in ("SCAN 0", "RANDOMKEY", "CLUSTER GETKEYSINSLOT 0 1", "FUNCTION FLUSH", "SCRIPT FLUSH", "FENCE shop:r 1 SET shop:k v", "GET greeting"):
             self.assertIn("NOPERM", self.shell(f"{as_app} {request}"), request)
         data = self.folder / "coterie-data"
         self.assert_secured("127.0.0.1", port, port + 100, data / "certs" / "ca.crt", data)
         wait_until(lambda: "setuser" in (data / "logs" / "1.audit").read_text().lower(), "the new user in the audit log")
 
         connect = re.search("^Connect with: (.*)", said[2], re.MULTILINE)[1]
-        self.assertEqual(self.shell(f"{connect} GET app:greeting"), "hello\n")
+        self.assertEqual(self.shell(f"{connect} GET shop:greeting"), "hello\n")
         self.assertIn(json.loads(self.shell("coterie status --json"))["leader"], (1, 2, 3))
         self.assertIn("sent KILL", self.shell("coterie kill leader"))
         everything = "".join(said) + self.shell("coterie logs") + (data / "up.json").read_text()
@@ -113,7 +116,7 @@ class SecurityPage(unittest.TestCase):
             start(serve, number)
         check("3")
 
-        preparation, serve = on_loopback("Add a node", "members.md")
+        preparation, serve = on_loopback("Add a node", "operate/members.md")
         self.shell(preparation)
         start(serve, "4")
         check("4")
