@@ -200,11 +200,12 @@ class Workers(FramesTest):
         self.assertEqual(access.client().write("HSET", "k", "n", 1), 1)
         self.assert_no_secret(repr(access))
 
-    def test_the_example_of_the_page(self):
-        example = re.search(r"```python\n(.*?)```", (ROOT / "docs/data/dask.md").read_text(), re.DOTALL)[1]
-        with unittest.mock.patch.dict(os.environ, COTERIE_URL=shared_node().url()), contextlib.redirect_stdout(io.StringIO()) as printed:
-            exec(example, {})
-        self.assertEqual(printed.getvalue().strip(), example.rpartition("# ")[2].strip())
+    def test_the_examples_of_the_pages(self):
+        for page in "docs/data/dask.md", "docs/data/data-frames.md":
+            example = re.search(r"```python\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)[1]
+            with unittest.mock.patch.dict(os.environ, COTERIE_URL=shared_node().url()), contextlib.redirect_stdout(io.StringIO()) as printed:
+                exec(example, {})
+            self.assertEqual(printed.getvalue().strip(), example.rpartition("# ")[2].strip())
 
 
 if __name__ == "__main__":

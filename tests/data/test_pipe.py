@@ -339,7 +339,7 @@ class Logs(PipeTest):
         examples = [block for block in page.split("\n\n") if block.startswith("    $ ") and "postgresql://" not in block]
         self.assertGreater(len(examples), 3)
         for example in "".join(f"\n{block}" for block in examples).split("\n    $ ")[1:]:
-            command, *shown = example.split("\n    ")
+            command, *shown = example.replace("redis-cli -p 7379", "redis-cli").split("\n    ")
             done = subprocess.run(["bash", "-c", functions + command], cwd=self.directory, env={**os.environ, "COTERIE_URL": self.url},
                                   capture_output=True, text=True, timeout=300)
             self.assertEqual(done.returncode, 0, command + done.stderr)

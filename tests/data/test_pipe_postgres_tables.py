@@ -15,7 +15,7 @@ from harness import BINARY
 from pipe_postgres import ENVIRONMENT, LONG_PATIENCE_S, PipeTest
 from postgres import PROGRAMS, skip_without_postgres
 
-DOCS = pathlib.Path(__file__).parents[2] / "docs"
+DOCS = pathlib.Path(__file__).parents[2] / "docs/data"
 
 
 class MirrorTest(PipeTest):
