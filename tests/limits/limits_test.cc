@@ -250,7 +250,7 @@ Group subscriptions() {
 
 Group client_sockets() {
   return {"Client sockets",
-          "[Handshakes](../secure/tls.md#limits) have limits of their own, and you can set more "
+          "[Handshakes](secure/tls.md#limits) have limits of their own, and you can set more "
           "for [users "
           "and addresses](../secure/quotas.md).",
           {{"input received from a connection per turn", bytes(sockets.read_bytes_max),
@@ -320,10 +320,10 @@ Group data() {
         "they are in memory and in snapshots"},
        {"`ONCE`: memory for client names",
         bytes(static_cast<uint64_t>(defaults.once_memory)) + ", 11 to 19 bytes each",
-        fmt::format(
-            "the oldest name is forgotten if it is older than {} s. Otherwise a new name "
-            "gets `ONCEFULL`, once its user's [reserve](../develop/clients.md#once) is used up",
-            defaults.once_retention),
+        fmt::format("the oldest name is forgotten if it is older than {} s. Otherwise a new name "
+                    "gets `ONCEFULL`, once its user's "
+                    "[reserve](develop/clients.md#how-long-once-remembers) is used up",
+                    defaults.once_retention),
         "set by `once-memory` and `once-retention`; at most a quarter of the memory limit"},
        {"`ONCE`: a client's name", bytes(Limits::once_client_bytes_max), "refused",
         "they are in memory and in snapshots"},
