@@ -12,7 +12,7 @@ from beside_redis import Wire
 from harness import PATIENCE_S, in_threads
 from importing import ImportTest, Importer
 
-PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("json.md", "json-paths.md")]
+PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("develop/json.md", "reference/develop/json.md", "reference/json-paths.md")]
 LARGE = {"rows": [{"id": i, "half": i / 2, "name": f"näme {i}"} for i in range(6000)], "text": "é\n" * 150_000, "none": None}
 
 
