@@ -43,8 +43,8 @@ def navigation(pages: dict[str, Page], folder: str = "") -> list[dict[str, Any]]
     for name in dict.fromkeys(address.removeprefix(folder).split("/")[0].removesuffix(".html") for address in inside):
         below = f"{folder}{name}/"
         first = index_of(pages, below)
-        title = html.escape(pages[first].title if first and below != "repository/" else name.capitalize())
         alone = all(address == first for address in inside if address.startswith(below))
+        title = html.escape(pages[first].title if first and (alone or not name.isalpha()) else name.capitalize())
         entries.append({title: markdown_name(first) if first and alone else navigation(pages, below)})
         if first != (beside := f"{folder}{name}.html") and beside in pages:
             entries.append({html.escape(pages[beside].title): markdown_name(beside)})
@@ -72,7 +72,7 @@ def run_mkdocs(pages: dict[str, Page], site: pathlib.Path) -> None:
 
     def describe(_html: str, page: Any, **_: Any) -> str:
         ours = pages[page.file.dest_uri]
-        page.title, page.toc = html.escape(ours.title), get_toc(contents(ours))
+        page.meta["title"], page.toc = html.escape(ours.title), get_toc(contents(ours))
         page.meta["source"] = page.file.dest_uri.startswith("source/")
         return ""
 

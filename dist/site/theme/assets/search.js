@@ -12,7 +12,7 @@
 
   // Guides come before the reference, and the reference before the course and the internals.
   function weightOf(address) {
-    return /^(course|decisions|formats|internals|repository)\//.test(address) ? 0.4 : address.startsWith("reference/") ? 0.7 : 1;
+    return /^(course|decisions|formats|internals|repository)\//.test(address) ? 0.25 : address.startsWith("reference/") ? 0.7 : 1;
   }
 
   function bestSection(page, words, phrase) {
