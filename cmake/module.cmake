@@ -6,119 +6,20 @@
 #   With UNITY it is compiled as a unity build (coterie_unite).
 # coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
 #   `slow` keeps it out of ./dev test --quick.
+include(${CMAKE_CURRENT_LIST_DIR}/build_time.cmake)
 find_package(PkgConfig REQUIRED)
 if(COTERIE_TESTS)
   find_package(GTest REQUIRED)
   include(GoogleTest)
 endif()
 
-# What most sources include, compiled once for all: a build from nothing takes a third less. It hides includes that are missing: the
-# preset `lint`, and packages, build without. Targets that name a SET share further HEADERS, and the compiler's OPTIONS.
-function(coterie_precompile target)
-  cmake_parse_arguments(WITH "" "SET" "HEADERS;OPTIONS" ${ARGN})
-  target_compile_options(${target} PRIVATE ${WITH_OPTIONS})
-  if(NOT COTERIE_PRECOMPILE)
-    return()
-  endif()
-  string(JOIN _ shared coterie_precompiled ${WITH_SET})
-  if(NOT TARGET ${shared})
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "")
-    add_library(${shared} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
-    target_link_libraries(${shared} PRIVATE PkgConfig::FMT)
-    target_compile_options(${shared} PRIVATE ${WITH_OPTIONS})
-    target_precompile_headers(${shared} PRIVATE <algorithm> <charconv> <deque> <functional> <map> <memory> <optional> <set> <span> <string>
-                              <variant> <vector> <boost/pfr/core.hpp> <boost/unordered/unordered_flat_map.hpp> <fmt/format.h>
-                              <tl/expected.hpp> ${WITH_HEADERS})
-  endif()
-  target_precompile_headers(${target} REUSE_FROM ${shared})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
-  endif()
-endfunction()
-
-# With COTERIE_UNITY, compiles the sources of a target eight at a time, which saves the work that they would repeat. A name in an anonymous
-# namespace must then be unique within its folder. Sources with planted bugs form units of their own, because the tests of those bugs
-# replace exactly these objects.
-function(coterie_unite target)
-  if(NOT COTERIE_UNITY)
-    return()
-  endif()
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  get_target_property(sources ${target} SOURCES)
-  list(FILTER sources INCLUDE REGEX "^/.*\\.cc$")
-  foreach(source ${sources})
-    if(NOT EXISTS ${source} OR source MATCHES "/planted_bugs/")  # generated
-      continue()
-    endif()
-    get_filename_component(folder ${source} DIRECTORY)
-    get_filename_component(group ${folder} NAME)
-    coterie_has_planted_bugs(has_bugs ${source})
-    if(has_bugs)
-      string(APPEND group _planted)
-    endif()
-    list(APPEND in_${group} ${source})
-    list(LENGTH in_${group} count)
-    math(EXPR unit "(${count} - 1) / 8")
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group}_${unit})
-  endforeach()
-endfunction()
-
-function(coterie_has_planted_bugs variable source)
-  file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
-  file(STRINGS ${source} bugs REGEX COTERIE_MUTANT LIMIT_COUNT 1)
-  if(bugs OR EXISTS ${PROJECT_SOURCE_DIR}/tests/mutants/patches/${name}.patch)
-    set(${variable} ON PARENT_SCOPE)
-  else()
-    set(${variable} OFF PARENT_SCOPE)
-  endif()
-endfunction()
-
-# With COTERIE_UNITY, replaces the *_test.cc among the sources in `variable` with joined ones of up to eight each (cmake/join_tests). A test
-# source that defines something for others needs the property SKIP_UNITY_BUILD_INCLUSION.
-function(coterie_join_tests target variable)
-  set(tests)
-  set(others)
-  foreach(source ${${variable}})
-    get_source_file_property(alone ${source} SKIP_UNITY_BUILD_INCLUSION)
-    if(source MATCHES "_test\\.cc$" AND NOT alone)
-      list(APPEND tests ${source})
-    else()
-      list(APPEND others ${source})
-    endif()
-  endforeach()
-  list(LENGTH tests count)
-  if(NOT COTERIE_UNITY OR count LESS 2)
-    return()
-  endif()
-  math(EXPR last "${count} - 1")
-  foreach(first RANGE 0 ${last} 8)
-    list(SUBLIST tests ${first} 8 members)
-    set(names)
-    foreach(member ${members})
-      get_filename_component(member ${member} ABSOLUTE)
-      file(RELATIVE_PATH member ${PROJECT_SOURCE_DIR} ${member})
-      list(APPEND names ${member})
-    endforeach()
-    set(joined ${CMAKE_CURRENT_BINARY_DIR}/joined_${target}_${first}.cc)
-    add_custom_command(OUTPUT ${joined} DEPENDS ${members} ${PROJECT_SOURCE_DIR}/cmake/join_tests VERBATIM
-                       COMMAND cmake/join_tests ${joined} ${names} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    list(JOIN names "\"\n\"/" listed)
-    file(CONFIGURE OUTPUT ${joined}.txt CONTENT "\"/${listed}\"\n")  # tests/tidy checks that every source is built
-    list(APPEND others ${joined})
-  endforeach()
-  set(${variable} ${others} PARENT_SCOPE)
-endfunction()
-
 function(coterie_test name)
   cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;USES;LABELS" ${ARGN})
-  get_directory_property(tier LABELS)
-  if(NOT tier)  # the tier `server`, whose build must be quick
-    coterie_join_tests(${name} TEST_SOURCES)
-  endif()
+  coterie_join_tests(${name} TEST_SOURCES)
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_USES} coterie_test_main GTest::gmock)
   # Optimising the tests' own code fully costs more time than it saves.
-  coterie_precompile(${name} SET tests HEADERS <chrono> <filesystem> <fstream> <gmock/gmock.h>
+  coterie_precompile(${name} SET tests HEADERS <gmock/gmock.h>
                      OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og>)
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)

@@ -57,12 +57,16 @@ struct ClusterId : Id128 {
   constexpr auto operator<=>(const ClusterId&) const = default;
 };
 
+// Not inline, because fmt's code for numbers takes seconds to compile in each source that has it.
+fmt::format_context::iterator format_id(const fmt::formatter<uint64_t>& formatter, uint64_t value,
+                                        fmt::format_context& context);
+
 }  // namespace coterie
 
 template <class Tag>
 struct fmt::formatter<coterie::Id<Tag>> : fmt::formatter<uint64_t> {
   auto format(coterie::Id<Tag> id, fmt::format_context& context) const {
-    return fmt::formatter<uint64_t>::format(id.value, context);
+    return coterie::format_id(*this, id.value, context);
   }
 };
 

@@ -9,7 +9,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
-coterie_module(compression DIR server/compression USES coterie_base PkgConfig::ZSTD)
+coterie_module(compression DIR server/compression UNITY USES coterie_base PkgConfig::ZSTD)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET GLOBAL spdlog)
 set_source_files_properties(net/name_lookup_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it defines NamedForTest
 coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_world coterie_tls coterie_compression PkgConfig::SPDLOG)
@@ -27,7 +27,7 @@ coterie_module(node DIR server/node UNITY WITH_SUBFOLDERS RARE_PATHS USES coteri
 coterie_module(shard DIR server/shard UNITY WITH_SUBFOLDERS USES coterie_node coterie_state TEST_USES coterie_sim)
 coterie_module(connection DIR server/connection UNITY WITH_SUBFOLDERS RARE_PATHS USES coterie_node coterie_state coterie_resp Boost::json)
 coterie_module(turn DIR server/turn USES coterie_connection coterie_shard coterie_node TEST_USES coterie_sim)
-coterie_module(http DIR server/http RARE_PATHS USES coterie_net)
+coterie_module(http DIR server/http UNITY RARE_PATHS USES coterie_net)
 add_subdirectory(monitor)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
 coterie_module(token DIR server/token UNITY USES coterie_base coterie_tls PkgConfig::CJOSE OpenSSL::Crypto)

@@ -4,7 +4,7 @@ coterie_module(raft_cluster DIR tools/raft_cluster UNITY PUBLIC_AS raft_cluster 
 # The local names of these three are also names of other parts of the checker.
 set_source_files_properties(checker/atomicity.cc checker/operation_table.cc checker/partition.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 coterie_module(checker DIR tools/checker UNITY WITH_SUBFOLDERS RARE_PATHS PUBLIC_AS checker USES coterie_base Boost::json PkgConfig::FMT)
-coterie_module(encoding DIR tools/encoding RARE_PATHS PUBLIC_AS encoding USES coterie_base)
+coterie_module(encoding DIR tools/encoding UNITY RARE_PATHS PUBLIC_AS encoding USES coterie_base)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()

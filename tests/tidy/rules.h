@@ -46,7 +46,7 @@ std::vector<Finding> check_promises(const std::vector<SourceFile>& tree);
 using FileExists = std::function<bool(const std::string& path)>;
 std::vector<Finding> check_links(const std::vector<SourceFile>& tree, const FileExists& exists);
 
-// Functions of the same name in the anonymous namespaces of two sources of one folder. A unity build
+// Functions of the same name in the anonymous namespaces of two sources of one library. A unity build
 // makes them overloads of each other, without a warning.
 std::vector<Finding> check_local_functions(const std::vector<SourceFile>& tree);
 

@@ -125,6 +125,7 @@ TEST(Unity, TwoSourcesOfAFolderMayNotShareTheNameOfALocalFunction) {
   const SourceFile first = with("coterie/server/log/a.cc", "int");
   EXPECT_THAT(texts(check_local_functions({first, with("coterie/server/log/b.cc", "long")})),
               ElementsAre(HasSubstr("b.cc:2: coterie/server/log/a.cc has a function 'size_of'")));
+  EXPECT_EQ(check_local_functions({first, with("coterie/server/log/c/b.cc", "long")}).size(), 1u);
   EXPECT_THAT(check_local_functions({first, with("coterie/server/net/b.cc", "long")}), IsEmpty());
 }
 

@@ -13,9 +13,19 @@ namespace coterie::tidy {
 namespace {
 
 bool may_be_united(const std::string& path) {
-  constexpr std::string_view united[] = {"coterie/base/", "coterie/server/", "coterie/client/",
-                                         "coterie/tools/", "cli/"};
+  constexpr std::string_view united[] = {"coterie/base/",
+                                         "coterie/server/",
+                                         "coterie/client/",
+                                         "coterie/tools/",
+                                         "coterie/course/algorithms/",
+                                         "coterie/course/labs/",
+                                         "cli/"};
   constexpr std::string_view apart[] = {"coterie/tools/picture/plot/",
+                                        "coterie/course/labs/01-",
+                                        "coterie/course/labs/06-",
+                                        "coterie/course/labs/09-",
+                                        "coterie/course/labs/19-",
+                                        "cli/algorithm",
                                         "cli/check",
                                         "cli/sim",
                                         "cli/torture",
@@ -26,6 +36,15 @@ bool may_be_united(const std::string& path) {
          std::ranges::any_of(united, holds_it) && std::ranges::none_of(apart, holds_it);
 }
 
+// The folder whose sources can share a unit with this one.
+std::string library_folder(const std::string& path) {
+  static const std::regex with_subfolders(
+      "^(coterie/server/[a-z_]+|coterie/tools/(checker|pipe|trial)|cli/transfer|cli)/");
+  std::smatch match;
+  return std::regex_search(path, match, with_subfolders) ? match.str()
+                                                         : path.substr(0, path.rfind('/') + 1);
+}
+
 }  // namespace
 
 std::vector<Finding> check_local_functions(const std::vector<SourceFile>& tree) {
@@ -34,7 +53,7 @@ std::vector<Finding> check_local_functions(const std::vector<SourceFile>& tree) 
   std::vector<Finding> findings;
   for (const SourceFile& file : tree) {
     if (!may_be_united(file.path)) continue;
-    const std::string folder = file.path.substr(0, file.path.rfind('/') + 1);
+    const std::string folder = library_folder(file.path);
     bool anonymous = false;
     for (size_t i = 0; i < file.lines.size(); ++i) {
       if (file.lines[i] == "namespace {") anonymous = true;

@@ -1,7 +1,7 @@
 # Students' programs in the simulator: their processes, the exercises, and marking a class.
-coterie_module(exercise_host DIR course/exercise_runner/host USES coterie_process)
+coterie_module(exercise_host DIR course/exercise_runner/host UNITY USES coterie_process)
 coterie_module(exercise DIR course/exercise_runner USES coterie_exercise_host coterie_sim coterie_checker coterie_recorder Boost::json)
-coterie_module(marking DIR course/exercise_runner/marking USES coterie_exercise)
+coterie_module(marking DIR course/exercise_runner/marking UNITY USES coterie_exercise)
 
 set(folder ${PROJECT_SOURCE_DIR}/coterie/course/exercises)
 file(GLOB paths RELATIVE ${folder} CONFIGURE_DEPENDS ${folder}/README.md ${folder}/*/README.md ${folder}/lib/coterie_node.*)

@@ -39,6 +39,9 @@ foreach(folder ${folders})
       list(APPEND tests ${file})
     else()
       list(APPEND sources ${file})
+      if(NOT folder MATCHES "^(01|06|09|19)-")  # their sources have local names in common
+        set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${name})
+      endif()
     endif()
   endforeach()
   set(page ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/README.md)
@@ -68,6 +71,7 @@ target_link_libraries(coterie_labs PUBLIC coterie_lab coterie_trial coterie_stat
 pkg_check_modules(COMPRESSORS REQUIRED IMPORTED_TARGET liblz4 libzstd)  # gigabyte --real measures them
 target_link_libraries(coterie_labs PRIVATE PkgConfig::COMPRESSORS)
 coterie_precompile(coterie_labs)
+set_target_properties(coterie_labs PROPERTIES UNITY_BUILD ${COTERIE_UNITY} UNITY_BUILD_MODE GROUP)
 if(COTERIE_TESTS)
   coterie_test(labs_test SOURCES ${tests} USES coterie_labs rapidcheck)
   add_dependencies(labs_test coterie)  # some labs measure real nodes

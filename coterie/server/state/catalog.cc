@@ -56,7 +56,7 @@ bool install_libraries(StateData& state, const std::vector<std::string>& sources
   return true;
 }
 
-bool install_quotas(StateData& state, const std::vector<Quota>& wanted) {
+bool adopt_quotas(StateData& state, const std::vector<Quota>& wanted) {
   const std::vector<Quota> before =
       state.quotas != nullptr ? state.quotas->all : std::vector<Quota>();
   for (const Quota& old : before) {
@@ -109,7 +109,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
     state.scripts = {};
   return install_users(state, catalog->users) && install_libraries(state, catalog->libraries) &&
-         install_quotas(state, catalog->quotas);
+         adopt_quotas(state, catalog->quotas);
 }
 
 }  // namespace coterie::state

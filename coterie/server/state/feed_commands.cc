@@ -23,18 +23,18 @@ using streams::assign;
 using streams::handler;
 using streams::refuse;
 
-struct Found {
+struct FoundFeed {
   const Feed* feed;
   const Stream* stream;
 };
 
-Result<Found> require_feed(const Execution& x) {
+Result<FoundFeed> require_feed(const Execution& x) {
   const Feed* feed = find_feed(x.state(), x.db(), x.arg(0));
   if (feed == nullptr)
     return refuse("NOFEED this database has no feed of that name: create it with FEED CREATE");
   COTERIE_TRY(stream, streams::find_stream(x, x.arg(0)));
   if (stream == nullptr) return refuse("ERR the feed has lost its stream: drop it and create it");
-  return Found{feed, stream};
+  return FoundFeed{feed, stream};
 }
 
 Result<uint64_t> parse_feed_bytes(std::string_view option, std::string_view text, int64_t least,

@@ -120,7 +120,7 @@ uint64_t digest_of_script(std::string_view body) {
   return digest.value();
 }
 
-std::vector<std::string_view> split(std::string_view text, char separator) {
+std::vector<std::string_view> split_at(std::string_view text, char separator) {
   std::vector<std::string_view> parts;
   while (!text.empty()) {
     parts.push_back(text.substr(0, text.find(separator)));
@@ -138,8 +138,8 @@ uint64_t digest_of_commands(std::string_view lines) {
   context.revision = &state.revision;
   context.feature_level = probed_level;
   Digest digest;
-  for (const std::string_view line : split(lines, '\n')) {
-    const std::vector<std::string_view> words = split(line, ' ');
+  for (const std::string_view line : split_at(lines, '\n')) {
+    const std::vector<std::string_view> words = split_at(line, ' ');
     const CommandDefinition& command = *find_command(words[0]);
     ReplyBuilder reply;
     Execution execution(context, command, 0, std::span(words).subspan(1), reply);

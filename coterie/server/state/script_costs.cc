@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t steps_per_command = 60, steps_per_word = 20;
 
-uint64_t bytes_of(script::Words words) {
+uint64_t bytes_of_words(script::Words words) {
   uint64_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
   return bytes;
@@ -83,7 +83,7 @@ uint64_t units_of(CostUnit unit, const StateData& state, uint8_t db,
     case CostUnit::words:
       return words.size();
     case CostUnit::bytes:
-      return bytes_of(words);
+      return bytes_of_words(words);
     case CostUnit::scanned:
     case CostUnit::keyspace:
       return scanned_units(command, words,
@@ -96,7 +96,8 @@ uint64_t units_of(CostUnit unit, const StateData& state, uint8_t db,
 
 uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& command,
                   script::Words words) {
-  const uint64_t steps = steps_per_command + steps_per_word * words.size() + bytes_of(words) / 8;
+  const uint64_t steps =
+      steps_per_command + steps_per_word * words.size() + bytes_of_words(words) / 8;
   const ScriptCost& cost = command.script_cost;
   if (cost.unit == CostUnit::nothing || (cost.notes_work && state.feature_level >= 5)) return steps;
   return steps + cost.steps_per_unit * units_of(cost.unit, state, db, command, words);

@@ -14,16 +14,16 @@ using enum state::CommandFlag;
 using state::CommandDefinition;
 
 // The words of the confirmations for one kind of subscription.
-struct Kind {
+struct SubscriptionKind {
   std::string_view subscribed, unsubscribed;
   Subscription table;
 };
 
-constexpr Kind channel_kind{"subscribe", "unsubscribe", Subscription::channel};
-constexpr Kind pattern_kind{"psubscribe", "punsubscribe", Subscription::pattern};
-constexpr Kind shard_kind{"ssubscribe", "sunsubscribe", Subscription::shard_channel};
+constexpr SubscriptionKind channel_kind{"subscribe", "unsubscribe", Subscription::channel};
+constexpr SubscriptionKind pattern_kind{"psubscribe", "punsubscribe", Subscription::pattern};
+constexpr SubscriptionKind shard_kind{"ssubscribe", "sunsubscribe", Subscription::shard_channel};
 
-void confirm(Client& client, const Kind& kind, std::string_view what,
+void confirm(Client& client, const SubscriptionKind& kind, std::string_view what,
              const std::string_view* name) {
   const auto count = [&](Subscription table) {
     return std::ssize(client.subscriptions().of(table));
@@ -38,7 +38,7 @@ void confirm(Client& client, const Kind& kind, std::string_view what,
   client.push(out.take());
 }
 
-Outcome subscribe(LocalCall& call, const Kind& kind) {
+Outcome subscribe(LocalCall& call, const SubscriptionKind& kind) {
   Client& client = call.client;
   if (client.pipeline().waiting()) return Outcome::held;
   for (std::string_view name : call.words.subspan(1)) {
@@ -51,7 +51,7 @@ Outcome subscribe(LocalCall& call, const Kind& kind) {
   return Outcome::done;
 }
 
-Outcome unsubscribe(LocalCall& call, const Kind& kind) {
+Outcome unsubscribe(LocalCall& call, const SubscriptionKind& kind) {
   Client& client = call.client;
   if (client.pipeline().waiting()) return Outcome::held;
   const ClientSubscriptions::Names& names = client.subscriptions().of(kind.table);

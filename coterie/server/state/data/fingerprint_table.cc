@@ -62,7 +62,7 @@ bool begins_with_record(std::string_view bytes) {
   return !std::all_of(number.begin(), number.end(), continues);
 }
 
-uint64_t digest_of(const FingerprintRecord& record) {
+uint64_t record_digest(const FingerprintRecord& record) {
   return mix_seed(mix_seed(record.fingerprint, record.tag), record.number);
 }
 
@@ -97,11 +97,11 @@ std::optional<FingerprintRecord> FingerprintTable::put(const FingerprintRecord& 
   std::optional<FingerprintRecord> replaced;
   if (offset < before.size()) {
     replaced = decode(number, before.data() + offset);
-    digest_ -= digest_of(*replaced);
+    digest_ -= record_digest(*replaced);
     after.append(before.substr(offset + size_of(before.data() + offset)));
   }
   encode(record, after);
-  digest_ += digest_of(record);
+  digest_ += record_digest(record);
   if (!replaced) ++records_;
   record_bytes_ = record_bytes_ - before.size() + after.size();
   bucket.records.assign(after);
@@ -123,7 +123,7 @@ void FingerprintTable::trim(uint16_t bucket, uint64_t table_bytes, const MayDrop
   while (rest.size() > bytes_max) {
     const FingerprintRecord record = decode(bucket, rest.data());
     if (!may_drop(record)) break;
-    digest_ -= digest_of(record);
+    digest_ -= record_digest(record);
     --records_;
     rest.remove_prefix(size_of(rest.data()));
   }
@@ -155,7 +155,7 @@ bool FingerprintTable::read(snapshot::FrameReader& in) {
   if (records.empty() || (!empty() && buckets_.at(buckets() - 1)->number >= number)) return false;
   for (std::string_view rest = records; !rest.empty(); rest.remove_prefix(size_of(rest.data()))) {
     if (!begins_with_record(rest)) return false;
-    digest_ += digest_of(decode(number, rest.data()));
+    digest_ += record_digest(decode(number, rest.data()));
     ++records_;
   }
   record_bytes_ += records.size();
