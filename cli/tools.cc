@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "cli/exit_codes.h"
+#include "cli/other_programs.h"
 #include "cli/subcommands.h"
 
 namespace coterie::cli {
@@ -16,13 +17,7 @@ int run_tool(Arguments arguments) {
   if (name == "lab") return lab(arguments.subspan(1));
   if (name == "exercise") return run_exercise(arguments.subspan(1));
 #else
-  if (name == "lab" || name == "exercise") {
-    std::fputs(
-        "coterie: this build has no labs and exercises. Build them with ./dev program, or with "
-        "cmake -DCOTERIE_LABS=ON -DCOTERIE_LINK_COURSE=ON\n",
-        stderr);
-    return exit_usage;
-  }
+  if (is_of_the_course(arguments)) return start_tools_with_course(arguments);
 #endif
   std::fputs(
       "coterie-tools is a part of coterie, which starts it: coterie sim, check, torture, lab, "

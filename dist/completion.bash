@@ -1,6 +1,7 @@
 # Completion for bash. Subcommands, flags and their values are read from the program's own help.
 _coterie() {
   local program=${COMP_WORDS[0]} subcommand=${COMP_WORDS[1]} word=${COMP_WORDS[COMP_CWORD]} words="" help
+  local -x COTERIE_NO_BUILD=1  # in a clone, the Tab key must not start a compiler
   if ((COMP_CWORD == 1)); then
     words="$("$program" --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\)  .*/\1/p') --help --version"
   elif [[ $subcommand == @(lab|exercise|certs|queue|service) && $COMP_CWORD == 2 ]]; then

@@ -1,5 +1,5 @@
 # End to end: real processes, real clients (Debian's python3-redis). One ctest entry a file. They spend most of their time
-# waiting, so they run beside other tests.
+# waiting, so `./dev test` runs several for each core.
 if(NOT TARGET coterie)
   return()
 endif()
@@ -12,5 +12,6 @@ foreach(path ${e2e_tests})
   add_test(NAME e2e.${name} COMMAND /usr/bin/python3 ${path})
   set_tests_properties(e2e.${name} PROPERTIES
     LABELS "e2e;slow" TIMEOUT 600
-    ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>;COTERIE_CLOCK_SHIM=$<TARGET_FILE:clock_shim>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_DISK_SHIM=$<TARGET_FILE:disk_shim>;COTERIE_CLOCK_SHIM=$<TARGET_FILE:clock_shim>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};COTERIE_NO_BUILD=1;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+coterie_move_to_tier(soak TESTS e2e.test_torture e2e.test_long_work)

@@ -1,0 +1,80 @@
+// See other_programs.h.
+#include "cli/other_programs.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "cli/exit_codes.h"
+#include "coterie/tools/process/own_files.h"
+
+namespace coterie::cli {
+
+namespace {
+
+int replace_process(const std::string& program, std::vector<std::string> words,
+                    Arguments arguments) {
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  std::vector<char*> pointers;
+  pointers.reserve(words.size() + 1);
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  ::execv(program.c_str(), pointers.data());
+  fmt::print(stderr, "coterie: {} cannot be started: {}\n", program, std::strerror(errno));
+  return exit_software;
+}
+
+// The ./dev that has built this program. Empty: there is none, or it must not be used.
+std::string script_of_clone() {
+  namespace fs = std::filesystem;
+  if (std::getenv("COTERIE_NO_BUILD") != nullptr) return {};
+  std::error_code error;
+  const fs::path program = fs::weakly_canonical(process::own_program(), error);
+  const fs::path folder = program.parent_path(), root = folder.parent_path().parent_path();
+  const bool is_clone =
+      program.filename().string().starts_with("coterie") && folder == root / "build" / "release" &&
+      fs::exists(folder / "build.ninja", error) && fs::is_regular_file(root / "dev", error);
+  return is_clone ? (root / "dev").string() : "";
+}
+
+int start_program(const char* file, Arguments arguments) {
+  if (const std::string program = process::find_own_file(file); !program.empty())
+    return replace_process(program, {"coterie"}, arguments);
+  if (const std::string dev = script_of_clone(); !dev.empty())
+    return replace_process(dev, {dev, "run", is_of_the_course(arguments) ? "course" : file},
+                           arguments);
+  fmt::print(stderr,
+             "coterie: `coterie {0}` needs the program {1} of the same version in the same "
+             "folder as coterie. In a clone, build it with `./dev program {1}`; on another "
+             "machine, copy it from the build folder\n",
+             arguments.empty() ? "" : arguments[0], file);
+  return exit_unavailable;
+}
+
+}  // namespace
+
+bool is_of_the_course(Arguments arguments) {
+  return !arguments.empty() &&
+         (arguments[0] == "lab" || arguments[0] == "exercise" || arguments[0] == "algorithm");
+}
+
+int start_tools_with_course(Arguments arguments) {
+  if (const std::string dev = script_of_clone(); !dev.empty())
+    return replace_process(dev, {dev, "run", "course"}, arguments);
+  std::fputs(
+      "coterie: this build has no labs and exercises. Build them with ./dev program, or with "
+      "cmake -DCOTERIE_LABS=ON -DCOTERIE_LINK_COURSE=ON\n",
+      stderr);
+  return exit_usage;
+}
+
+int start_tools(Arguments arguments) { return start_program("coterie-tools", arguments); }
+
+int start_transfer(Arguments arguments) { return start_program("coterie-transfer", arguments); }
+
+}  // namespace coterie::cli
