@@ -124,6 +124,8 @@ class _Run:
                     report = _Report(b"RELEASE")
                 if not job._is_over:
                     self._ended.append((job, _timed_out(job) if report.verb != b"ACK" and time >= job._deadline else report))
+                elif self._until_empty and not self._running:  # there is nothing to report, but the queue may be empty now
+                    self._take_at = 0.0
         for job in [job for job in self._running if gives_up or time >= job._deadline]:
             self._running.remove(job)
             self._ended.append((job, _timed_out(job) if time >= job._deadline else _Report(b"RELEASE")))

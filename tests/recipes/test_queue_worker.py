@@ -60,6 +60,22 @@ class Threads(WorkerTest):
         self.assertEqual(errors, {b"raises": "ValueError: attempt 2", b"rejects": "attempt 1", b"exits": "SystemExit: 3",
                                   b"number": "TypeError: the result of a job is bytes, str or None, not int"})
 
+    def test_it_notices_the_empty_queue_after_a_job_that_has_acknowledged_itself(self):
+        exchange = self.queue._logic.exchange
+
+        def without_polling(*words):
+            jobs, wait, states = yield from exchange(*words)
+            return jobs, wait and 3600, states
+
+        self.queue._logic.exchange = without_polling
+        self.queue.put("x")
+        worker = coterie.Worker(self.queue, lambda job: job.ack(), concurrency=2, ttl=600)
+        self.addCleanup(worker.stop)
+        thread = threading.Thread(target=worker.run, kwargs={"until_empty": True}, daemon=True)
+        thread.start()
+        thread.join(10)
+        self.assertFalse(thread.is_alive())
+
     def test_it_runs_as_many_jobs_as_its_concurrency_and_finishes_them_when_stopped(self):
         together, may_end = threading.Barrier(4), threading.Event()
         worker, thread = self.start(lambda job: str(together.wait(PATIENCE) + may_end.wait(PATIENCE)), concurrency=3)
