@@ -48,6 +48,7 @@ constexpr Subcommand subcommands[] = {
     {"check", nullptr, "check whether a recorded history is consistent, and explain any violation"},
     {"lab", nullptr, "experiments on distributed systems, compared with theory"},
     {"exercise", nullptr, "run your own node, in any language, in the simulator; mark a class"},
+    {"algorithm", nullptr, "run Paxos, PBFT or another of the course's algorithms as processes"},
     {"member", manage_members, "list, add, remove or replace the nodes of a running cluster"},
     {"shard", manage_shards, "spread the keys over several groups of nodes; list or change those"},
     {"backup", nullptr, "back up a running cluster, once or continuously; verify a backup", true},

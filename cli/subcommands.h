@@ -43,8 +43,9 @@ int run_mapreduce(Arguments arguments);
 int sim(Arguments arguments);
 int check(Arguments arguments);
 int torture_processes(Arguments arguments);
-int lab(Arguments arguments);           // not in a build without labs
-int run_exercise(Arguments arguments);  // likewise
+int lab(Arguments arguments);            // not in a build without labs
+int run_exercise(Arguments arguments);   // likewise
+int run_algorithm(Arguments arguments);  // likewise
 
 // Runs the subcommand that the first argument names; one of coterie-tools is given to `tools` with
 // all arguments. Without a subcommand, or with --help, prints what there is.

@@ -16,12 +16,13 @@ int run_tool(Arguments arguments) {
 #if COTERIE_LABS
   if (name == "lab") return lab(arguments.subspan(1));
   if (name == "exercise") return run_exercise(arguments.subspan(1));
+  if (name == "algorithm") return run_algorithm(arguments.subspan(1));
 #else
   if (is_of_the_course(arguments)) return start_tools_with_course(arguments);
 #endif
   std::fputs(
       "coterie-tools is a part of coterie, which starts it: coterie sim, check, torture, lab, "
-      "exercise\n",
+      "exercise, algorithm\n",
       stderr);
   return exit_usage;
 }

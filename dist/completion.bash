@@ -4,16 +4,16 @@ _coterie() {
   local -x COTERIE_NO_BUILD=1  # in a clone, the Tab key must not start a compiler
   if ((COMP_CWORD == 1)); then
     words="$("$program" --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\)  .*/\1/p') --help --version"
-  elif [[ $subcommand == @(lab|exercise|certs|queue|service) && $COMP_CWORD == 2 ]]; then
+  elif [[ $subcommand == @(lab|exercise|algorithm|certs|queue|service) && $COMP_CWORD == 2 ]]; then
     words=$("$program" "$subcommand" --help 2>/dev/null | sed -n 's/^[A-Za-z:]*  *coterie [a-z]* \([a-z]*\) .*/\1/p')
   elif [[ $subcommand == @(backup|cron|member|recipes|shard) && $COMP_CWORD == 2 && $word != -* ]]; then
     words=$("$program" "$subcommand" --help 2>/dev/null |
       sed -n 's/.*coterie backup \([a-z][a-z]*\) .*/\1/p; /^Actions:/,$ s/^  \([a-z][a-z]*\) .*/\1/p')
-  elif [[ $subcommand == @(lab|exercise) && $COMP_CWORD == 3 && $word != -* && ${COMP_WORDS[2]} != mark ]]; then
+  elif [[ $subcommand == @(lab|exercise|algorithm) && $COMP_CWORD == 3 && $word != -* && ${COMP_WORDS[2]} != @(mark|node) ]]; then
     words=$("$program" "$subcommand" list 2>/dev/null | sed -n 's/^  \([a-z][a-z-]*\)  .*/\1/p')
   else
     local of=("$subcommand")
-    [[ $subcommand != @(lab|exercise|certs|queue|service) ]] || of+=("${COMP_WORDS[2]}")
+    [[ $subcommand != @(lab|exercise|algorithm|certs|queue|service) ]] || of+=("${COMP_WORDS[2]}")
     [[ $subcommand != backup || ${COMP_WORDS[2]} == -* ]] || of+=("${COMP_WORDS[2]}")
     help=$("$program" "${of[@]}" --help 2>/dev/null)
     # "--fsync always|interval|never=always" names its values; a flag that takes another value leaves it to the names of files.

@@ -37,6 +37,7 @@ completed() {
 [[ $(completed coterie serve --fsync "") == "always interval never" ]] || fail "values: $(completed coterie serve --fsync "")"
 [[ $(completed coterie lab run lo) == *locks* ]] || fail "labs: $(completed coterie lab run lo)"
 [[ $(completed coterie exercise s) == "show start" && $(completed coterie exercise run br) == broadcast ]] || fail "exercises"
+[[ $(completed coterie algorithm p) == prepare && $(completed coterie algorithm run p) == "paxos pbft" ]] || fail "algorithms"
 [[ $(completed coterie certs r) == "renew rotate" && $(completed coterie certs create --cl) == --cluster ]] || fail "certs"
 [[ $(completed coterie backup v) == verify && $(completed coterie backup verify --fr) == --from && $(completed coterie backup --con) == --continuous ]] ||
   fail "backup"

@@ -29,7 +29,7 @@ constexpr int exit_not_begun = 70;  // sysexits: EX_SOFTWARE, the program could 
 
 // In the child, between fork and exec: system calls only.
 [[noreturn]] void become(const char* program, char* const* arguments, char* const* environment,
-                         int output, pid_t parent, bool dies_with_parent) {
+                         int input, int output, pid_t parent, bool dies_with_parent) {
   setpgid(0, 0);
   if (dies_with_parent) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -38,8 +38,7 @@ constexpr int exit_not_begun = 70;  // sysexits: EX_SOFTWARE, the program could 
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
-  const int nothing = open("/dev/null", O_RDONLY);
-  dup2(nothing, STDIN_FILENO);
+  dup2(input >= 0 ? input : open("/dev/null", O_RDONLY), STDIN_FILENO);
   dup2(output, STDOUT_FILENO);
   dup2(output, STDERR_FILENO);
   execve(program, arguments, environment);
@@ -59,6 +58,7 @@ std::vector<char*> pointers(const std::vector<std::string>& texts) {
 
 Result<ProcessId> spawn(const SpawnOptions& options) {
   const int output = system_call([&] {
+    if (options.streams >= 0) return fcntl(options.streams, F_DUPFD_CLOEXEC, 0);
     return open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
   });
   if (output < 0)
@@ -71,8 +71,8 @@ Result<ProcessId> spawn(const SpawnOptions& options) {
   const pid_t parent = getpid();
   const pid_t child = fork();
   if (child == 0)
-    become(options.program.c_str(), arguments.data(), environment.data(), output, parent,
-           options.dies_with_parent);
+    become(options.program.c_str(), arguments.data(), environment.data(), options.streams, output,
+           parent, options.dies_with_parent);
   const std::string reason = std::strerror(errno);
   close(output);
   if (child < 0) return fail(Fault::io, fmt::format("cannot start a process: {}", reason));

@@ -29,6 +29,8 @@ struct SpawnOptions {
   std::vector<std::string> environment{};  // NAME=VALUE, before what this process has itself
   // Killed when the thread that started it ends.
   bool dies_with_parent = true;
+  // Instead of `output`: a socket for standard input, output and error. It stays the caller's.
+  int streams = -1;
 };
 
 // Starts a process in a process group of its own, so that Ctrl-C reaches its parent alone.

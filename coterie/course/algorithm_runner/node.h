@@ -1,0 +1,16 @@
+// One node of an algorithm as a real process, on the server's event loop and peer links. At the end
+// of each turn it syncs the participant's records, and only then sends messages and prints events.
+#pragma once
+
+#include <string>
+
+#include "coterie/course/algorithm_runner/setup.h"
+
+namespace coterie::algorithm_runner {
+
+// Runs until SIGTERM or SIGINT. Commands come from standard input, and events go to standard output.
+// With `trace`, each message that arrives is an event. REQUIRES: `setup` was read from `folder`
+Result<void> run_node(const Algorithm& algorithm, const Setup& setup, const std::string& folder,
+                      bool trace);
+
+}  // namespace coterie::algorithm_runner
