@@ -136,6 +136,7 @@ Result<void> run_node(const Algorithm& algorithm, const Setup& setup, const std:
   for (size_t i = 0; i < nodes; ++i) options.nodes[NodeId(i + 1)] = setup.addresses[i];
   options.listen = options.nodes[setup.self];
   options.data_dir = folder;
+  options.peers.backoff_most = milliseconds(200);  // below the algorithms' timeouts
   options.log.level = world::LogLevel::warning;
   COTERIE_TRY(net, world::NetWorld::open(options));  // locks the folder
   net->on_signal([&](int) { net->finish(0); });
