@@ -1,6 +1,7 @@
 // A sharded cluster whose syncs take up to two seconds is slow, but refuses nothing.
 #include <gmock/gmock.h>
 
+#include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 
 namespace coterie::shard {
