@@ -4,16 +4,17 @@
 // the same file.
 //
 // While syncs take very long, those of different files run at the same time, on threads of their
-// own, and take turns with the other work. Otherwise each group of a sharded node would wait for the
-// syncs of all others, and nothing else would ever be done.
+// own, and each begins at once. Otherwise each group of a sharded node would wait for the syncs of the
+// others, and nothing else would ever be done.
 #pragma once
 
-#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -35,25 +36,29 @@ class DiskHelper {
   // Once, before the first task. Fault::io: the system refuses a thread.
   Result<void> start();
   void submit(std::unique_ptr<DiskTask> task);
+  // Whether syncs take very long. Call it on the thread that submits.
+  void set_crawling(bool crawls);
   // In the order of completion; tasks on one file in the order of submission.
   DiskTasks take_done();
 
  private:
   void run();
-  // The synced writes to one file that may go now; empty when there are none. REQUIRES: the mutex
-  // is held
-  DiskTasks take_urgent();
-  std::vector<DiskTasks> take_urgent_groups();  // each for another file; likewise
+  void run_syncs();
   bool breathe();
-  void write_groups(std::vector<DiskTasks> groups);
-  void write_group(DiskTasks group);
-  void hand_back(DiskTasks tasks);
+  // These five need the mutex. The last two release it for a while.
+  bool has_sync_threads() const { return crawls_ && !sync_threads_.empty(); }
+  void call_sync_threads();
+  DiskTasks take_urgent();  // the synced writes to one file that may go now; empty: there are none
+  bool write_urgent(std::unique_lock<std::mutex>& lock);  // false: there were none
+  void hand_back(DiskTasks tasks, std::unique_lock<std::mutex>& lock);
 
   FileStore& store_;
   const std::function<void()> on_done_;
-  std::atomic<bool> crawls_ = false;  // the last sync took very long
-  std::mutex mutex_;                  // guards what follows
-  std::condition_variable wake_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable wake_, wake_sync_threads_;
+  bool crawls_ = false;
+  std::set<std::string> syncing_;  // the files with a synced write under way
+  std::vector<std::thread> sync_threads_;
   std::deque<std::unique_ptr<DiskTask>> queue_;
   DiskTasks done_;
   bool ending_ = false;

@@ -114,6 +114,11 @@ void NetDisk::work() {
 void NetDisk::write_here(DiskTasks tasks) {
   for (size_t i = 0; i < tasks.size(); ++i) {
     if (tasks[i] == nullptr) continue;
+    if (pace_.crawls()) {  // an earlier file of this turn has just shown it
+      ++with_helper_[tasks[i]->name];
+      helper_.submit(std::move(tasks[i]));
+      continue;
+    }
     std::vector<DiskTask*> group;
     for (size_t j = i; j < tasks.size(); ++j) {
       if (tasks[j] != nullptr && (j == i || tasks[j]->name == group.front()->name)) {
@@ -144,6 +149,7 @@ void NetDisk::note(const DiskTask& task) {
   const bool was_slow = pace_.use_helper(now);
   // A quick write without a sync, as of a snapshot, says nothing about the disk.
   if (task.synced_write() || task.took >= limits_.slow_sync) pace_.record(task.took, now);
+  helper_.set_crawling(pace_.crawls());
   if (task.took >= limits_.noted_sync) {
     surroundings_.log(LogLevel::warning,
                       fmt::format("slow disk: writing {} bytes to {} and syncing took {} ms",

@@ -81,6 +81,25 @@ TEST_F(NetDiskTest, AfterASlowSyncTheHelperTakesOverUntilItIsFastAgain) {
   EXPECT_EQ(text_of_file(scratch_.path("data-1/f")).substr(0, 3), "abc");
 }
 
+TEST_F(NetDiskTest, VerySlowSyncsLeaveTheLoopAtOnceAndKeepTheOrderOfEachFile) {
+  for (const char* name : {"f", "g", "h"}) create(name);
+  const size_t before = calls_.syncing_threads().size();
+  calls_.sync_takes_ms = 150;
+  for (const char* name : {"f", "g", "h"}) disk().write(name, 0, parts("a"), Sync::yes, done("a"));
+  ASSERT_TRUE(until("a a a ")) << order_;
+  const auto threads = calls_.syncing_threads();
+  ASSERT_EQ(threads.size(), before + 3);
+  EXPECT_NE(threads[before + 1], std::this_thread::get_id());
+  EXPECT_NE(threads[before + 2], std::this_thread::get_id());
+
+  order_.clear();
+  disk().write("g", 0, parts("b"), Sync::yes, done("b"));
+  disk().rename("g", "h", done("rename"));
+  disk().write("h", 1, parts("c"), Sync::yes, done("c"));
+  EXPECT_TRUE(until("b rename c ")) << order_;
+  EXPECT_EQ(text_of_file(scratch_.path("data-1/h")).substr(0, 2), "bc");
+}
+
 TEST_F(NetDiskTest, WhatWaitsForTheHelperIsSyncedTogether) {
   create("f");
   calls_.sync_takes_ms = 20;

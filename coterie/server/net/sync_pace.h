@@ -23,6 +23,7 @@ class SyncPace {
       : slow_(slow), helper_least_(helper_least), helper_most_(helper_most), hold_(helper_least) {}
 
   bool use_helper(Instant now) const { return crawls_ || now < helper_until_; }
+  bool crawls() const { return crawls_; }
   bool reads_arrive(Instant now) const { return now < reads_until_; }
 
   // `count` rises with each batch of reads, and far more slowly with heartbeats.

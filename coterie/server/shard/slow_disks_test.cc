@@ -23,6 +23,7 @@ class ShardsOnSlowDisks : public ::testing::Test {
     for (const uint64_t node : nodes) {
       auto& disk = cluster_->simulation.disk(NodeId(node));
       sim::DiskOptions options = disk.options();
+      options.syncs_overlap = true;
       options.sync_delay = sim::Delay::constant(time);
       disk.set_options(options);
     }

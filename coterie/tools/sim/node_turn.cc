@@ -133,7 +133,8 @@ void SimNode::carry_out(Instant at) {
   for (const Submitted& one : submitted_) {
     const Duration delay = stretched(one.delay);
     Instant due = at + delay;
-    if (one.durable) due = device_free_at_ = std::max(at, device_free_at_) + delay;
+    if (one.durable && !disk_.options().syncs_overlap)
+      due = device_free_at_ = std::max(at, device_free_at_) + delay;
     kernel_.schedule(due, EventKind::disk_due, subject_, one.number);
   }
   submitted_.clear();

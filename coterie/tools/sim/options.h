@@ -47,6 +47,7 @@ struct DiskOptions {
   double write_failure_probability = 0;
   double sync_failure_probability = 0;
   double read_failure_probability = 0;
+  bool syncs_overlap = false;  // as on a network volume; otherwise each waits for the one before
 };
 
 // Each kind of decision about frames draws from a stream of its own, and draws as often whatever it

@@ -137,7 +137,8 @@ void Reconciler::ask_to_lead(const state::GroupRecord& record, const node::Node&
                       complete_at && now - complete_at->monotonic <= scaled(usual_fit_within) &&
                       node.replica()->raft().may_vote() && !node.disk_is_full() &&
                       !node.has_diverged();
-  if (!is_fit) return duty.fit_since.reset();
+  // On slow disks, a hand-over would stop the group for many seconds.
+  if (!is_fit || groups_.slow_sync().ns > 0) return duty.fit_since.reset();
   if (!duty.fit_since) duty.fit_since = now;
   const NodeId leader = node.leader();
   if (now - *duty.fit_since < scaled(usual_fit_time) || now < duty.ask_at || !leader) return;

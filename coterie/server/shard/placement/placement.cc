@@ -198,7 +198,8 @@ bool Placement::knows_all_sizes(const state::ShardMap& map) const {
 void Placement::plan(node::Ticket ticket, Request& request) {
   const Instant now = groups_.now().monotonic;
   request.plan_at = Instant::never();
-  if (now - request.asked_at >= options_.request_timeout + facts_patience)
+  if (now - request.asked_at >=
+      options_.request_timeout + facts_patience + groups_.slow_sync() * syncs_of_a_request)
     return answer(ticket, reply_error("TRYAGAIN not executed: the shard map keeps changing"));
   if (const NodeId node = map() == nullptr ? node_with_backlog(control_.status()) : NodeId()) {
     return answer(ticket, reply_error(fmt::format(
