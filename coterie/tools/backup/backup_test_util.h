@@ -138,7 +138,6 @@ class SimulatedSource final : public Source {
     std::vector<client::RedisUrl> all(nodes());
     for (size_t i = 0; i < all.size(); ++i) {
       all[i].port = static_cast<uint16_t>((given - 1 + i) % nodes() + 1);
-      all[i].password = password_in_file;
     }
     return all;
   }
@@ -146,7 +145,8 @@ class SimulatedSource final : public Source {
     if (strangers.contains(node.port))
       return std::unique_ptr<Link>(std::make_unique<StrangerLink>(reads_of_strangers));
     if (cluster.replica(node.port) == nullptr) return fail(Fault::io, "connection refused");
-    if (node.password != password) return fail(Fault::refused, node.address() + ": " + refusal);
+    // The client library reads the password file for each login.
+    if (password_in_file != password) return fail(Fault::refused, node.address() + ": " + refusal);
     return std::unique_ptr<Link>(std::make_unique<SimulatedLink>(cluster, node.port, ++readers_));
   }
   bool take_reload_request() override { return std::exchange(reload, false); }

@@ -149,29 +149,29 @@ Result<void> xpending(Execution& x) {
 
 // --- XINFO
 
-void write_value(ReplyBuilder& reply, int64_t number) { reply.integer(number); }
-void write_value(ReplyBuilder& reply, uint64_t count) {
+void write_info_value(ReplyBuilder& reply, int64_t number) { reply.integer(number); }
+void write_info_value(ReplyBuilder& reply, uint64_t count) {
   reply.integer(static_cast<int64_t>(count));
 }
-void write_value(ReplyBuilder& reply, const Bytes& name) { reply.bulk(name.view()); }
-void write_value(ReplyBuilder& reply, StreamId id) { write_id(reply, id); }
-void write_value(ReplyBuilder& reply, const StreamEntry& entry) { write_entry(reply, entry); }
+void write_info_value(ReplyBuilder& reply, const Bytes& name) { reply.bulk(name.view()); }
+void write_info_value(ReplyBuilder& reply, StreamId id) { write_id(reply, id); }
+void write_info_value(ReplyBuilder& reply, const StreamEntry& entry) { write_entry(reply, entry); }
 template <class Known>
-void write_value(ReplyBuilder& reply, const std::optional<Known>& value) {
-  value ? write_value(reply, *value) : reply.null();
+void write_info_value(ReplyBuilder& reply, const std::optional<Known>& value) {
+  value ? write_info_value(reply, *value) : reply.null();
 }
 
 // A pair of a map.
 template <class Described>
 void write_field(ReplyBuilder& reply, std::string_view name, const Described& value) {
   reply.bulk(name);
-  write_value(reply, value);
+  write_info_value(reply, value);
 }
 
 template <class... Described>
 void write_row(ReplyBuilder& reply, const Described&... values) {
   reply.array(sizeof...(values));
-  (write_value(reply, values), ...);
+  (write_info_value(reply, values), ...);
 }
 
 // An array of the first elements of a tree. REQUIRES: most > 0

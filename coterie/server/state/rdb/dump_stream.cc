@@ -26,7 +26,7 @@ void write_raw_id(StreamId id, Writer& out) {
   out.big_endian(id.ms, 8), out.big_endian(id.sequence, 8);
 }
 void write_time(int64_t ms, Writer& out) { out.little_endian(static_cast<uint64_t>(ms), 8); }
-StreamId read_id(Reader& in) { return {in.length(), in.length()}; }
+StreamId read_dumped_id(Reader& in) { return {in.length(), in.length()}; }
 StreamId read_raw_id(Reader& in) { return {in.big_endian(8), in.big_endian(8)}; }
 
 // Their number, then each.
@@ -85,11 +85,11 @@ class StreamReader {
   Stream read(int64_t now_ms) {
     read_all([&] { read_block(); });
     stream_.entries_added = in_.length();
-    stream_.last_id = read_id(in_);
+    stream_.last_id = read_dumped_id(in_);
     in_.require(stream_.entries_added == stream_.entries.size() && stream_.last_id >= newest_);
     if (format_ >= StreamFormat::redis_7_0) {
-      read_id(in_);  // of the first entry
-      stream_.highest_deleted = read_id(in_);
+      read_dumped_id(in_);  // of the first entry
+      stream_.highest_deleted = read_dumped_id(in_);
       stream_.entries_added = in_.length();
       in_.require(stream_.entries_added >= stream_.entries.size());
     }
@@ -158,7 +158,7 @@ class StreamReader {
   void read_group() {
     StreamGroup group;
     group.name = Bytes(read_name());
-    group.last_delivered = read_id(in_);
+    group.last_delivered = read_dumped_id(in_);
     if (format_ < StreamFormat::redis_7_0) {
       group.entries_read = stream_.entries_up_to(group.last_delivered);
     } else if (const uint64_t count = in_.length(); count != entries_read_unknown) {
@@ -205,7 +205,7 @@ class StreamReader {
       read_all([&] {
         in_.count_string(producer.size());
         const StreamProducers::Message message{
-            {}, producer, Bytes(in_.counted_string()), read_id(in_)};
+            {}, producer, Bytes(in_.counted_string()), read_dumped_id(in_)};
         messages.emplace(message.entry, message);
       });
     });
