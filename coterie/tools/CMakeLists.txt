@@ -1,9 +1,7 @@
 # The tools that test the server.
 coterie_module(sim DIR tools/sim UNITY PUBLIC_AS sim USES coterie_world)
 coterie_module(raft_cluster DIR tools/raft_cluster UNITY PUBLIC_AS raft_cluster USES coterie_raft coterie_sim)
-# The local names of these three are also names of other parts of the checker.
-set_source_files_properties(checker/atomicity.cc checker/operation_table.cc checker/partition.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-coterie_module(checker DIR tools/checker UNITY WITH_SUBFOLDERS RARE_PATHS PUBLIC_AS checker USES coterie_base Boost::json PkgConfig::FMT)
+add_subdirectory(checker)
 coterie_module(encoding DIR tools/encoding UNITY RARE_PATHS PUBLIC_AS encoding USES coterie_base)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
@@ -24,7 +22,6 @@ add_subdirectory(picture/plot plot)
 add_subdirectory(picture)
 coterie_module(recorder DIR tools/picture/recorder USES coterie_picture coterie_sim)
 coterie_module(workload DIR tools/workload UNITY RARE_PATHS USES coterie_resp coterie_checker)
-coterie_module(trial DIR tools/trial UNITY WITH_SUBFOLDERS RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_sim coterie_checker coterie_recorder coterie_workload
-               coterie_functions Boost::json)
+add_subdirectory(trial)
 add_subdirectory(mapreduce)
 add_subdirectory(torture)

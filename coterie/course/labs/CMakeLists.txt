@@ -39,7 +39,7 @@ foreach(folder ${folders})
       list(APPEND tests ${file})
     else()
       list(APPEND sources ${file})
-      if(NOT folder MATCHES "^(01|06|09|14|19|34)-")  # their sources have local names in common
+      if(NOT folder MATCHES "^(01|06|09|11|14|15|19|22|34)-")  # their sources have local names in common
         set_source_files_properties(${file} PROPERTIES UNITY_GROUP ${name})
       endif()
     endif()

@@ -77,8 +77,9 @@ TEST_F(ShardsOnSlowDisks, BeginABackup) {
 TEST_F(ShardsOnSlowDisks, MoveSlots) {
   start(1, {1, 2, 3}, seconds(2));
   ASSERT_EQ(write_across_groups(), "+OK\r\n");
-  cluster_->change({.count = 1});
-  cluster_->simulation.run_for(seconds(300));
+  cluster_->change(
+      {.kind = node::ShardChange::Kind::move, .group = GroupId(5), .slots = {0, 4000}});
+  EXPECT_FALSE(cluster_->health()->settled());
   EXPECT_TRUE(cluster_->settles());
   EXPECT_EQ(cluster_->run({"exists", "a", "b", "c", "d"}), ":4\r\n");
 }
