@@ -34,6 +34,12 @@ endfunction()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/cold_sources.txt)
 file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/cold_sources.txt COTERIE_COLD_SOURCES REGEX "^[^#]")
 
+# Passes of g++'s -O2 that take a fifth of its time. They pay in numeric loops, whereas the server mostly waits for memory and the kernel.
+if(COTERIE_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(COTERIE_FEWER_PASSES -fno-schedule-insns2 -fno-ipa-icf -fno-gcse -fno-tree-pre -fno-code-hoisting -fno-expensive-optimizations
+      -fno-thread-jumps -fno-rerun-cse-after-loop -fno-tree-vrp -fno-optimize-strlen -fno-crossjumping -fno-ipa-sra -fno-tree-slp-vectorize)
+endif()
+
 # Only sources of one kind share a unit: `cold`, `commands` or `main`.
 function(coterie_kind_of_source variable source)
   file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
@@ -72,9 +78,12 @@ function(coterie_unite target)
       math(EXPR unit "${position} / ${size}")
       math(EXPR position "${position} + 1")
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${kind}_${unit})
-      if(kind STREQUAL cold)  # on the unit: a source with options of its own would be left out of it
-        set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_cold_${unit}_cxx.cxx
-                                    PROPERTIES COMPILE_OPTIONS -Og)
+      # Options go on the unit: a source with options of its own would be left out of it.
+      set(united ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${kind}_${unit}_cxx.cxx)
+      if(kind STREQUAL cold)
+        set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS -Og)
+      elseif(source MATCHES "/coterie/(server|client)/" AND NOT source MATCHES "/server/script/")  # there, g++ would warn about longjmp
+        set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS "${COTERIE_FEWER_PASSES}")
       endif()
     endforeach()
   endforeach()
@@ -85,7 +94,7 @@ endfunction()
 function(coterie_link_optimized_first program)
   if(COTERIE_QUICK)
     foreach(module ${ARGN})
-      target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:coterie_${module}>,EXCLUDE,/unity_cold_>")
+      target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:coterie_${module}>,EXCLUDE,/unity_cold_|/serve.cc>")
     endforeach()
   endif()
 endfunction()

@@ -33,4 +33,7 @@ pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
 coterie_module(token DIR server/token UNITY USES coterie_base coterie_tls PkgConfig::CJOSE OpenSSL::Crypto)
 coterie_module(audit DIR server/audit UNITY USES coterie_net OpenSSL::Crypto)
 set_source_files_properties(serve/serve.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # cli_test replaces this object
+if(COTERIE_QUICK)
+  set_source_files_properties(serve/serve.cc PROPERTIES COMPILE_OPTIONS -Og)  # it only connects the parts
+endif()
 coterie_module(serve DIR server/serve UNITY RARE_PATHS USES coterie_turn coterie_connection coterie_node coterie_net coterie_http coterie_monitor coterie_token coterie_audit coterie_encryption coterie_compression TEST_USES coterie_sim)
