@@ -26,6 +26,8 @@ endfunction()
 function(coterie_install)
   set(package ${PROJECT_BINARY_DIR}/package)
   write_basic_package_version_file(${package}/coterieConfigVersion.cmake COMPATIBILITY SameMajorVersion)  # programs that ask for 0.1 accept it
+  # Versions 0.1 to 0.3 all called themselves 0.1.0, and a program may ask for exactly that.
+  file(APPEND ${package}/coterieConfigVersion.cmake "if(PACKAGE_FIND_VERSION STREQUAL 0.1.0)\n  set(PACKAGE_VERSION_EXACT TRUE)\nendif()\n")
   install(EXPORT coterie NAMESPACE coterie:: FILE coterieTargets.cmake DESTINATION lib/cmake/coterie COMPONENT development)
   install(FILES ${PROJECT_SOURCE_DIR}/cmake/coterieConfig.cmake ${package}/coterieConfigVersion.cmake DESTINATION lib/cmake/coterie
           COMPONENT development)

@@ -11,6 +11,7 @@ if(COTERIE_REPOSITORY)
   FetchContent_MakeAvailable(coterie)
 else()
   find_package(coterie 0.1 REQUIRED)
+  find_package(coterie 0.1.0 EXACT REQUIRED)
 endif()
 
 foreach(program ${EXAMPLES})
