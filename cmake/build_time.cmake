@@ -40,7 +40,8 @@ if(COTERIE_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       -fno-thread-jumps -fno-rerun-cse-after-loop -fno-tree-vrp -fno-optimize-strlen -fno-crossjumping -fno-ipa-sra -fno-tree-slp-vectorize)
 endif()
 
-# Only sources of one kind share a unit: `cold`, `commands` or `main`.
+# Only sources of one kind share a unit: `cold`, `commands` or `main`. All presets have the same units, so that local names which clash in
+# one of them clash in the everyday build too.
 function(coterie_kind_of_source variable source)
   file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
   set(${variable} main PARENT_SCOPE)
@@ -48,7 +49,7 @@ function(coterie_kind_of_source variable source)
     set(${variable} commands PARENT_SCOPE)
   endif()
   foreach(pattern ${COTERIE_COLD_SOURCES})
-    if(COTERIE_QUICK AND name MATCHES "^${pattern}")
+    if(name MATCHES "^${pattern}")
       set(${variable} cold PARENT_SCOPE)
     endif()
   endforeach()
@@ -80,7 +81,7 @@ function(coterie_unite target)
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${kind}_${unit})
       # Options go on the unit: a source with options of its own would be left out of it.
       set(united ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${kind}_${unit}_cxx.cxx)
-      if(kind STREQUAL cold)
+      if(COTERIE_QUICK AND kind STREQUAL cold)
         set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS -Og)
       elseif(source MATCHES "/coterie/(server|client)/" AND NOT source MATCHES "/server/script/")  # there, g++ would warn about longjmp
         set_source_files_properties(${united} PROPERTIES COMPILE_OPTIONS "${COTERIE_FEWER_PASSES}")
