@@ -18,9 +18,9 @@ function(coterie_test name)
   coterie_join_tests(${name} TEST_SOURCES)
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_USES} coterie_test_main GTest::gmock)
-  # Optimising the tests' own code fully costs more time than it saves.
+  # Optimising the tests' own code fully costs more time than it saves, and so does UBSan's check of each pointer in it.
   coterie_precompile(${name} SET tests HEADERS <gmock/gmock.h>
-                     OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og>)
+                     OPTIONS -DGTEST_HAS_PTHREAD=1 $<$<CONFIG:Release>:-Og> "$<$<CONFIG:Asan>:-fno-sanitize=null,alignment,pointer-overflow>")
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
@@ -105,4 +105,13 @@ function(coterie_module name)
       target_link_options(${fuzzer_name} PRIVATE -fsanitize=fuzzer)
     endforeach()
   endif()
+endfunction()
+
+# coterie_shim(name)   a library for LD_PRELOAD, from name.c. Other programs load it too, so it has no sanitizer.
+function(coterie_shim name)
+  add_library(${name} MODULE ${name}.c)
+  target_link_libraries(${name} PRIVATE dl)
+  target_compile_options(${name} PRIVATE -fno-sanitize=all)
+  target_link_options(${name} PRIVATE -fno-sanitize=all)
+  set_target_properties(${name} PROPERTIES PREFIX "")
 endfunction()

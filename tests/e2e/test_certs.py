@@ -30,7 +30,7 @@ class InAFolder(ClusterTest):
         environment = dict(os.environ)
         if days_ago:
             (self.folder / "clocks").write_bytes(struct.pack("qq", 0, -days_ago * 86_400 * 10**9))
-            environment |= {"LD_PRELOAD": CLOCK_SHIM, "COTERIE_SHIM_CLOCKS_FILE": str(self.folder / "clocks"), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            environment |= {"LD_PRELOAD": CLOCK_SHIM, "COTERIE_SHIM_CLOCKS_FILE": str(self.folder / "clocks")}
         done = subprocess.run([os.path.abspath(BINARY), *map(str, arguments)], cwd=self.folder, env=environment, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)

@@ -135,7 +135,7 @@ class S3(ClusterTest):
         set_clock_ahead(0)
         self.use_keys_in_environment()
         self.fill_two_parts()
-        self.environment.update(LD_PRELOAD=CLOCK_SHIM, COTERIE_SHIM_CLOCKS_FILE=str(self.home / "clocks"), ASAN_OPTIONS="verify_asan_link_order=0")
+        self.environment.update(LD_PRELOAD=CLOCK_SHIM, COTERIE_SHIM_CLOCKS_FILE=str(self.home / "clocks"))
         self.aws.completion_steps = [functools.partial(set_clock_ahead, seconds) for seconds in range(0, 600, 20)]
         self.back_up()
         self.coterie("backup", "verify", "--from", PLACE)
