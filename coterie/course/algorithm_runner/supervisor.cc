@@ -96,7 +96,7 @@ class Supervisor {
     return {};
   }
 
-  // Returns the status of waitpid. spawn() gives no pid for a child that has ended at once.
+  // Returns the status of waitpid.
   static int reap(Child& child) {
     int status = W_EXITCODE(1, 0);
     const auto pid = static_cast<pid_t>(child.process.pid);

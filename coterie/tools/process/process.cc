@@ -76,7 +76,8 @@ Result<ProcessId> spawn(const SpawnOptions& options) {
   const std::string reason = std::strerror(errno);
   close(output);
   if (child < 0) return fail(Fault::io, fmt::format("cannot start a process: {}", reason));
-  return identify(child);
+  // A child that has ended already must still be waited for, by its number.
+  return ProcessId{.pid = child, .started = identify(child).started};
 }
 
 ProcessId identify(int64_t pid) {

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include <gtest/gtest.h>
+#include <pthread.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,6 +26,24 @@ TEST(Process, IsItselfAndNoOther) {
       << "a number that was given to another process";
   EXPECT_FALSE(is_alive({}));
   EXPECT_FALSE(send_signal({self.pid, self.started + 1}, SIGKILL));
+}
+
+TEST(Process, ThatEndsBeforeSpawnReturnsKeepsItsNumber) {
+  static bool parent_is_late = false;
+  const auto after_fork = [] {
+    siginfo_t ended{};
+    if (parent_is_late) waitid(P_ALL, 0, &ended, WEXITED | WNOWAIT);
+  };
+  ASSERT_EQ(pthread_atfork(nullptr, after_fork, nullptr), 0);
+  parent_is_late = true;
+  const auto shell =
+      spawn({.program = "/bin/sh", .arguments = {"sh", "-c", "exit 7"}, .output = "/dev/null"});
+  parent_is_late = false;
+  ASSERT_GT(shell.value().pid, 0);
+  EXPECT_FALSE(is_alive(*shell));
+  int wait_status = 0;
+  ASSERT_EQ(waitpid(static_cast<pid_t>(shell->pid), &wait_status, 0), shell->pid);
+  EXPECT_EQ(describe_end(wait_status), "ended with code 7");
 }
 
 TEST(Process, IsStartedSignalledAndAwaited) {
