@@ -47,7 +47,12 @@ constexpr const char* shim_name = "coterie-disk-shim.so";
 struct TortureFlags {
   uint64_t nodes = 5, clients = 12, seconds = 60, seed = 0, shards = 0, rate = 0;
   std::string workload = "mixed", faults = "all", target, history, html, keep, disk_shim;
+  std::string network = "proxy";
   bool flush = false, quiet = false;
+
+  torture::NetworkKind network_kind() const {
+    return network == "proxy" ? torture::NetworkKind::proxy : torture::NetworkKind::namespaces;
+  }
 };
 
 int refuse(const std::string& why, int code) {
@@ -166,6 +171,7 @@ bool write_history(const std::string& path, const torture::Run& run) {
 // The flags that a run repeats only if they were changed.
 std::string load_flags(const TortureFlags& flags) {
   return (flags.workload == "mixed" ? "" : " --workload " + flags.workload) +
+         (flags.network == "proxy" ? "" : " --network " + flags.network) +
          (flags.shards == 0 ? "" : fmt::format(" --shards {}", flags.shards)) +
          (flags.rate == 0 ? "" : fmt::format(" --rate {}", flags.rate));
 }
@@ -191,6 +197,7 @@ void print_faults(const std::vector<torture::Struck>& struck) {
 
 void print_run(const torture::Run& run) {
   print_faults(run.events.faults);
+  if (run.events.dropped_packets) fmt::print("{} packets dropped\n", *run.events.dropped_packets);
   fmt::print("{} operations acknowledged, {} unknown, {} not executed\n",
              run.operations.acknowledged, run.operations.unknown, run.operations.failed);
   if (run.lists) fmt::print("{} transactions with appends committed\n", run.appending);
@@ -229,6 +236,12 @@ Judgement judge(torture::Run& run) {
   return {excerpt.checked, checker::explain(*run.lists, anomalies)};
 }
 
+// Of a vacuous run.
+const char* what_is_lacking(const torture::Run& run) {
+  if (run.moves && run.moves->slots == 0) return "slots have moved";
+  return run.events.dropped_packets == 0u ? "packets were dropped" : "operations were acknowledged";
+}
+
 // The verdict, printed, as an exit code.
 int rule(const torture::Run& run, const Judgement& judgement) {
   const checker::CheckResult& checked = judgement.checked;
@@ -244,9 +257,7 @@ int rule(const torture::Run& run, const Judgement& judgement) {
     return exit_bound;
   }
   if (run.vacuous) {
-    fmt::print(
-        "VACUOUS: too few {} to say that anything holds\n",
-        run.moves && run.moves->slots == 0 ? "slots have moved" : "operations were acknowledged");
+    fmt::print("VACUOUS: too few {} to say that anything holds\n", what_is_lacking(run));
     return exit_no;
   }
   fmt::print("holds\n");
@@ -304,6 +315,7 @@ int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
   options.nodes = flags.nodes;
   options.shards = flags.shards;
   options.kinds = kinds;
+  options.network = flags.network_kind();
   options.folder = folder.path();
   options.program = program;
   options.disk_shim = flags.disk_shim.empty() ? process::find_own_file(shim_name) : flags.disk_shim;
@@ -391,6 +403,9 @@ void add_run_flags(Flags& flags, TortureFlags& given) {
   flags.number("--seed", "N", given.seed,
                "the seed for the faults and the clients' operations; 0: a random seed");
   flags.text("--faults", "LIST", given.faults, "all, none, kill,cut,... or all-but-kill,cut,...");
+  flags.choice("--network", {"proxy", "namespaces"}, given.network,
+               "what connects the nodes: a proxy on loopback, or network namespaces in which "
+               "nftables drops packets (needs root)");
 }
 
 }  // namespace
@@ -427,7 +442,8 @@ int torture_processes(Arguments arguments) {
   if (given.shards > shards_max) return refuse("--shards takes 0 to 16", exit_usage);
   if (given.rate != 0 && (given.rate < given.clients || given.rate > rate_max))
     return refuse("--rate takes 0, or from the number of clients to 1000000", exit_usage);
-  const Result<std::set<torture::FaultKind>> kinds = torture::parse_fault_kinds(given.faults);
+  const Result<std::set<torture::FaultKind>> kinds =
+      torture::parse_fault_kinds(given.faults, given.network_kind());
   if (!kinds) return refuse("--faults: " + kinds.error().message, exit_usage);
   if (!given.disk_shim.empty() && !fs::exists(given.disk_shim))
     return refuse(fmt::format("--disk-shim: there is no {}", given.disk_shim), exit_no_input);
@@ -441,7 +457,8 @@ int torture_processes(Arguments arguments) {
                                                   : torture::Workload::list_append,
                                   .rate = given.rate};
   if (!given.target.empty()) {
-    for (const char* other : {"--nodes", "--faults", "--keep", "--disk-shim", "--shards"}) {
+    for (const char* other :
+         {"--nodes", "--faults", "--keep", "--disk-shim", "--shards", "--network"}) {
       if (flags.given(other))
         return refuse(fmt::format("--target and {} exclude each other", other), exit_usage);
     }

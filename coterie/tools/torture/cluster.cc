@@ -19,6 +19,8 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
 #include "coterie/client/redis_link.h"
+#include "coterie/tools/torture/packet_network.h"
+#include "coterie/tools/torture/proxy_network.h"
 
 namespace coterie::torture {
 
@@ -59,45 +61,21 @@ Result<void> Cluster::allow_mounts() {
 }
 
 Result<std::unique_ptr<Cluster>> Cluster::start(const ClusterOptions& options) {
-  COTERIE_TRY(proxy, Proxy::start(mix_seed(options.seed, 1)));
-  std::unique_ptr<Cluster> cluster(new Cluster(options, std::move(proxy)));
-  COTERIE_CHECK(cluster->choose_ports());
+  COTERIE_TRY(network, options.network == NetworkKind::proxy
+                           ? make_proxy_network(options.nodes, options.seed)
+                           : make_packet_network(options.nodes));
+  std::unique_ptr<Cluster> cluster(new Cluster(options, std::move(network)));
   COTERIE_CHECK(cluster->mount_small_disks());
   for (uint64_t node = 1; node <= options.nodes; ++node) COTERIE_CHECK(cluster->launch(node));
   return cluster;
 }
 
-Cluster::Cluster(const ClusterOptions& options, std::unique_ptr<Proxy> proxy)
-    : options_(options),
-      // Two runs with one seed may be side by side: ports are not the seed's.
-      ports_(mix_seed(static_cast<uint64_t>(getpid()),
-                      static_cast<uint64_t>(process::monotonic_now().ns))),
-      proxy_(std::move(proxy)),
-      nodes_(options.nodes) {}
+Cluster::Cluster(const ClusterOptions& options, std::unique_ptr<Network> network)
+    : options_(options), network_(std::move(network)), nodes_(options.nodes) {}
 
 Cluster::~Cluster() {
   for (uint64_t node = 1; node <= nodes(); ++node) kill(node);
   for (const uint64_t node : options_.small_disks) ::umount2(disk_of(node).c_str(), MNT_DETACH);
-}
-
-Result<void> Cluster::choose_ports() {
-  for (Node& node : nodes_) {
-    COTERIE_TRY(resp, ports_.free());
-    COTERIE_TRY(peer, ports_.free());
-    node.resp_port = resp;
-    node.peer_port = peer;
-  }
-  for (uint64_t from = 1; from <= nodes(); ++from) {
-    for (uint64_t to = 1; to <= nodes(); ++to) {
-      uint16_t port = at(to).peer_port;
-      if (from != to) {
-        COTERIE_TRY(link, proxy_->add(ports_, port));
-        port = link;
-      }
-      at(from).links.push_back(port);
-    }
-  }
-  return {};
 }
 
 Result<void> Cluster::mount_small_disks() {
@@ -128,18 +106,13 @@ std::string Cluster::sync_switch_of(uint64_t node) const {
 
 std::vector<client::RedisUrl> Cluster::urls() const {
   std::vector<client::RedisUrl> urls;
-  for (const Node& node : nodes_) {
-    client::RedisUrl url;
-    url.port = node.resp_port;
-    urls.push_back(url);
-  }
+  urls.reserve(nodes());
+  for (uint64_t node = 1; node <= nodes(); ++node) urls.push_back(network_->url(node));
   return urls;
 }
 
 Result<client::NodeView> Cluster::ask(uint64_t node, Duration patience) const {
-  client::RedisUrl url;
-  url.port = at(node).resp_port;
-  return client::ask_node(url, patience);
+  return client::ask_node(network_->url(node), patience);
 }
 
 Result<resp::Value> Cluster::command(uint64_t node, const std::vector<std::string>& words,
@@ -152,12 +125,10 @@ std::vector<std::string> Cluster::arguments_of(uint64_t node) const {
   std::string cluster;
   for (uint64_t peer = 1; peer <= nodes(); ++peer)
     cluster +=
-        fmt::format("{}{}=127.0.0.1:{}", peer == 1 ? "" : ",", peer, at(node).links[peer - 1]);
-  std::vector<std::string> arguments{"coterie",  "serve",
-                                     "--node",   std::to_string(node),
-                                     "--listen", fmt::format("127.0.0.1:{}", at(node).resp_port),
-                                     "--http",   "off",
-                                     "--data",   data_of(node)};
+        fmt::format("{}{}={}", peer == 1 ? "" : ",", peer, network_->peer_address(node, peer));
+  std::vector<std::string> arguments{
+      "coterie", "serve", "--node", std::to_string(node), "--listen", network_->url(node).address(),
+      "--http",  "off",   "--data", data_of(node)};
   if (nodes() > 1) arguments.insert(arguments.end(), {"--cluster", cluster});
   return arguments;
 }
@@ -175,7 +146,7 @@ Result<void> Cluster::launch(uint64_t node) {
     options.environment = {"LD_PRELOAD=" + options_.disk_shim,
                            "COTERIE_SHIM_SYNC_FAILS_FILE=" + sync_switch_of(node)};
   }
-  COTERIE_TRY(process, process::spawn(options));
+  COTERIE_TRY(process, network_->spawn(node, options));
   at(node).process = process;
   remember(node, NodeEvent::Kind::started);
   return {};
@@ -255,16 +226,6 @@ Result<void> Cluster::free_disk(uint64_t node) {
   fs::remove(filler_of(node), error);
   if (!error) return {};
   return fail(Fault::io, fmt::format("cannot remove {}: {}", filler_of(node), error.message()));
-}
-
-void Cluster::set_link(uint64_t from, uint64_t to, const LinkFaults& faults) {
-  COTERIE_ASSERT(from != to);
-  proxy_->set(at(from).links[to - 1], faults);
-}
-
-void Cluster::kill_link(uint64_t from, uint64_t to) {
-  COTERIE_ASSERT(from != to);
-  proxy_->kill_connections(at(from).links[to - 1]);
 }
 
 }  // namespace coterie::torture

@@ -1,6 +1,5 @@
-// A cluster of real processes on this machine, each a `coterie serve`, whose links run through the
-// fault proxy: node i reaches node j at a port that is theirs alone. All that can be done to it is
-// here; what is done, and when, is the fault injector's.
+// A cluster of real processes on this machine, each a `coterie serve`, on a network that can fail.
+// All that can be done to it is here; what is done, and when, is the fault injector's.
 //
 // One thread uses it, the one that made it, and it has to live as long: the kernel kills the nodes
 // when that thread ends, however it ends. What was mounted is seen by this thread and the nodes
@@ -20,7 +19,7 @@
 #include "coterie/server/resp/value.h"
 #include "coterie/tools/process/process.h"
 #include "coterie/tools/torture/cluster_events.h"
-#include "coterie/tools/torture/proxy.h"
+#include "coterie/tools/torture/network.h"
 
 namespace coterie::torture {
 
@@ -32,6 +31,7 @@ struct ClusterOptions {
   std::string disk_shim{};           // a library that lets syncs fail; empty: none
   std::set<uint64_t> small_disks{};  // nodes whose data lie on a small disk that can be filled
   uint64_t groups = 1;  // of which a node may hold replicas; a small disk has room for each
+  NetworkKind network = NetworkKind::proxy;
 };
 
 // A node whose process has ended by itself.
@@ -79,19 +79,14 @@ class Cluster {
   Result<void> fill_disk(uint64_t node);
   Result<void> free_disk(uint64_t node);
 
-  // Of connections that `from` has dialled. REQUIRES: from != to
-  void set_link(uint64_t from, uint64_t to, const LinkFaults& faults);
-  void kill_link(uint64_t from, uint64_t to);
+  Network& network() { return *network_; }
 
  private:
   struct Node {
-    uint16_t resp_port = 0, peer_port = 0;
-    std::vector<uint16_t> links;  // by node - 1: the port by which it reaches that one
     process::ProcessId process;
   };
 
-  Cluster(const ClusterOptions& options, std::unique_ptr<Proxy> proxy);
-  Result<void> choose_ports();
+  Cluster(const ClusterOptions& options, std::unique_ptr<Network> network);
   Result<void> mount_small_disks();
   Node& at(uint64_t node) { return nodes_.at(node - 1); }
   const Node& at(uint64_t node) const { return nodes_.at(node - 1); }
@@ -103,8 +98,7 @@ class Cluster {
   void remember(uint64_t node, NodeEvent::Kind kind, std::string how = {});
 
   ClusterOptions options_;
-  Ports ports_;
-  std::unique_ptr<Proxy> proxy_;
+  std::unique_ptr<Network> network_;
   std::vector<Node> nodes_;
   std::vector<NodeEvent> events_;
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,7 @@ struct ClusterEvents {
   uint64_t nodes = 0;
   std::vector<NodeEvent> events;
   std::vector<Struck> faults;
+  std::optional<uint64_t> dropped_packets{};  // none: no fault has worked on packets
 };
 
 }  // namespace coterie::torture

@@ -26,9 +26,9 @@ bool is_member(const client::NodeView& view) {
 
 }  // namespace
 
-FaultInjector::FaultInjector(Cluster& cluster, std::vector<ScheduledFault> schedule, uint64_t seed,
+FaultInjector::FaultInjector(Cluster& cluster, std::vector<ScheduledFault> schedule,
                              std::function<void(const std::string&)> note)
-    : cluster_(cluster), schedule_(std::move(schedule)), random_(seed), note_(std::move(note)) {}
+    : cluster_(cluster), schedule_(std::move(schedule)), note_(std::move(note)) {}
 
 Result<void> FaultInjector::turn(Instant now) {
   if (begun_ == Instant::never()) begun_ = last_turn_ = now;
@@ -61,9 +61,7 @@ Result<void> FaultInjector::turn(Instant now) {
     COTERIE_CHECK(begin(fault, now));
   }
   if (now >= next_reset_) {
-    for (const Active& one : active_) {
-      if (one.fault.kind == FaultKind::reset) reset_links(one.fault.nodes);
-    }
+    cluster_.network().repeat_faults();
     next_reset_ = now + reset_interval;
   }
   last_turn_ = now;
@@ -129,14 +127,15 @@ uint64_t FaultInjector::leader() const {
 
 Result<void> FaultInjector::begin(const ScheduledFault& planned, Instant now) {
   const ScheduledFault fault = struck_at(planned, planned.aimed ? leader() : 0);
-  note_(describe(fault));
   active_.push_back({fault, now + fault.length, struck_.size()});
   struck_.push_back({.fault = fault, .start = process::monotonic_now()});
   if (is_of_links(fault.kind)) {
     next_reset_ = now;
-    set_links();
+    COTERIE_CHECK(set_links());
+    note_(describe(fault));  // only now, so that a reader can rely on it
     return {};
   }
+  note_(describe(fault));
   for (const uint64_t node : fault.nodes) COTERIE_CHECK(begin_at(fault, node));
   return {};
 }
@@ -168,9 +167,8 @@ Result<void> FaultInjector::end(const Active& active) {
   const ScheduledFault& fault = active.fault;
   struck_[active.index].end = process::monotonic_now();
   if (is_of_links(fault.kind)) {
-    refusing_ = false;
-    set_links();
-    return {};
+    COTERIE_CHECK(count_dropped_packets());
+    return set_links();
   }
   for (const uint64_t node : fault.nodes) COTERIE_CHECK(end_at(fault, node));
   return {};
@@ -194,62 +192,21 @@ Result<void> FaultInjector::end_at(const ScheduledFault& fault, uint64_t node) {
   }
 }
 
-void FaultInjector::set_links() {
-  for (uint64_t from = 1; from <= cluster_.nodes(); ++from) {
-    for (uint64_t to = 1; to <= cluster_.nodes(); ++to) {
-      if (from != to) cluster_.set_link(from, to, faults_of(from, to));
-    }
-  }
-}
-
-// Each connection carries what `from` sends; what comes back on it are its acknowledgements.
-LinkFaults FaultInjector::faults_of(uint64_t from, uint64_t to) const {
-  LinkFaults faults;
+Result<void> FaultInjector::set_links() {
+  std::vector<ScheduledFault> faults;
   for (const Active& one : active_) {
-    const ScheduledFault& fault = one.fault;
-    const bool from_in = fault.nodes.contains(from), to_in = fault.nodes.contains(to);
-    const Cut cut = fault.lossy ? Cut::swallowed : Cut::held;
-    switch (fault.kind) {
-      case FaultKind::cut:
-        if (from_in != to_in) faults.forward.cut = faults.backward.cut = cut;
-        break;
-      case FaultKind::one_way: {
-        // The bytes towards the node, or away from it, on whichever connection.
-        const bool forward = fault.inward ? to_in : from_in;
-        const bool backward = fault.inward ? from_in : to_in;
-        if (forward) faults.forward.cut = cut;
-        if (backward) faults.backward.cut = cut;
-        break;
-      }
-      case FaultKind::delay:
-        if (from_in) faults.forward.delay = faults.forward.jitter = fault.delay;
-        if (to_in) faults.backward.delay = faults.backward.jitter = fault.delay;
-        break;
-      case FaultKind::narrow:
-        if (from_in || to_in) {
-          faults.forward.bytes_per_second = fault.bytes_per_second;
-          faults.backward.bytes_per_second = fault.bytes_per_second;
-        }
-        break;
-      case FaultKind::reset:
-        faults.refuse = refusing_ && (from_in || to_in);
-        break;
-      default:
-        break;
-    }
+    if (is_of_links(one.fault.kind)) faults.push_back(one.fault);
   }
-  return faults;
+  return cluster_.network().set_faults(faults);
 }
 
-// Now it refuses, now it lets in, and whatever is there is killed.
-void FaultInjector::reset_links(const std::set<uint64_t>& nodes) {
-  refusing_ = random_.chance(0.5);
-  set_links();
-  for (uint64_t from = 1; from <= cluster_.nodes(); ++from) {
-    for (uint64_t to = 1; to <= cluster_.nodes(); ++to) {
-      if (from != to && (nodes.contains(from) || nodes.contains(to))) cluster_.kill_link(from, to);
-    }
-  }
+Result<void> FaultInjector::count_dropped_packets() {
+  COTERIE_TRY(total, cluster_.network().dropped_packets());
+  if (total)
+    note_(fmt::format("the links heal after {} dropped packets",
+                      *total - dropped_packets_.value_or(0)));
+  dropped_packets_ = total;
+  return {};
 }
 
 Result<void> FaultInjector::heal() {

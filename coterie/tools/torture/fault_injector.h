@@ -6,11 +6,10 @@
 
 #include <functional>
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "coterie/base/random.h"
 #include "coterie/tools/torture/cluster.h"
 #include "coterie/tools/torture/cluster_events.h"
 #include "coterie/tools/torture/fault_schedule.h"
@@ -20,7 +19,7 @@ namespace coterie::torture {
 class FaultInjector {
  public:
   // `note` is told in one line what happens. The cluster outlives the fault injector.
-  FaultInjector(Cluster& cluster, std::vector<ScheduledFault> schedule, uint64_t seed,
+  FaultInjector(Cluster& cluster, std::vector<ScheduledFault> schedule,
                 std::function<void(const std::string&)> note);
 
   // Does what is due at `now`, with its clock begun at the first turn. An error is the end of the
@@ -49,6 +48,8 @@ class FaultInjector {
 
   // What has struck, in order.
   const std::vector<Struck>& struck() const { return struck_; }
+  // Until the last fault of links ended. None: there was none, or the network sees no packets.
+  std::optional<uint64_t> dropped_packets() const { return dropped_packets_; }
 
  private:
   struct Active {
@@ -70,25 +71,23 @@ class FaultInjector {
   Result<void> end_at(const ScheduledFault& fault, uint64_t node);
   uint64_t leader() const;
   bool ready_for(const ScheduledFault& fault, Instant now);
-  void set_links();
-  void reset_links(const std::set<uint64_t>& nodes);
-  LinkFaults faults_of(uint64_t from, uint64_t to) const;
+  Result<void> set_links();
+  Result<void> count_dropped_packets();
 
   Cluster& cluster_;
   std::vector<ScheduledFault> schedule_;
   size_t next_ = 0;
   std::vector<Active> active_;
-  Random random_;
   std::function<void(const std::string&)> note_;
   std::function<Result<void>()> condition_;
   std::vector<Struck> struck_;
+  std::optional<uint64_t> dropped_packets_;
 
   Instant begun_ = Instant::never();  // the schedule's zero; moves on while it waits
   Instant waits_since_ = Instant::never();
   Instant whole_since_ = Instant::never();  // while it waits
   Instant last_turn_;
   Instant next_reset_;
-  bool refusing_ = false;                 // within a fault of the kind reset
   std::map<uint64_t, MayStop> may_stop_;  // by node
 };
 

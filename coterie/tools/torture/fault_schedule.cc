@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <optional>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,7 @@ namespace {
 struct KindFacts {
   std::string_view name;
   std::string_view help;
+  std::optional<NetworkKind> needs{};
 };
 
 constexpr std::array<KindFacts, fault_kinds> facts{{
@@ -30,9 +32,13 @@ constexpr std::array<KindFacts, fault_kinds> facts{{
     {"full", "the disk of one node is full (needs root, for a small tmpfs)"},
     {"cut", "nothing passes between some nodes and the others"},
     {"one-way", "nothing gets out of one node, or nothing gets in"},
-    {"delay", "traffic between nodes is delayed"},
-    {"narrow", "what passes to and from one comes slowly"},
-    {"reset", "connections between nodes are closed and refused"},
+    {"delay", "traffic between nodes is delayed (--network proxy)", NetworkKind::proxy},
+    {"narrow", "what passes to and from one comes slowly (--network proxy)", NetworkKind::proxy},
+    {"reset", "connections between nodes are closed and refused (--network proxy)",
+     NetworkKind::proxy},
+    {"one-peer", "one node reaches only one other (--network namespaces)", NetworkKind::namespaces},
+    {"loss", "some packets to and from one node vanish (--network namespaces)",
+     NetworkKind::namespaces},
 }};
 
 // Between two faults of a row there is a pause, for the nodes to come back.
@@ -42,6 +48,9 @@ constexpr Duration length_min = milliseconds(300), length_max = milliseconds(2'5
 constexpr double long_chance = 0.15;
 constexpr double aimed_chance = 0.5;
 constexpr Duration long_length_max = seconds(8);
+// A node gives up a silent connection after five seconds. Some losses of packets outlast that.
+constexpr double outage_chance = 0.25;
+constexpr Duration outage_min = seconds(5), outage_max = seconds(12);
 // A wipe takes a copy of the data away: nothing else is done before it and while it is repaired.
 constexpr Duration calm_before_wipe = milliseconds(500), calm_after_wipe = seconds(1);
 
@@ -117,6 +126,14 @@ ScheduledFault draw_fault(FaultKind kind, Random& random, uint64_t nodes, uint64
       fault.nodes = some_nodes(random, nodes, 1);
       fault.bytes_per_second = static_cast<uint64_t>(random.between(16 << 10, 512 << 10));
       break;
+    case FaultKind::one_peer:
+      fault.nodes = some_nodes(random, nodes, 1);
+      fault.peer = 1 + (*fault.nodes.begin() + random.below(nodes - 1)) % nodes;
+      break;
+    case FaultKind::loss:
+      fault.nodes = some_nodes(random, nodes, 1);
+      fault.loss_percent = static_cast<uint64_t>(random.between(5, 60));
+      break;
     case FaultKind::sync:
     case FaultKind::reset:
       fault.nodes = some_nodes(random, nodes, 1);
@@ -156,6 +173,10 @@ std::vector<ScheduledFault> draw_row(const std::vector<FaultKind>& kinds,
   Duration at = between(random, pause_min, pause_max);
   while (true) {
     ScheduledFault fault = draw_fault(deck.draw(random), random, options.nodes, disk_node);
+    if (options.network == NetworkKind::namespaces && is_of_links(fault.kind)) {
+      fault.lossy = false;  // TCP decides whether a connection survives
+      if (random.chance(outage_chance)) fault.length = between(random, outage_min, outage_max);
+    }
     const bool wipe = fault.kind == FaultKind::wipe;
     if (wipe) at = at + calm_before_wipe;
     // No fault takes more than its share of a short run.
@@ -183,6 +204,8 @@ bool can_aim(FaultKind kind) {
     case FaultKind::wipe:
     case FaultKind::cut:
     case FaultKind::one_way:
+    case FaultKind::one_peer:
+    case FaultKind::loss:
       return true;
     default:
       return false;
@@ -203,10 +226,12 @@ std::string_view fault_kind_help(FaultKind kind) { return facts[static_cast<size
 
 bool is_of_links(FaultKind kind) { return kind >= FaultKind::cut; }
 
-Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text) {
+Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text, NetworkKind network) {
   constexpr std::string_view but = "all-but-";
   std::set<FaultKind> all, named;
-  for (size_t i = 0; i < fault_kinds; ++i) all.insert(static_cast<FaultKind>(i));
+  for (size_t i = 0; i < fault_kinds; ++i) {
+    if (facts[i].needs.value_or(network) == network) all.insert(static_cast<FaultKind>(i));
+  }
   if (text == "all") return all;
   if (text == "none") return named;
   const bool left_out = text.starts_with(but);
@@ -215,20 +240,40 @@ Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text) {
     const std::string_view part = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), part.size() + 1));
     const std::string_view name = without_blanks(part);
-    const auto known = std::find_if(all.begin(), all.end(),
-                                    [&](FaultKind kind) { return fault_kind_name(kind) == name; });
-    if (known == all.end()) {
+    const auto known = std::find_if(facts.begin(), facts.end(),
+                                    [&](const KindFacts& one) { return one.name == name; });
+    if (known == facts.end()) {
       return fail(Fault::invalid, fmt::format("there is no fault '{}': all, none, all-but-LIST, or "
                                               "of {}",
                                               name, all_names()));
     }
-    named.insert(*known);
+    const auto kind = static_cast<FaultKind>(known - facts.begin());
+    if (!left_out && !all.contains(kind)) {
+      return fail(Fault::invalid,
+                  fmt::format("{} needs --network {}", name,
+                              known->needs == NetworkKind::proxy ? "proxy" : "namespaces"));
+    }
+    named.insert(kind);
   }
   if (named.empty())
     return fail(Fault::invalid, fmt::format("names no fault: all, none, or of {}", all_names()));
   if (!left_out) return named;
   for (const FaultKind kind : named) all.erase(kind);
   return all;
+}
+
+bool blocks(const ScheduledFault& fault, uint64_t from, uint64_t to) {
+  if (fault.nodes.contains(from) == fault.nodes.contains(to)) return false;
+  switch (fault.kind) {
+    case FaultKind::cut:
+      return true;
+    case FaultKind::one_way:
+      return fault.nodes.contains(fault.inward ? to : from);
+    case FaultKind::one_peer:
+      return from != fault.peer && to != fault.peer;
+    default:
+      return false;
+  }
 }
 
 std::string describe_deed(const ScheduledFault& fault) {
@@ -269,6 +314,12 @@ std::string describe_deed(const ScheduledFault& fault) {
     case FaultKind::reset:
       what = fmt::format("kill and refuse connections of {}", nodes);
       break;
+    case FaultKind::one_peer:
+      what = fmt::format("connect {} only with node {}", nodes, fault.peer);
+      break;
+    case FaultKind::loss:
+      what = fmt::format("drop {} % of the packets to and from {}", fault.loss_percent, nodes);
+      break;
   }
   if (fault.lossy) what += ", losing what is sent";
   if (fault.aimed) what += ", aimed at the leader";
@@ -285,6 +336,7 @@ ScheduledFault struck_at(const ScheduledFault& fault, uint64_t leader) {
   struck.aimed = false;
   if (!fault.aimed || leader == 0) return struck;
   if (!struck.nodes.contains(leader)) {
+    if (struck.peer == leader) struck.peer = *struck.nodes.begin();
     struck.nodes.erase(struck.nodes.begin());
     struck.nodes.insert(leader);
   }
@@ -293,7 +345,7 @@ ScheduledFault struck_at(const ScheduledFault& fault, uint64_t leader) {
 }
 
 bool bears(uint64_t nodes, FaultKind kind) {
-  if (kind == FaultKind::wipe) return nodes >= 3;
+  if (kind == FaultKind::wipe || kind == FaultKind::one_peer) return nodes >= 3;
   return !is_of_links(kind) || nodes >= 2;
 }
 

@@ -19,6 +19,11 @@
 
 namespace coterie::torture {
 
+enum class NetworkKind : uint8_t {
+  proxy,       // proxy_network.h
+  namespaces,  // packet_network.h
+};
+
 enum class FaultKind : uint8_t {
   // of nodes
   kill,      // SIGKILL, and started again when the fault is over
@@ -28,13 +33,15 @@ enum class FaultKind : uint8_t {
   sync,      // every sync of its disk fails: the node must stop by itself
   full,      // its disk is full
   // of links
-  cut,      // nothing passes between some nodes and the rest
-  one_way,  // nothing gets out of a node, or nothing gets in
-  delay,    // what the links carry comes later, and not evenly
-  narrow,   // the links of a node carry little
-  reset,    // connections are killed again and again, new ones refused in between
+  cut,       // nothing passes between some nodes and the rest
+  one_way,   // nothing gets out of a node, or nothing gets in
+  delay,     // what the links carry comes later, and not evenly
+  narrow,    // the links of a node carry little
+  reset,     // connections are killed again and again, new ones refused in between
+  one_peer,  // a node reaches only one other, which reaches all
+  loss,      // some of the packets to and from a node vanish
 };
-inline constexpr size_t fault_kinds = static_cast<size_t>(FaultKind::reset) + 1;
+inline constexpr size_t fault_kinds = static_cast<size_t>(FaultKind::loss) + 1;
 
 std::string_view fault_kind_name(FaultKind kind);
 // What it does, for the help.
@@ -42,8 +49,9 @@ std::string_view fault_kind_help(FaultKind kind);
 bool is_of_links(FaultKind kind);
 
 // "all", "none", or names with commas between them; `all-but-NAME,NAME`. Fault::invalid says which
-// there are.
-Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text);
+// there are. "all" are those that the network can have.
+Result<std::set<FaultKind>> parse_fault_kinds(std::string_view text,
+                                              NetworkKind network = NetworkKind::proxy);
 
 struct ScheduledFault {
   FaultKind kind = FaultKind::kill;
@@ -55,12 +63,17 @@ struct ScheduledFault {
   bool lossy = false;   // cut, one_way: bytes are lost and connections break, instead of waiting
   Duration delay{};     // delay: of each byte; as much again is drawn for each
   uint64_t bytes_per_second = 0;  // narrow
+  uint64_t peer = 0;              // one_peer: the node that is still reached
+  uint64_t loss_percent = 0;      // loss
   // At whoever leads when it strikes; `nodes` are for the case that nobody is known to.
   bool aimed = false;
   uint64_t leader = 0;  // which of `nodes` led when it struck; 0: not known
 
   bool operator==(const ScheduledFault&) const = default;
 };
+
+// Whether the fault stops everything that `from` sends to `to`.
+bool blocks(const ScheduledFault& fault, uint64_t from, uint64_t to);
 
 // "pause node 2"; of a fault that has struck with a word on who led: "pause node 2 (leader)".
 std::string describe_deed(const ScheduledFault& fault);
@@ -76,6 +89,7 @@ struct ScheduleOptions {
   uint64_t nodes = 3;
   Duration duration = seconds(60);  // every fault is over by then
   std::set<FaultKind> kinds{};
+  NetworkKind network = NetworkKind::proxy;
 };
 
 // Ordered by start. REQUIRES: nodes > 0. Kinds that a cluster of that size cannot bear (a wipe of

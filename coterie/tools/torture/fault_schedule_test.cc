@@ -11,6 +11,8 @@ namespace {
 
 using testing::HasSubstr;
 
+constexpr size_t kinds_with_proxy = 11;  // one more would change the schedule of every seed
+
 std::vector<ScheduledFault> schedule(uint64_t seed, uint64_t nodes = 3,
                                      Duration duration = seconds(60), const char* kinds = "all") {
   return draw_schedule({.seed = seed,
@@ -73,7 +75,7 @@ TEST(FaultSchedule, AShortRunHasEveryKind) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     std::set<FaultKind> seen;
     for (const ScheduledFault& fault : schedule(seed, 3, seconds(20))) seen.insert(fault.kind);
-    complete += seen.size() == fault_kinds ? 1 : 0;
+    complete += seen.size() == kinds_with_proxy ? 1 : 0;
   }
   EXPECT_GT(complete, 50u);
 }
@@ -132,13 +134,47 @@ TEST(FaultSchedule, WhatIsAimedStrikesTheLeader) {
   EXPECT_EQ(struck_at(blind, 3), blind);
 }
 
+TEST(FaultSchedule, ANodeKeepsExactlyOnePeerWhoeverLeads) {
+  const auto all = draw_schedule({.seed = 1,
+                                  .nodes = 5,
+                                  .duration = seconds(600),
+                                  .kinds = {FaultKind::one_peer},
+                                  .network = NetworkKind::namespaces});
+  ASSERT_GT(all.size(), 50u);
+  for (const ScheduledFault& planned : all) {
+    for (uint64_t leader = 0; leader <= 5; ++leader) {
+      const ScheduledFault fault = struck_at(planned, leader);
+      const uint64_t node = *fault.nodes.begin();
+      std::set<uint64_t> reached;
+      for (uint64_t other = 1; other <= 5; ++other) {
+        if (other != node && !blocks(fault, node, other)) reached.insert(other);
+        EXPECT_EQ(blocks(fault, node, other), blocks(fault, other, node));
+        EXPECT_FALSE(blocks(fault, fault.peer, other));
+      }
+      ASSERT_EQ(reached, std::set{fault.peer}) << describe(fault);
+    }
+  }
+}
+
+TEST(FaultKinds, DependOnTheNetwork) {
+  EXPECT_EQ(
+      parse_fault_kinds("all-but-kill,kill-all,pause,wipe,sync,full,delay", NetworkKind::namespaces)
+          .value(),
+      (std::set{FaultKind::cut, FaultKind::one_way, FaultKind::one_peer, FaultKind::loss}));
+  const auto loss = parse_fault_kinds("loss"),
+             delay = parse_fault_kinds("delay", NetworkKind::namespaces);
+  ASSERT_FALSE(loss || delay);
+  EXPECT_EQ(loss.error().message, "loss needs --network namespaces");
+  EXPECT_EQ(delay.error().message, "delay needs --network proxy");
+}
+
 TEST(FaultKinds, AreReadFromTheirNames) {
-  EXPECT_EQ(parse_fault_kinds("all").value().size(), fault_kinds);
+  EXPECT_EQ(parse_fault_kinds("all").value().size(), kinds_with_proxy);
   EXPECT_TRUE(parse_fault_kinds("none").value().empty());
   EXPECT_EQ(parse_fault_kinds("kill,one-way").value(),
             (std::set{FaultKind::kill, FaultKind::one_way}));
   const auto but = parse_fault_kinds("all-but-wipe,full").value();
-  EXPECT_EQ(but.size(), fault_kinds - 2);
+  EXPECT_EQ(but.size(), kinds_with_proxy - 2);
   EXPECT_FALSE(but.contains(FaultKind::wipe));
   for (const char* wrong : {"", "kil", "kill,,cut", "all,kill", "all-but-", "all-but-x"}) {
     const auto none = parse_fault_kinds(wrong);

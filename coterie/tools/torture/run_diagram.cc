@@ -222,16 +222,13 @@ class Drawer {
   }
 
   void add_blocked(const ScheduledFault& fault, int64_t start_ns, int64_t end_ns) {
-    if (fault.kind != FaultKind::cut && fault.kind != FaultKind::one_way) return;
     const Span span{std::max(start_ns, picture_->span.start_ns),
                     std::min(end_ns, picture_->span.end_ns)};
     for (const uint64_t node : fault.nodes) {
       for (uint64_t other = 1; other <= run_.events.nodes; ++other) {
-        if (fault.nodes.contains(other)) continue;
         const auto in = static_cast<uint32_t>(node), out = static_cast<uint32_t>(other);
-        const bool both = fault.kind == FaultKind::cut;
-        if (both || !fault.inward) picture_->blocked.push_back({in, out, span});
-        if (both || fault.inward) picture_->blocked.push_back({out, in, span});
+        if (blocks(fault, node, other)) picture_->blocked.push_back({in, out, span});
+        if (blocks(fault, other, node)) picture_->blocked.push_back({out, in, span});
       }
     }
   }

@@ -164,7 +164,7 @@ class Runner {
     take(*clients_);
     run_.operations = clients_->counts();
     run_.vacuous = has_too_few() || (run_.lists && run_.appending == 0) ||
-                   (run_.moves && run_.moves->slots == 0);
+                   (run_.moves && run_.moves->slots == 0) || run_.events.dropped_packets == 0u;
     return std::move(run_);
   }
 
@@ -224,7 +224,8 @@ class ClusterRun {
     if (fault_injector_) {
       runner_.run().events = {.nodes = options_.nodes,
                               .events = cluster_->events(),
-                              .faults = fault_injector_->struck()};
+                              .faults = fault_injector_->struck(),
+                              .dropped_packets = fault_injector_->dropped_packets()};
     }
     if (operator_) runner_.run().moves = operator_->counts();
     if (runner_.run().end == RunEnd::stalled && fault_injector_)
@@ -258,7 +259,8 @@ class ClusterRun {
     const std::vector<ScheduledFault> all = draw_schedule({.seed = options_.load.seed,
                                                            .nodes = options_.nodes,
                                                            .duration = options_.load.duration,
-                                                           .kinds = options_.kinds});
+                                                           .kinds = options_.kinds,
+                                                           .network = options_.network});
     note_(fmt::format("seed {}: {} faults", options_.load.seed, all.size()));
     for (const ScheduledFault& fault : all) note_("planned " + describe(fault));
     return all;
@@ -269,7 +271,8 @@ class ClusterRun {
     ClusterOptions options{.nodes = options_.nodes,
                            .seed = options_.load.seed,
                            .folder = options_.folder,
-                           .program = options_.program};
+                           .program = options_.program,
+                           .network = options_.network};
     if (options_.shards > 0) options.groups += ShardOperator::groups_max(options_.shards);
     if (options_.kinds.contains(FaultKind::sync)) options.disk_shim = options_.disk_shim;
     for (const ScheduledFault& fault : faults) {
@@ -279,8 +282,7 @@ class ClusterRun {
     Result<std::unique_ptr<Cluster>> cluster = Cluster::start(options);
     if (!cluster) return unable(cluster.error());
     cluster_ = *std::move(cluster);
-    fault_injector_ =
-        std::make_unique<FaultInjector>(*cluster_, faults, mix_seed(options_.load.seed, 2), note_);
+    fault_injector_ = std::make_unique<FaultInjector>(*cluster_, faults, note_);
     if (!become_whole(start_patience, "the cluster starts")) return false;
     if (options_.shards > 0 && !shard()) return false;
     note_("the cluster is ready");

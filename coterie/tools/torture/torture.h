@@ -59,6 +59,7 @@ struct ClusterTortureOptions {
   std::string program = "/proc/self/exe";
   std::string disk_shim{};  // empty: there is none
   uint64_t shards = 0;      // data groups at the start; 0: the cluster is not sharded
+  NetworkKind network = NetworkKind::proxy;
 };
 
 enum class RunEnd : uint8_t {
@@ -79,7 +80,7 @@ struct Run {
   ClusterEvents events;
   Instant begun;           // when the clients did
   checker::Bounds bounds;  // for the checkers
-  // Too little was acknowledged or moved to say anything.
+  // Too little was acknowledged, moved or dropped to say anything.
   bool vacuous = false;
 };
 
