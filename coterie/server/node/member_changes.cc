@@ -20,6 +20,13 @@ constexpr Duration member_ask_interval = milliseconds(25);
 
 Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
 
+std::string members_need_upgrade(uint16_t level) {
+  return fmt::format(
+      "members can be changed from feature level {} on, and the cluster is "
+      "at level {}: run this version on all nodes, without feature-level-max",
+      feature_level_of_rosters, level);
+}
+
 RaftChange with_roster(RaftChange::Kind kind, NodeId node, const Roster& roster) {
   return {.kind = kind, .node = node, .context = encode_roster(roster)};
 }
@@ -61,6 +68,9 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
     return answer(reply_changed(true));
   const NodeId leader = replica_.raft().leader();
   if (leader) open.leader_seen_at = now;
+  const uint16_t level = replica_.state().feature_level();
+  if (level < feature_level_of_rosters && too_old_.contains(leader))
+    return answer(reply_error("ERR " + members_need_upgrade(level)));
   if (now >= open.ask_at) {
     open.ask_at = now + member_ask_interval;
     const MemberRequest request{only_group, ticket, open.asked_at.ns, members_.committed().version,
@@ -139,11 +149,7 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
     if (replica_.state().applied_term() != raft.term() ||
         replica_.level_of_next_write() >= feature_level_of_rosters)
       return reply(MemberOutcome::wait, "the leader has not applied its log yet");
-    return reply(
-        MemberOutcome::refused,
-        fmt::format("members can be changed from feature level {} on, and the cluster is "
-                    "at level {}: run this version on all nodes, without feature-level-max",
-                    feature_level_of_rosters, level));
+    return reply(MemberOutcome::refused, members_need_upgrade(level));
   }
   const Result<Plan> planned = plan(request.change);
   if (!planned) return reply(MemberOutcome::refused, planned.error().message);
@@ -279,6 +285,8 @@ void MemberChanges::tend(const Hello& hello) {
   std::erase_if(backlog_until_,
                 [&](const auto& one) { return one.first == hello.node || one.second <= now; });
   if (hello.eventual_commands > 0) backlog_until_[hello.node] = now + options_.election_patience;
+  too_old_.erase(hello.node);
+  if (hello.feature_level < feature_level_of_rosters) too_old_.insert(hello.node);
   const bool states = !hello.peer_address.empty() && check_peer_address(hello.peer_address);
   members_.follow(replica_.raft());
   const Roster& roster = members_.committed();

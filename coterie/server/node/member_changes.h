@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -81,6 +82,7 @@ class MemberChanges {
   // What the nodes have said of their addresses before there was a roster.
   Members::Addresses stated_{{options_.node, options_.peer_address}};
   std::map<NodeId, Instant> backlog_until_;  // these nodes have writes of EVENTUAL to deliver
+  std::set<NodeId> too_old_;                 // these nodes cannot decode a MemberRequest
   std::vector<std::pair<Ticket, Reply>> answers_;
 };
 
