@@ -1,0 +1,109 @@
+"""The features that change the cluster beneath the data: upgrades, members and shards."""
+
+from feature import Feature
+from harness import BINARY, wait_until
+from test_upgrade import RELEASE_LEVEL, released_program
+
+
+class Upgrade(Feature):
+    def __init__(self, stage):
+        super().__init__(stage)
+        stage.cluster.binary = released_program()
+        self.held_at = RELEASE_LEVEL
+
+    def set_up(self):
+        """begins with version 0.2, upgrades two nodes, and lets the third lead"""
+        self.stage.cluster.binary = BINARY
+        self.stage.restart_in_turn(self.stage.nodes[:2])
+        self.stage.cluster.make_leader(self.stage.nodes[2])
+        self.newest = self.stage.nodes[0].status()["feature_level_known"]
+
+    def exercise(self):
+        """finishes the upgrade, and lets the feature level rise"""
+        self._hold_at(0)
+
+    def check(self):
+        """each upgraded node is at the expected level, and no node has got a message that it cannot read"""
+        for node in self.stage.nodes:
+            self.test.assertNotIn("malformed", node.log_text())
+        level = self.held_at or self.newest
+        for node in filter(self._is_upgraded, self.stage.nodes):
+            wait_until(lambda: node.status()["feature_level"] == level, f"node {node.number} to be at level {level}")
+
+    def give_way(self):
+        self._hold_at(self.newest - 1)  # so that the other feature still sees the level rise
+
+    def node_flags(self, node):
+        return ["--feature-level-max", self.held_at] if self.held_at else []
+
+    def _is_upgraded(self, node):
+        return node.process.args[0] == BINARY
+
+    def _hold_at(self, level):
+        self.held_at = level
+        for node in self.stage.nodes:
+            if not self._is_upgraded(node):
+                self.stage.restart_in_turn([node])
+            node.client().config_set("feature-level-max", level)
+        self.check()
+
+
+class Members(Feature):
+    level = 7
+
+    def set_up(self):
+        """replaces the oldest node"""
+        self._replace_oldest()
+
+    def exercise(self):
+        """replaces the next one with a node that starts from a snapshot, and lets that node lead"""
+        self.stage.admin().publish("filler", bytes(9 << 20))  # more than a node keeps of its log
+
+        def compacted():
+            self.stage.admin().publish("filler", "")
+            return all(node.client().save() and node.status()["first"] > 1 for node in self.stage.nodes)
+
+        wait_until(compacted, "the first entries to leave the logs", step_s=0.2)
+        node = self._replace_oldest()
+        self.test.assertRegex(node.log_text(), "snapshot .* installed")
+        self.stage.cluster.make_leader(node)
+
+    def check(self):
+        """each node knows the same three voters"""
+        expected = [(node.number, True) for node in self.stage.nodes]
+        for node in self.stage.nodes:
+            wait_until(lambda: [(member["id"], member["voter"]) for member in node.status()["members"]] == expected, f"node {node.number} to know the voters")
+
+    def _replace_oldest(self):
+        stage, cluster = self.stage, self.stage.cluster
+        old, new = stage.nodes[0], cluster.new_node()
+        new.removed = True  # it is no member unless the cluster agrees
+        stage.coterie("member", "add", new.number, new.peer_address(), *stage.access())
+        cluster.wait_joined(stage.start(new))
+        new.removed = False
+        cluster.remove(old, at=new)
+        return new
+
+
+class Shards(Feature):
+    level = 9
+
+    def set_up(self):
+        """spreads the keys over two groups"""
+        self._shard("add", 2)
+
+    def exercise(self):
+        """adds a group, and removes the oldest"""
+        oldest = self.stage.cluster.wait_settled()["groups"][0]["id"]
+        self._shard("add", 1)
+        self._shard("remove", oldest)
+
+    def check(self):
+        """both groups are on all nodes, and together hold each key once"""
+        numbers, client = [node.number for node in self.stage.nodes], self.stage.admin()
+        self.test.assertEqual([(group["slot_count"], sorted(group["members"])) for group in self.stage.cluster.wait_settled()["groups"]], [(8192, numbers)] * 2)
+        count, keys = client.pipeline().dbsize().keys().execute()
+        self.test.assertEqual((len(keys), len(set(keys))), (count, count))
+
+    def _shard(self, *words):
+        self.stage.coterie("shard", *words, *self.stage.access())

@@ -1,0 +1,55 @@
+"""The features, the pairs that do not fully work, and the tables that describe both."""
+
+import dataclasses
+
+from backup_features import Backup, Restore
+from cluster_features import RELEASE_LEVEL, Members, Shards, Upgrade
+from data_features import Eviction, Feeds, Quotas
+from security_features import Encryption, Tls, Users
+
+FEATURES = [Upgrade, Users, Tls, Encryption, Quotas, Eviction, Feeds, Backup, Restore, Members, Shards]
+
+
+@dataclasses.dataclass(frozen=True)
+class Gap:
+    feature: type
+    other: type
+    message: str  # a regular expression
+    explanation: str
+
+
+# The cluster must refuse a step with this message. Then `feature` gives way, and the step must succeed.
+REFUSALS = [
+    *(Gap(Upgrade, feature, "run this version|unknown command number",
+          "The feature is refused while a node is too old. The test then upgrades to the last level but one.")
+      for feature in FEATURES if feature.level > RELEASE_LEVEL),
+    Gap(Backup, Shards, "continuous backup", "Shards and a continuous backup refuse each other. The test goes on with single backups."),
+    Gap(Restore, Shards, "in a gap between two chains of the backup. It has", "A sharded cluster cannot be restored to a moment between two backups. The test restores the earlier one."),
+]
+
+# The check of `feature` fails with this message. The test says so when it no longer does.
+KNOWN_FAULTS = [
+    Gap(Quotas, Shards, "the quota shows no use", "A known fault: `COTERIE QUOTAS` shows a use of 0, because it counts only the control group."),
+]
+
+
+def among(gaps, features):
+    return [gap for gap in gaps if {gap.feature, gap.other} <= set(features)]
+
+
+def _table(head, rows):
+    lines = ["| " + " | ".join(row) + " |" for row in [head, *rows]]
+    return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
+
+
+def as_markdown():
+    gaps = REFUSALS + KNOWN_FAULTS
+    notes = list(dict.fromkeys(gap.explanation for gap in gaps))
+
+    def cell(one, other):
+        return "" if one is other else ", ".join(f"({notes.index(gap.explanation) + 1})" for gap in among(gaps, [one, other])) or "yes"
+
+    return "\n\n".join([
+        _table(["works with", *(one.name() for one in FEATURES)], [[one.name(), *(cell(one, other) for other in FEATURES)] for one in FEATURES]),
+        "\n".join(f"{number}. {note}" for number, note in enumerate(notes, 1)),
+        _table(["feature", "set-up", "exercise", "check"], [[one.name(), one.set_up.__doc__, one.exercise.__doc__, one.check.__doc__] for one in FEATURES])])

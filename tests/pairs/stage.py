@@ -1,0 +1,104 @@
+"""What the features share: a cluster, the way to reach it, and an application whose keys all begin with `shop:`."""
+
+import contextlib
+import itertools
+import os
+import subprocess
+
+import redis
+
+from feature import Refused
+from harness import BINARY, PATIENCE_S
+
+
+class Stage:
+    def __init__(self, test):
+        self.test = test
+        self.cluster = test.cluster(start=False)
+        self.folder = self.cluster.directory
+        self.features = []  # those whose set_up() has begun
+        self.app_login = {}
+        self.marker = os.urandom(16).hex()  # is in every value
+        self.acknowledged = {}
+        self.restores_from_shards = 0
+        self._numbers = itertools.count()
+
+    @property
+    def nodes(self):
+        return self.cluster.members()
+
+    def admin(self):
+        return self.nodes[0].client()
+
+    def app(self, node=None):
+        return (node or self.nodes[0]).client(**self.app_login)
+
+    def start(self, node):
+        node.flags = [str(flag) for feature in self.features for flag in feature.node_flags(node)]
+        if node.joins:
+            user = self.cluster.client_options.get("username")
+            node.joins = ",".join(other.url() for other in self.nodes if other is not node).replace("//", f"//{user}@" if user else "//")
+        return node.start()
+
+    def start_all(self):
+        self.cluster.wait_ready([self.start(node) for node in self.nodes])
+
+    def kill_all(self):
+        for node in self.nodes:
+            self.test.assertTrue(node.alive(), f"node {node.number} has exited")
+            node.kill()
+
+    def restart_in_turn(self, nodes=None):
+        for node in nodes or self.nodes:
+            self.test.assertEqual(node.terminate(), 0)
+            self.start(node)
+            self.cluster.wait_ready(self.nodes)
+
+    def access(self):
+        """The flags with which a subcommand reaches the cluster."""
+        return ["--url", self.nodes[0].url(), *self.cluster.login_flags]
+
+    def command_line(self, subcommand, *words):
+        return [BINARY, subcommand, *map(str, words), *(str(flag) for feature in self.features for flag in feature.tool_flags(subcommand))]
+
+    def coterie(self, *words):
+        """Returns the subcommand's output, or raises Refused."""
+        done = subprocess.run(self.command_line(*words), capture_output=True, text=True, timeout=PATIENCE_S * 4)
+        self.test.assertGreaterEqual(done.returncode, 0, done.stderr)
+        if done.returncode:
+            raise Refused(done.stderr or done.stdout)
+        return done.stdout
+
+    def _order(self, client, count):
+        orders = {f"shop:order:{number}": f"{self.marker} {number}" for number in itertools.islice(self._numbers, count)}
+        client.mset(orders)
+        self.acknowledged |= orders
+
+    def write(self):
+        """Writes through every node. No error is allowed."""
+        for node in self.nodes:
+            self._order(self.app(node), 10)
+        self.keys_written()
+
+    def keys_written(self):
+        for feature in self.features:
+            feature.keys_written()
+
+    def keep_writing(self, stop):
+        """Work for a Background. Nodes and passwords may change meanwhile. It is bounded, so that the keys fit under any limit that a feature sets."""
+        for turn in range(200):
+            nodes = self.nodes
+            with contextlib.suppress(redis.RedisError):
+                self._order(self.app(nodes[turn % len(nodes)]), 2)
+            if stop.wait(0.05):
+                return
+
+    def content(self, client=None):
+        """All of the application's keys, with their values."""
+        client = client or self.admin()
+        keys = client.keys("shop:*")
+        return dict(zip(keys, client.mget(keys))) if keys else {}
+
+    def check_acknowledged(self, client):
+        lost = [key for (key, value), found in zip(self.acknowledged.items(), client.mget(self.acknowledged)) if found != value]
+        self.test.assertFalse(lost, "acknowledged writes are lost")

@@ -1,0 +1,109 @@
+"""Every feature with every other, on real nodes (docs/internals/testing/pairs.md)."""
+
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import sys
+import unittest
+
+import redis
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+sys.path += [str(SOURCE / "tests/e2e"), str(SOURCE / "tests/engines")]
+
+import matrix  # noqa: E402
+from cluster_features import Upgrade  # noqa: E402
+from feature import Refused  # noqa: E402
+from harness import Background, ClusterTest  # noqa: E402
+from stage import Stage  # noqa: E402
+
+
+class Scenario(ClusterTest):
+    def play(self, kinds):
+        stage = self.stage = Stage(self)
+        self.features = {kind: kind(stage) for kind in kinds}
+        self.refusals = matrix.among(matrix.REFUSALS, kinds)
+        stage.start_all()
+        for kind in sorted(kinds, key=lambda kind: kind is not Upgrade):  # the old version has few of the others
+            stage.write()
+            stage.features.append(self.features[kind])
+            self.attempt(self.features[kind].set_up)
+        for feature in self.features.values():
+            with Background(stage.keep_writing) if feature.under_load else contextlib.nullcontext():
+                self.attempt(feature.exercise)
+            self.check()
+        self.assertEqual(self.refusals, [], "this is no longer refused: remove it from matrix.py")
+        stage.nodes[0].client().save()  # so that one node starts from a snapshot, and the others from their logs
+        stage.kill_all()
+        stage.start_all()
+        self.check()
+        stage.cluster.wait_same_state()
+
+    def attempt(self, step):
+        """Runs the step again after an expected refusal."""
+        while True:
+            try:
+                return step()
+            except (Refused, redis.ResponseError) as error:
+                kind = next((refusal.feature for refusal in self.refusals if re.search(refusal.message, str(error))), None)
+                if kind is None:
+                    raise
+            self.refusals = [refusal for refusal in self.refusals if refusal.feature is not kind]
+            self.features[kind].give_way()
+
+    def check(self):
+        self.stage.write()
+        for node in self.stage.nodes:
+            self.stage.check_acknowledged(self.stage.app(node))
+        faults = {fault.feature: fault.message for fault in matrix.among(matrix.KNOWN_FAULTS, self.features)}
+        for kind, feature in self.features.items():
+            if kind in faults:
+                with self.assertRaisesRegex(AssertionError, faults[kind], msg="if this fault is fixed, remove it from matrix.py"):
+                    feature.check()
+            else:
+                feature.check()
+
+    @classmethod
+    def add_pairs(cls, features):
+        for pair in itertools.combinations(features, 2):
+            setattr(cls, f"test_{pair[0].name()}_with_{pair[1].name()}", lambda self, pair=pair: self.play(pair))
+
+
+class Pairs(Scenario):
+    def test_all_together(self):
+        self.play(matrix.FEATURES)
+
+
+class Reversed(Scenario):
+    def test_all_together(self):
+        self.play(matrix.FEATURES[::-1])
+
+
+Pairs.add_pairs(matrix.FEATURES)
+Reversed.add_pairs(matrix.FEATURES[::-1])
+
+
+class Page(unittest.TestCase):
+    def test_it_shows_the_matrix(self):
+        page = SOURCE / "docs/internals/testing/pairs.md"
+        before, _, after = re.split(r"(?<=<!-- matrix -->)|(?=<!-- end of matrix -->)", page.read_text())
+        expected = f"{before}\n\n{matrix.as_markdown()}\n\n{after}"
+        if os.environ.get("COTERIE_REWRITE"):
+            page.write_text(expected)
+        self.assertEqual(page.read_text(), expected, "the page is stale: run this test with COTERIE_REWRITE=1")
+
+
+def load_tests(loader, tests, _):
+    """COTERIE_PART=2/5 selects a part of Pairs. The first has all that need the old release, so that only one process builds it."""
+    if "COTERIE_PART" not in os.environ:
+        return tests
+    part, parts = map(int, os.environ["COTERIE_PART"].split("/"))
+    names = loader.getTestCaseNames(Pairs)
+    first = [name for name in names if re.search("upgrade|all_together", name)]
+    return unittest.TestSuite(map(Pairs, first if part == 1 else [name for name in names if name not in first][part - 2::parts - 1]))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
