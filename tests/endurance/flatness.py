@@ -7,8 +7,9 @@ MIB = 1 << 20
 SAMPLES_MIN = 72  # two rounds of faults in each quarter
 
 # By how much a median may grow: a share of its earlier value, plus an amount. Files come and go in segments of 16 MiB.
+# A node starts more threads for its syncs when the disk is busy.
 ALLOWED_USAGE = {"allocated_bytes": (0.05, 0), "resident_bytes": (0.15, 0), "address_space_bytes": (0.15, 0), "data_bytes": (0.05, 0),
-                 "descriptors": (0, 2), "threads": (0, 0), "files": (0, 2), "file_bytes": (0, 32 * MIB)}
+                 "descriptors": (0, 2), "threads": (0, 2), "files": (0, 2), "file_bytes": (0, 32 * MIB)}
 ALLOWED_LATENCY = {"write_p50": (0.3, 0), "read_p50": (0.3, 0), "write_p90": (1, 0), "read_p90": (1, 0)}
 
 
