@@ -1,0 +1,40 @@
+"""The clients' record of their writes. It is kept outside the machine."""
+
+import itertools
+import random
+
+
+class Violation(AssertionError):
+    """Coterie has broken a promise."""
+
+
+class Ledger:
+    def __init__(self):
+        self.acknowledged = 0
+        self.present = set()  # acknowledged, or seen after a cut
+        self._writes = {}
+        self._numbers = itertools.count()
+
+    def write(self, client):
+        """Appends to one new key, or to two in a transaction. Unlike SET, APPEND shows if it is applied twice."""
+        number = next(self._numbers)
+        rng = random.Random(number)
+        values = {f"{number}:{i}": rng.randbytes(rng.choice([4, 20, 100, 1000])).hex() for i in range(rng.choice([1, 1, 2]))}
+        self._writes[number] = values
+        pipeline = client.pipeline(transaction=len(values) > 1)
+        for key, value in values.items():
+            pipeline.append(key, value)
+        pipeline.execute()
+        self.present.add(number)
+        self.acknowledged += 1
+
+    def check(self, client, where):
+        keys = [key for values in self._writes.values() for key in values]
+        found = dict(zip(keys, client.mget(keys) if keys else []))
+        missing = {number for number, values in self._writes.items() if all(found[key] is None for key in values)}
+        if lost := sorted(missing & self.present):
+            raise Violation(f"{where} has lost {len(lost)} of {len(self.present)} acknowledged writes, first number {lost[0]}")
+        self.present = self._writes.keys() - missing
+        for number in self.present:
+            if any(found[key] != value for key, value in self._writes[number].items()):
+                raise Violation(f"{where} has write {number} in part, twice or altered")
