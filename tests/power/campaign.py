@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import random
 
 import redis
@@ -104,6 +105,6 @@ class Campaign:
         self._flushes[name], self._moment = supply.flushes - before, f"after {name}"
 
     def _write(self, nodes, node):
-        while True:
-            with contextlib.suppress(redis.ResponseError):  # the ledger allows either outcome
-                self.scenario.ledger.write(nodes.client(node))
+        connection = nodes.client(node).connection_pool.get_connection("APPEND")
+        for count in itertools.cycle([4, 1, 8]):
+            self.scenario.ledger.write(connection, count)

@@ -20,7 +20,8 @@ from link import RUN, Connection, Link, MachineOff
 DEVICES = ["vda", "vdb", "vdc", "vdd"]
 PATIENCE_S = 180
 # All but the first three only make emulation cheaper.
-KERNEL_FLAGS = "console=ttyS0 quiet panic=-1 mitigations=off norandmaps init_on_alloc=0 transparent_hugepage=never cryptomgr.notests tsc=reliable no_timer_check"
+KERNEL_FLAGS = ("console=ttyS0 quiet panic=-1 mitigations=off norandmaps init_on_alloc=0 transparent_hugepage=madvise highres=off "
+                "cryptomgr.notests tsc=reliable no_timer_check")
 
 
 class Process:
