@@ -19,9 +19,11 @@ from link import RUN, Connection, Link, MachineOff
 
 DEVICES = ["vda", "vdb", "vdc", "vdd"]
 PATIENCE_S = 180
+# While the machine computes, its clock counts instructions. So a slow host causes no elections, and no extra heartbeats to emulate.
+PROCESSOR = ["-accel", "tcg", "-icount", "shift=1", "-cpu", "Westmere,+rdrand"]
 # All but the first three only make emulation cheaper.
 KERNEL_FLAGS = ("console=ttyS0 quiet panic=-1 mitigations=off norandmaps init_on_alloc=0 transparent_hugepage=madvise highres=off "
-                "cryptomgr.notests tsc=reliable no_timer_check")
+                "cryptomgr.notests tsc=reliable tsc_early_khz=1000000 no_timer_check")
 
 
 class Process:
@@ -58,7 +60,7 @@ class Machine:
         self._clients = {}
         ours, theirs = zip(*(socket.socketpair() for _ in range(2 + len(drives))))
         serial, monitor, *cables = fds = [end.fileno() for end in theirs]
-        command = ["qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere,+rdrand", "-m", "2048", "-nodefaults", "-nic", "none", "-display", "none",
+        command = ["qemu-system-x86_64", *PROCESSOR, "-m", "2048", "-nodefaults", "-nic", "none", "-display", "none",
                    "-no-reboot", "-kernel", guest.kernel(), "-initrd", "initrd", "-append", KERNEL_FLAGS, "-serial", "stdio",
                    "-chardev", f"socket,id=agent,fd={serial}", "-device", "virtio-serial-pci,max_ports=2", "-device", "virtserialport,chardev=agent",
                    "-chardev", f"socket,id=monitor,fd={monitor}", "-mon", "monitor,mode=control"]
@@ -120,7 +122,7 @@ class Machine:
                 raise MachineOff()
             return condition()
 
-        return wait_until(while_on, what, PATIENCE_S, step_s=0.2)
+        return wait_until(while_on, what, PATIENCE_S, step_s=0.4)
 
     def close(self):
         self.supply.failed.set()

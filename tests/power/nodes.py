@@ -30,7 +30,7 @@ class Nodes:
     def __init__(self, machine, disk_io, syncs):
         self.machine = machine
         self.processes = {}
-        self._serve = f"{'' if syncs else 'LD_PRELOAD=/no_sync.so '}coterie serve --http off --election-timeout 1s --request-timeout 60s --disk-io {disk_io}"
+        self._serve = f"{'' if syncs else 'LD_PRELOAD=/no_sync.so '}coterie serve --http off --election-timeout 500ms --request-timeout 60s --disk-io {disk_io}"
 
     def start(self, node, data, members, flags=""):
         if node in FOUNDERS:
@@ -56,6 +56,7 @@ class Nodes:
 
     def wait_voting(self, node):
         def voting():
+            self.check_logs()
             status = self.status(node)
             return status["ready"] and status["role"] in ("leader", "follower") and status
 

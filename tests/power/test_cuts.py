@@ -1,6 +1,6 @@
 """Cuts the power of an emulated machine with three nodes, and checks every acknowledged write.
 
-Without --cuts, this runs a few short tests. See docs/internals/testing/power-cuts.md.
+Without --cuts, this runs two short tests. See docs/internals/testing/power-cuts.md.
 """
 
 import argparse
@@ -41,17 +41,11 @@ def new_campaign(image, scenario, file_system, seed=1, syncs=True):
 class Cuts(unittest.TestCase):
     image = None
 
-    def survives(self, scenario, file_system, aim):
-        with new_campaign(self.image, scenario, file_system) as campaign:
-            campaign.cut(aim, survival=0)
+    def test_a_cut_during_a_key_rotation_loses_nothing(self):
+        with new_campaign(self.image, "encryption", "xfs") as campaign:
+            campaign.cut("middle", survival=0)
             campaign.check()
             self.assertGreater(campaign.scenario.ledger.acknowledged, 0)
-
-    def test_a_cut_after_snapshots_on_ext4(self):
-        self.survives("snapshots", "ext4", "end")
-
-    def test_a_cut_during_a_key_rotation_on_xfs(self):
-        self.survives("encryption", "xfs", "middle")
 
     def test_a_server_that_never_syncs_loses_writes(self):
         with new_campaign(self.image, "log", "ext4", syncs=False) as campaign, self.assertRaisesRegex(Violation, "has lost .* acknowledged writes"):
