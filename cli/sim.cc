@@ -19,6 +19,7 @@
 #include "coterie/tools/checker/timeline.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
+#include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/shards/shard_trial.h"
 
 namespace coterie::cli {
@@ -86,6 +87,7 @@ struct SimFlags {
   bool sites = false;
   bool leases = false;
   bool members = false;
+  bool everything = false;
   OneRun one;
   ManyRuns many;
 
@@ -94,6 +96,10 @@ struct SimFlags {
     flags.text("--seeds", "A..B", seeds, "run this range of seeds");
     flags.text("--scenario", "FILE", scenario,
                "run a scenario file, such as one written by --write");
+    flags.on(
+        "--everything", everything,
+        "each seed draws its own mix of all features except shards, and adds those of other flags; "
+        "the defaults are then 3 or 5 nodes and 5 seconds");
     flags.number("--nodes", "N", nodes, "nodes in the cluster, 1 to 9");
     flags.number("--clients", "N", clients, "simulated clients, 1 to 100");
     flags.number("--restricted", "N", restricted,
@@ -206,19 +212,22 @@ int sim_scenario(const SimFlags& flags) {
 
 // nullptr: there is none.
 const char* plan_flags_error(const SimFlags& given) {
+  const bool apart = !given.everything;  // else the clients spare each other's data
   if (given.nodes < 1 || given.nodes > 9) return "--nodes takes 1 to 9";
   if (given.clients < 1 || given.clients > 100) return "--clients takes 1 to 100";
   if (given.restricted > 50) return "--restricted takes 0 to 50";
   if (given.recipes > 50) return "--recipes takes 0 to 50";
-  if (given.recipes > 0 && given.quotas) return "--recipes does not go with --quotas";
+  if (apart && given.recipes > 0 && given.quotas) return "--recipes does not go with --quotas";
   if (given.eventual > 50) return "--eventual takes 0 to 50";
-  if (given.eventual > 0 && given.quotas) return "--eventual does not go with --quotas";
-  if (given.documents && given.recipes + given.eventual > 0)
+  if (apart && given.eventual > 0 && given.quotas) return "--eventual does not go with --quotas";
+  if (apart && given.documents && given.recipes + given.eventual > 0)
     return "--documents does not go with --recipes or --eventual";
   if (given.feeds > 50) return "--feeds takes 0 to 50";
-  if (given.feeds > 0 && (given.recipes + given.eventual + given.restricted > 0 || given.sites))
+  if (apart && given.feeds > 0 &&
+      (given.recipes + given.eventual + given.restricted > 0 || given.sites))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
   if (given.shards > 16) return "--shards takes 0 to 16";
+  if (given.shards > 0 && given.everything) return "--shards does not go with --everything";
   if (given.shards > 0 &&
       (given.restricted + given.eventual + given.recipes + given.feeds > 0 || given.quotas ||
        given.documents || given.sites || given.members || given.encryption))
@@ -236,7 +245,10 @@ const char* plan_flags_error(const SimFlags& given) {
 trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   trial::PlanOptions plan;
   if (given.shards > 0) plan = trial::sharded_plan_options(static_cast<uint32_t>(given.shards));
-  const auto counts = [&](const char* name) { return given.shards == 0 || flags.given(name); };
+  if (given.everything) plan = trial::everything_plan_options();
+  const auto counts = [&](const char* name) {
+    return (given.shards == 0 && !given.everything) || flags.given(name);
+  };
   if (counts("--nodes")) plan.nodes = static_cast<uint32_t>(given.nodes);
   if (counts("--clients")) plan.clients = static_cast<uint32_t>(given.clients);
   plan.restricted = static_cast<uint32_t>(given.restricted);
@@ -297,6 +309,7 @@ int sim(Arguments arguments) {
     return refuse("there is no such kind of fault; they are: " + all_kinds());
 
   // What to add to --seed for the same run.
+  if (given.everything) campaign.flags += " --everything";
   if (given.quotas) campaign.flags += " --quotas";
   if (given.documents) campaign.flags += " --documents";
   if (given.members) campaign.flags += " --members";
@@ -311,6 +324,7 @@ int sim(Arguments arguments) {
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);
+  if (given.everything) fmt::print("features: {}\n", trial::drawn_features(campaign, plan.seed));
   const trial::Plan drawn = trial::draw_plan(plan);
   return given.shrink ? shrink_one(drawn, given.one, given.shrink_runs) : run_one(drawn, given.one);
 }

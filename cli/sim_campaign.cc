@@ -1,10 +1,12 @@
 // Many seeds, and the results of shards put together. See sim_run.h.
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <ctime>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "cli/exit_codes.h"
 #include "cli/files.h"
@@ -52,11 +54,49 @@ void tell_injections(const trial::CampaignResults& results) {
 void tell_failure(const trial::SeedOutcome& failed, const std::string& replay) {
   // Of a file, it may hold any text.
   using checker::printable;
-  fmt::print("seed {} FAILED ({}): {}\n  faults: {}\n  replay: {}\n", failed.seed,
-             printable(failed.failure), printable(failed.reason), printable(failed.faults),
-             printable(replay));
+  fmt::print("seed {} FAILED ({}): {}\n  faults: {}\n", failed.seed, printable(failed.failure),
+             printable(failed.reason), printable(failed.faults));
+  if (!failed.features.empty()) fmt::print("  features: {}\n", printable(failed.features));
+  fmt::print("  replay: {}\n", printable(replay));
   std::fflush(stdout);
 }
+
+void tell_features(const trial::CampaignResults& results) {
+  std::string text;
+  for (const auto& [name, count] : results.features) {
+    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", checker::printable(name), count.first);
+    if (count.second > 0) text += fmt::format(" ({} failed)", count.second);
+  }
+  if (!text.empty()) fmt::print("runs with each feature: {}\n", text);
+}
+
+// A failed assertion in a simulated node ends the whole campaign. This then says which seed it was.
+class AbortNotice {
+ public:
+  explicit AbortNotice(const trial::CampaignOptions& options)
+      : options_(options), before_(std::signal(SIGABRT, print)) {
+    next_is(options.first_seed + options.shard - 1);
+  }
+  AbortNotice(const AbortNotice&) = delete;
+  AbortNotice& operator=(const AbortNotice&) = delete;
+  ~AbortNotice() { std::signal(SIGABRT, before_); }
+
+  void next_is(uint64_t seed) const {
+    text = fmt::format("seed {0} FAILED (assertion)\n  replay: coterie sim --seed {0}{1}\n", seed,
+                       options_.flags);
+  }
+
+ private:
+  static void print(int) {
+    [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
+    std::signal(SIGABRT, SIG_DFL);
+    std::raise(SIGABRT);
+  }
+
+  static inline std::string text;
+  const trial::CampaignOptions& options_;
+  void (*before_)(int);
+};
 
 }  // namespace
 
@@ -72,6 +112,7 @@ int tell(const trial::CampaignResults& results, const ManyRuns& what) {
       "{} operations acknowledged, {} unknown, {} not executed; {} leaders; digest {:016x}\n",
       results.acknowledged, results.unknown, results.refused, results.leaders, results.digest);
   tell_injections(results);
+  tell_features(results);
   const double seconds = std::max(results.seconds, 1e-6);
   fmt::print(
       "speed: {} events, {:.0f} a second on one core; {:.0f} s of virtual time, {:.0f} x real "
@@ -100,14 +141,16 @@ int run_many(const trial::CampaignOptions& options, const ManyRuns& what) {
   uint64_t runs = 0, failed = 0;
   double said = 0;
   const double before = core_seconds();
+  const AbortNotice notice(options);
   trial::CampaignResults results =
       trial::run_campaign(options, [&](uint64_t seed, const trial::TrialReport& report) {
         ++runs;
+        notice.next_is(seed + options.shards);
         if (!report.passed()) {
           ++failed;
-          tell_failure(
-              {seed, std::string(failure_word(report.failure)), report.reason, report.faults},
-              fmt::format("coterie sim --seed {}{}", seed, options.flags));
+          tell_failure({seed, std::string(failure_word(report.failure)), report.reason,
+                        report.faults, trial::drawn_features(options, seed)},
+                       fmt::format("coterie sim --seed {}{}", seed, options.flags));
         }
         const double now =
             std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();

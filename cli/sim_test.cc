@@ -42,5 +42,18 @@ TEST_F(SimFiles, ResultsAreShownAsText) {
   EXPECT_THAT(typed.out, HasSubstr("seeds \\x1b[31m1..2: 1 runs"));
 }
 
+TEST_F(SimFiles, MergedResultsNameTheFeaturesOfAFailure) {
+  write(
+      R"({"campaign":"seeds 1..2","flags":" --everything","shards":1,"merged":[1]})"
+      "\n"
+      R"({"seed":1,"failure":"judged","reason":"","faults":"","features":"feeds"})"
+      "\n"
+      R"({"runs":2,"vacuous":[],"events":1,"acknowledged":1,"unknown":0,"refused":0,"leaders":1,"digest":"0","virtual_ns":1,"core_seconds":1,"strikes":{},"reached":{},"features":{"feeds":[2,1]}})");
+  const Typed typed = type({"sim", "merge", path});
+  EXPECT_THAT(typed.out,
+              HasSubstr("features: feeds\n  replay: coterie sim --seed 1 --everything\n"));
+  EXPECT_THAT(typed.out, HasSubstr("runs with each feature: feeds 2 (1 failed)\n"));
+}
+
 }  // namespace
 }  // namespace coterie::cli

@@ -42,6 +42,7 @@ coterie_test(restore_mutants_test SOURCES restore_mutants_test.cc members_mutant
 coterie_test(import_mutants_test SOURCES import_mutants_test.cc USES ${all_bugs})
 coterie_test(encryption_mutants_test SOURCES encryption_mutants_test.cc USES ${all_bugs} coterie_encryption)
 coterie_test(eventual_mutants_test SOURCES eventual_mutants_test.cc USES ${all_bugs} coterie_encryption)
+coterie_test(everything_mutants_test SOURCES everything_mutants_test.cc USES ${all_bugs} coterie_encryption TIMEOUT 900)
 coterie_test(feed_mutants_test SOURCES feed_mutants_test.cc shard_feed_mutants_test.cc USES ${all_bugs})
 coterie_test(shard_mutants_test SOURCES shard_mutants_test.cc USES ${all_bugs} LABELS slow TIMEOUT 900)
 coterie_test(sites_mutants_test SOURCES sites_mutants_test.cc USES ${all_bugs})

@@ -29,6 +29,15 @@ TEST(ReadMutants, ALeaseForAStalledHolderStopsWrites) {
   choose_mutant("");
 }
 
+TEST(ReadMutants, AHolderThatIsBehindGivesStaleReads) {
+  ASSERT_TRUE(choose_mutant("lease-holder-reads-while-behind"));
+  std::string found;
+  for (uint64_t seed = 1; seed <= 20 && found.empty(); ++seed)
+    found = leases_with_a_returning_holder(seed);
+  EXPECT_THAT(found, ::testing::StartsWith("stale read"));
+  choose_mutant("");
+}
+
 TEST(ReadMutants, APipelinedReadSeesALaterWriteAfterASnapshot) {
   ASSERT_TRUE(choose_mutant("pipelined-read-outlives-snapshot"));
   EXPECT_EQ(read_between_writes(true), "$1\r\n2\r\n");

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <numeric>
 #include <sstream>
 #include <string>
 
@@ -59,10 +60,12 @@ TEST(ProductionRaft, VoteNotPersistedMakesTheSimulatorFail) {
 
 // The other bugs in Raft's changes of members are left to raft_mutants_test.cc.
 TEST(ProductionRaft, WrongChangesOfMembersMakeTheSimulatorFail) {
+  std::vector<uint64_t> seeds(200);
+  std::iota(seeds.begin(), seeds.end(), 1);
   for (const char* name : {"member-change-before-own-commit", "member-two-changes-at-once",
                            "member-promoted-before-caught-up", "member-read-replica-promoted",
                            "member-leader-removes-itself", "member-removal-sent-before-commit"})
-    EXPECT_TRUE(hunt(name, {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}, chosen_plan())) << name;
+    EXPECT_TRUE(hunt(name, seeds, chosen_plan())) << name;
 }
 
 // No drawn plan restores a directory or changes the data of a replica: restore_mutants_test.cc and
@@ -100,6 +103,10 @@ std::vector<std::string> within_reach() {
   // These have runs of their own: read_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("lease-") || name.starts_with("pipelined-read-");
+  });
+  // Likewise: everything_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) {
+    return name.starts_with("login-") || name.starts_with("replay-");
   });
   // Likewise: offer_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("offer-"); });

@@ -39,6 +39,11 @@ TEST(ReadLeases, AHolderWithAStalledDiskDelaysWritesOnlyOnce) {
     EXPECT_EQ(leases_with_a_stalled_disk(seed), "") << seed;
 }
 
+TEST(ReadLeases, AHolderThatIsStillCatchingUpAsksTheLeader) {
+  for (uint64_t seed = 1; seed <= 5; ++seed)
+    EXPECT_EQ(leases_with_a_returning_holder(seed), "") << seed;
+}
+
 class PipelinedReads : public ::testing::Test {
  protected:
   void SetUp() override { cluster.simulation.run_for(seconds(3)); }

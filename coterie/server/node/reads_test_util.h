@@ -44,8 +44,13 @@ class LeaseRun {
     }
   }
 
-  void restart(uint64_t id) {
+  // New clients take the place of those that wait at the node.
+  void give_up_at(uint64_t id) {
     std::erase_if(asked_, [&](const auto& one) { return one.first.first == id; });
+  }
+
+  void restart(uint64_t id) {
+    give_up_at(id);
     cluster.simulation.crash(NodeId(id));
     cluster.simulation.start(NodeId(id));
   }
@@ -128,6 +133,29 @@ inline std::string leases_with_a_stalled_disk(uint64_t seed) {
   const int64_t before = run.shown;
   run.run_for(milliseconds(50));
   return run.shown == before ? "writes have stopped" : run.wrong;
+}
+
+// A follower's disk hangs while it has no lease, so it is sent only the first of some writes. Then it
+// gets a lease again.
+inline std::string leases_with_a_returning_holder(uint64_t seed) {
+  LeaseRun run(seed);
+  sim::Simulation& simulation = run.cluster.simulation;
+  run.cluster.options.replica.raft.append_bytes_max = 64;
+  run.cluster.options.replica.raft.in_flight_messages_max = 1;
+  for (uint64_t id = 1; id <= 3; ++id) run.restart(id);
+  run.cluster.run_until([&] { return run.cluster.whole(); });
+  run.run_for(milliseconds(300));
+  const NodeId leader(run.cluster.leader()), holder(1 + leader.value % 3);
+  simulation.run_for(milliseconds(1'500));  // without reads the leases end
+  simulation.stall_disk(holder);
+  for (int i = 0; i < 10; ++i) run.cluster.ask(leader.value, "incr", {"counter"});
+  run.cluster.ask(leader.value, "get", {"counter"});
+  run.write_share = 0;
+  for (int i = 0; i < 10; ++i) {
+    run.run_for(milliseconds(10));
+    run.give_up_at(holder.value);
+  }
+  return run.wrong;
 }
 
 // Commands that a connection gives to its node in one turn, while a write is among them.

@@ -7,6 +7,7 @@
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/random.h"
@@ -14,23 +15,34 @@
 #include "coterie/tools/checker/json_objects.h"
 #include "coterie/tools/checker/json_text.h"
 #include "coterie/tools/trial/checks/out_of_reach.h"
+#include "coterie/tools/trial/plan/plan_everything.h"
 
 namespace coterie::trial {
 
 namespace {
 
-std::map<std::string, uint64_t> reached_now() {
+std::map<std::string, uint64_t> reached_now(const PlanOptions& plan) {
   std::map<std::string, uint64_t> counts;
   for (const CoverageMark& site : coverage_marks()) {
+    if (std::string_view(site.name).starts_with("lease: ") && !plan.leases && !plan.everything)
+      continue;
     if (counts_in_campaigns(site)) counts[site.name] += site.count->load();
   }
   return counts;
 }
 
+Plan plan_of_seed(const CampaignOptions& options, uint64_t seed) {
+  PlanOptions plan = options.plan;
+  plan.seed = seed;
+  return draw_plan(plan);
+}
+
 std::string in_words(const CampaignOptions& options) {
+  const std::string nodes = options.plan.nodes == 0 ? "3 or 5" : std::to_string(options.plan.nodes);
   std::string text =
       fmt::format("seeds {}..{}, {} nodes, {} clients, {} s", options.first_seed, options.last_seed,
-                  options.plan.nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
+                  nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
+  if (options.plan.everything) text += ", everything";
   if (options.plan.shards > 0) text += fmt::format(", {} groups", options.plan.shards);
   if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
   if (options.plan.quotas) text += ", quotas";
@@ -48,7 +60,16 @@ std::string in_words(const CampaignOptions& options) {
   return text;
 }
 
-void add(CampaignResults& results, uint64_t seed, const TrialReport& report) {
+void add(CampaignResults& results, const CampaignOptions& options, const Plan& plan,
+         const TrialReport& report) {
+  const uint64_t seed = plan.seed;
+  if (options.plan.everything) {
+    for (const std::string_view feature : features_of(plan)) {
+      auto& [runs, failed] = results.features[std::string(feature)];
+      ++runs;
+      failed += report.passed() ? 0u : 1u;
+    }
+  }
   ++results.runs;
   results.events += report.events;
   results.acknowledged += report.acknowledged;
@@ -63,8 +84,8 @@ void add(CampaignResults& results, uint64_t seed, const TrialReport& report) {
     sum.injected += injections.injected;
   }
   if (!report.passed()) {
-    results.failed.push_back(
-        {seed, std::string(failure_word(report.failure)), report.reason, report.faults});
+    results.failed.push_back({seed, std::string(failure_word(report.failure)), report.reason,
+                              report.faults, drawn_features(options, seed)});
   } else if (report.vacuous) {
     ++results.vacuous;
     results.vacuous_seeds.push_back(seed);
@@ -73,21 +94,26 @@ void add(CampaignResults& results, uint64_t seed, const TrialReport& report) {
 
 }  // namespace
 
+std::string drawn_features(const CampaignOptions& options, uint64_t seed) {
+  if (!options.plan.everything) return "";
+  const std::vector<std::string_view> names = features_of(plan_of_seed(options, seed));
+  return names.empty() ? "none" : fmt::format("{}", fmt::join(names, " "));
+}
+
 CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& after) {
   CampaignResults results;
   results.what = in_words(options);
   results.flags = options.flags;
   results.shards = options.shards;
   results.merged = {options.shard};
-  auto before = reached_now();
+  auto before = reached_now(options.plan);
   const auto at_start = before;
   for (uint64_t seed = options.first_seed; seed <= options.last_seed; ++seed) {
     if ((seed - options.first_seed) % options.shards != options.shard - 1) continue;
-    PlanOptions plan = options.plan;
-    plan.seed = seed;
-    const TrialReport report = options.run(draw_plan(plan), {});
-    add(results, seed, report);
-    auto now = reached_now();
+    const Plan plan = plan_of_seed(options, seed);
+    const TrialReport report = options.run(plan, {});
+    add(results, options, plan, report);
+    auto now = reached_now(options.plan);
     for (const auto& [name, count] : now) results.in_seeds[name] += count > before[name] ? 1 : 0;
     before = std::move(now);
     if (after && !after(seed, report)) break;
@@ -106,32 +132,35 @@ std::string write_results(const CampaignResults& results) {
                                                   {"merged", std::move(merged)}}) +
                      "\n";
   for (const SeedOutcome& failed : results.failed) {
-    text += json::serialize(json::object{{"seed", failed.seed},
-                                         {"failure", failed.failure},
-                                         {"reason", failed.reason},
-                                         {"faults", failed.faults}}) +
-            "\n";
+    json::object line{{"seed", failed.seed},
+                      {"failure", failed.failure},
+                      {"reason", failed.reason},
+                      {"faults", failed.faults}};
+    if (!failed.features.empty()) line["features"] = failed.features;
+    text += json::serialize(line) + "\n";
   }
-  json::object injections, paths;
+  json::object injections, paths, features;
+  for (const auto& [name, count] : results.features)
+    features[name] = json::array{count.first, count.second};
   for (const auto& [kind, count] : results.injections)
     injections[kind] = json::array{count.planned, count.injected};
   for (const auto& [name, count] : results.reached)
     paths[name] = json::array{count, results.in_seeds.at(name)};
-  text += json::serialize(json::object{
-              {"runs", results.runs},
-              {"vacuous", json::array(results.vacuous_seeds.begin(), results.vacuous_seeds.end())},
-              {"events", results.events},
-              {"acknowledged", results.acknowledged},
-              {"unknown", results.unknown},
-              {"refused", results.refused},
-              {"leaders", results.leaders},
-              {"digest", fmt::format("{:016x}", results.digest)},
-              {"virtual_ns", results.virtual_ns},
-              {"core_seconds", results.seconds},
-              {"strikes", std::move(injections)},
-              {"reached", std::move(paths)}}) +
-          "\n";
-  return text;
+  json::object sums{
+      {"runs", results.runs},
+      {"vacuous", json::array(results.vacuous_seeds.begin(), results.vacuous_seeds.end())},
+      {"events", results.events},
+      {"acknowledged", results.acknowledged},
+      {"unknown", results.unknown},
+      {"refused", results.refused},
+      {"leaders", results.leaders},
+      {"digest", fmt::format("{:016x}", results.digest)},
+      {"virtual_ns", results.virtual_ns},
+      {"core_seconds", results.seconds},
+      {"strikes", std::move(injections)},
+      {"reached", std::move(paths)}};
+  if (!features.empty()) sums["features"] = std::move(features);
+  return text + json::serialize(sums) + "\n";
 }
 
 namespace {
@@ -235,6 +264,10 @@ void read_sums(Fields& line, CampaignResults& results) {
     results.reached[name] = count;
     results.in_seeds[name] = seeds;
   });
+  if (!line.has("features")) return;
+  line.pairs("features", [&](const std::string& name, uint64_t runs, uint64_t failed) {
+    results.features[name] = {runs, failed};
+  });
 }
 
 constexpr uint64_t format_read = 1;
@@ -261,8 +294,9 @@ Result<void> read_line(std::string_view text, CampaignResults& results, bool& en
     results.shards = line.number("shards");
     results.merged = line.numbers("merged");
   } else if (line.has("seed")) {
-    results.failed.push_back(
-        {line.number("seed"), line.text("failure"), line.text("reason"), line.text("faults")});
+    results.failed.push_back({line.number("seed"), line.text("failure"), line.text("reason"),
+                              line.text("faults"),
+                              line.has("features") ? line.text("features") : ""});
   } else {
     read_sums(line, results);
     ended = true;
@@ -319,6 +353,10 @@ Result<CampaignResults> merge(std::vector<CampaignResults> parts) {
     }
     for (const auto& [name, count] : part.reached) all.reached[name] += count;
     for (const auto& [name, count] : part.in_seeds) all.in_seeds[name] += count;
+    for (const auto& [name, count] : part.features) {
+      all.features[name].first += count.first;
+      all.features[name].second += count.second;
+    }
   }
   std::sort(all.merged.begin(), all.merged.end());
   const auto twice = std::adjacent_find(all.merged.begin(), all.merged.end());

@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "coterie/base/result.h"
@@ -30,6 +31,7 @@ struct SeedOutcome {
   std::string failure;  // failure_word(); "none" of a vacuous one
   std::string reason;
   std::string faults;
+  std::string features = {};  // empty unless they were drawn from the seed
   bool operator==(const SeedOutcome&) const = default;
 };
 
@@ -48,7 +50,12 @@ struct CampaignResults {
   std::map<std::string, InjectionCount> injections;  // by kind of fault
   std::map<std::string, uint64_t> reached;           // rare paths: how often
   std::map<std::string, uint64_t> in_seeds;          // in how many seeds
+  // Those that were drawn from the seeds: in how many runs, and how many of these failed.
+  std::map<std::string, std::pair<uint64_t, uint64_t>> features;
 };
+
+// "feeds leases", or "none". Empty if the campaign does not draw its features.
+std::string drawn_features(const CampaignOptions& options, uint64_t seed);
 
 // After each seed: its report; false: end the campaign here.
 using AfterSeed = std::function<bool(uint64_t seed, const TrialReport&)>;

@@ -211,7 +211,9 @@ std::optional<std::pair<std::string, uint64_t>> FaultInjector::damageable(
   const sim::SimDisk& disk = simulation_.disk(fault.node);
   constexpr uint64_t page_bytes = 4'096;
   const uint64_t values = groups_ == nullptr ? plan_.clients.size() : 100;  // a move brings many
-  const uint64_t largest_batch_bytes = values * (plan_.value_bytes + page_bytes / 16);
+  const uint64_t pipeline_pages = (plan_.replays ? 2u : 0u) + (plan_.many_names ? 32u : 0u);
+  const uint64_t largest_batch_bytes =
+      values * (plan_.value_bytes + page_bytes / 16) + pipeline_pages * page_bytes;
   std::optional<std::pair<std::string, uint64_t>> oldest;
   bool followed = false;
   for (const std::string& name : files_for(fault)) {

@@ -98,9 +98,9 @@ TEST(TrialOfMembers, AddsANodeAgainThatWasRemovedWhileItWasStillEmpty) {
 TEST(TrialOfMembers, IsWrittenDownReadBackAndShrunk) {
   Scenario scenario;
   PlanOptions drawn;
-  drawn.seed = 5;
   drawn.members = true;
-  scenario.plan = draw_plan(drawn);
+  for (; drawn.seed <= 100 && scenario.plan.changes.size() <= 5; ++drawn.seed)
+    scenario.plan = draw_plan(drawn);
   ASSERT_GT(scenario.plan.changes.size(), 5u);
   EXPECT_EQ(read_scenario(write_scenario(scenario)).value().plan, scenario.plan);
 

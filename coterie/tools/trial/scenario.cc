@@ -112,6 +112,10 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   if (plan.encryption) text += "encryption yes\n";
   if (plan.sites) text += "sites yes\n";
   if (plan.leases) text += "leases yes\n";
+  if (plan.readers) text += "readers yes\n";
+  if (plan.logins) text += "logins yes\n";
+  if (plan.replays) text += "replays yes\n";
+  if (plan.many_names) text += "many-names yes\n";
   if (plan.frozen_ms != 0) text += fmt::format("frozen {}ms\n", plan.frozen_ms);
   for_each_knob(plan.knobs, [&](std::string_view name, uint64_t value) {
     if (value != 0) text += fmt::format("knob {} {}\n", name, value);

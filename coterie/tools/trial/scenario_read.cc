@@ -145,6 +145,10 @@ const std::vector<Setting>& scenario_settings() {
       {"early", "yes or no", read_plan_switch<&Plan::early>},
       {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
       {"leases", "yes or no", read_plan_switch<&Plan::leases>},
+      {"readers", "yes or no", read_plan_switch<&Plan::readers>},
+      {"logins", "yes or no", read_plan_switch<&Plan::logins>},
+      {"replays", "yes or no", read_plan_switch<&Plan::replays>},
+      {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"sites", "yes or no", read_plan_switch<&Plan::sites>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };
@@ -305,6 +309,8 @@ class Reader {
     }
     if (plan.shards == 0 && !plan.shard_changes.empty())
       return bad("changes of shards need a sharded cluster: add a line `shards 3`");
+    if (plan.shards != 0 && (plan.readers || plan.logins || plan.replays || plan.many_names))
+      return bad("`shards` does not go with `readers`, `logins`, `replays` or `many-names`");
     const bool others = plan.restricted + plan.eventual + plan.recipes + plan.feeds > 0;
     if (plan.shards != 0 &&
         (others || plan.changes_members() || plan.sites || plan.encryption || plan.early))

@@ -221,6 +221,10 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.encryption = false; });
   any |= try_with([](Plan& plan) { plan.sites = false; });
   any |= try_with([](Plan& plan) { plan.leases = false; });
+  any |= try_with([](Plan& plan) { plan.readers = false; });
+  any |= try_with([](Plan& plan) { plan.logins = false; });
+  any |= try_with([](Plan& plan) { plan.replays = false; });
+  any |= try_with([](Plan& plan) { plan.many_names = false; });
   any |= try_with([](Plan& plan) { plan.freeze = false; });
   any |= try_with([](Plan& plan) { plan.frozen_ms = 0; });
   any |= try_with([](Plan& plan) { plan.pause_us = Plan().pause_us; });

@@ -21,17 +21,20 @@
 #include "coterie/tools/trial/eventual_clients.h"
 #include "coterie/tools/trial/feed_clients.h"
 #include "coterie/tools/trial/key_changes.h"
+#include "coterie/tools/trial/login_clients.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan_settings.h"
 #include "coterie/tools/trial/promises.h"
 #include "coterie/tools/trial/recipe_clients.h"
+#include "coterie/tools/trial/replay_clients.h"
 #include "coterie/tools/trial/script_runner.h"
 #include "coterie/tools/trial/served_node.h"
 #include "coterie/tools/trial/site_clients.h"
 #include "coterie/tools/trial/slow_apply.h"
 #include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/steady_readers.h"
 #include "coterie/tools/trial/subscribers.h"
 
 namespace coterie::trial {
@@ -135,7 +138,7 @@ class Trial {
     script.pause_mean = microseconds(static_cast<int64_t>(plan_.pause_us));
     script.keys = plan_.keys;
     script.value_bytes = plan_.value_bytes;
-    script.commands = data_commands();
+    script.commands = plan_.eventual + plan_.recipes > 0 ? sparing_commands() : data_commands();
     script.run_seed = plan_.seed;
     script.epoch_ms = simulation_.options().clock.start.ms;
     return script;
@@ -256,6 +259,9 @@ class Trial {
     access_.start();
     eventual_.start();
     sites_.start();
+    readers_.start();
+    logins_.start();
+    replays_.start();
     if (recipes_) recipes_->start();
     if (feeds_) feeds_->start();
     faults_->start();
@@ -537,6 +543,9 @@ class Trial {
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
   SiteClients sites_{simulation_, plan_};
+  SteadyReaders readers_{simulation_, plan_, promises_};
+  LoginClients logins_{simulation_, plan_, audit_};
+  ReplayClients replays_{simulation_, plan_, audit_};
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
   const bool generated_ = has_generated_clients(plan_);

@@ -44,20 +44,21 @@ TEST(Trial, TheSamePlanIsTheSameRun) {
 }
 
 TEST(Trial, StreamsSortedSetsAndScriptsAreUsedUnderFaults) {
-  std::set<std::string> answered;
-  for (const uint64_t seed : {6u, 10u, 13u}) {
-    const TrialReport report = run(options_of(seed));
+  std::set<std::string> missing = {"xadd events", "xread events",    "xreadgroup events",
+                                   "xack events", "xpending events", "zpopmin jobs",
+                                   "incr lua0",   "get script0"};
+  for (uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed) {
+    const Plan plan = draw_plan(options_of(seed));
+    if (plan.clients.at(4).kind != workload::Kind::streams) continue;
+    const TrialReport report = run_trial(plan);
     EXPECT_TRUE(report.passed()) << "seed " << seed << ": " << report.reason;
-    EXPECT_GT(report.injected, 0u);
+    if (report.injected == 0) continue;
     for (const checker::Operation& operation : report.history) {
       if (!operation.result.text.empty() || !operation.result.list.empty())
-        answered.insert(operation.calls[0].name + " " + operation.calls[0].key);
+        missing.erase(operation.calls[0].name + " " + operation.calls[0].key);
     }
   }
-  for (const char* call : {"xadd events", "xread events", "xreadgroup events", "xack events",
-                           "xpending events", "zpopmin jobs", "incr lua0", "get script0"}) {
-    EXPECT_TRUE(answered.contains(call)) << call;
-  }
+  EXPECT_EQ(missing, std::set<std::string>());
 }
 
 // Nobody asks anything: the run passes and proves nothing.

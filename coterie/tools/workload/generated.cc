@@ -1,6 +1,8 @@
 // The clients whose commands are drawn from the command table (command_generator.h), and those that
 // work beside them. They record no history: the simulator judges what they send and receive against
 // the committed log (tools/trial/checks/audit.h).
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "coterie/tools/workload/command_generator.h"
@@ -268,7 +270,7 @@ class QuotaKeeper final : public Pipelines {
     const uint64_t chosen = random().below(100);
     if (chosen < 18) return {change_quota(chosen < 12)};
     if (chosen < 20) return {{"COTERIE", "SETLIMITS", "nobody", "RATE", number(0, 2)}};
-    if (chosen < 23) return {{"SWAPDB", "0", "1"}};
+    if (chosen < 23 && may_swap()) return {{"SWAPDB", "0", "1"}};
     if (chosen < 30) return {{"MOVE", key, "1"}};
     if (chosen < 40) return {{"DEL", key}};
     if (chosen < 55) return {{"SET", "outside:0", value}, {"RENAME", "outside:0", key}};
@@ -278,6 +280,11 @@ class QuotaKeeper final : public Pipelines {
   }
 
  private:
+  bool may_swap() const {
+    return std::ranges::count(options().commands, std::string_view("swapdb"),
+                              &CommandSyntax::name) > 0;
+  }
+
   Words change_quota(bool set) {
     static const std::vector<Words> scopes = {{"PREFIX", "tenant:"},
                                               {"PREFIX", "tenant:", "DB", "0"},

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::node {
@@ -26,6 +27,25 @@ bool decides_election(const raft::Body& body) {
   if (const auto* request = std::get_if<raft::VoteRequest>(&body)) return !request->pre_vote;
   return std::holds_alternative<raft::VoteReply>(body) ||
          std::holds_alternative<raft::TimeoutNow>(body);
+}
+
+bool is_established(const raft::Raft& leader) {
+  if (leader.committed_in_term()) return true;
+  COTERIE_COVERAGE_MARK("lease: the leader has not committed in its term");
+  return false;
+}
+
+bool lacks_no_write(const raft::Raft& holder, Index committed_at_loan) {
+  if (holder.commit() != holder.last_index() &&
+      !COTERIE_MUTANT("lease-holder-ignores-new-entries")) {
+    COTERIE_COVERAGE_MARK("lease: the holder has entries that may be committed");
+    return false;
+  }
+  if (holder.commit() < committed_at_loan && !COTERIE_MUTANT("lease-holder-reads-while-behind")) {
+    COTERIE_COVERAGE_MARK("lease: the holder has not caught up");
+    return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -52,11 +72,11 @@ bool ReadLeases::covers_reads(Instant now) {
   if (mode_ == Mode::off || (mode_ == Mode::leader && !leads())) return false;
   follow_raft();
   wanted_until_ = now + lease_wanted_after_read;
-  if (now >= lease_until_) return false;
-  const bool all_committed =
-      raft_.commit() == raft_.last_index() || COTERIE_MUTANT("lease-holder-ignores-new-entries");
-  const bool covered =
-      leads() ? raft_.committed_in_term() : all_committed && raft_.commit() >= commit_least_;
+  if (now >= lease_until_) {
+    if (lease_until_ != long_ago) COTERIE_COVERAGE_MARK("lease: a read comes after its end");
+    return false;
+  }
+  const bool covered = leads() ? is_established(raft_) : lacks_no_write(raft_, commit_least_);
   if (covered) ++rounds_saved_;
   return covered;
 }
@@ -121,9 +141,15 @@ void ReadLeases::lend(NodeId follower, LeaseMessage request, Instant now) {
   // Writes wait for a holder, so it must have stored all that there was when it last asked.
   const bool keeps_up = match >= std::exchange(loan.owed, raft_.last_index()) ||
                         COTERIE_MUTANT("lease-renewed-for-stalled-holder");
-  if (!keeps_up || loan.replica != request.replica || now >= lease_until_ ||
-      !raft_.committed_in_term())
+  if (!keeps_up) {
+    COTERIE_COVERAGE_MARK("lease: refused to a follower that does not keep up");
     return;
+  }
+  if (now >= lease_until_) {
+    COTERIE_COVERAGE_MARK("lease: the leader has none to lend");
+    return;
+  }
+  if (loan.replica != request.replica || !is_established(raft_)) return;
   loan.until = std::max(loan.until, lease_until_);
   request.length_ns = (lease_until_ - now).ns;
   request.commit = raft_.commit();
@@ -157,6 +183,7 @@ bool ReadLeases::holds_back(const raft::Message& message, Instant now) {
   if (now >= promised_until_ || !decides_election(message.body) ||
       COTERIE_MUTANT("lease-promise-not-kept"))
     return false;
+  COTERIE_COVERAGE_MARK("lease: a promise holds an election back");
   held_.insert_or_assign({message.from_node, message.body.index()}, message);
   return true;
 }

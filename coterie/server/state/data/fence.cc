@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
@@ -97,7 +98,8 @@ void FenceTable::drop(const FingerprintRecord& record) {
   } else {
     const auto lowest = std::ranges::min_element(highest, {}, &FenceFamily::Dropped::token);
     if (lowest->token < dropped.token) std::swap(*lowest, dropped);
-    family->floor = std::max(family->floor, dropped.token);
+    if (!COTERIE_MUTANT("replay-of-dropped-token-runs"))
+      family->floor = std::max(family->floor, dropped.token);
   }
 }
 

@@ -114,7 +114,7 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
   if (client == nullptr) {
     OnceClient made;
     made.name = Bytes(name);
-    made.expired_below = retired_below(name);
+    if (!COTERIE_MUTANT("replay-of-returned-name-runs")) made.expired_below = retired_below(name);
     if (clients_.size() >= Limits::once_clients_max) make_room(now_ms, retention);
     // Two for one, so that the clients come down to a bound that was lowered.
     for (int i = 0; i < 2 && retention && clients_bytes() > retention->clients_bytes; ++i)
@@ -211,7 +211,8 @@ void OnceTable::forget_replies(OnceClient& client) {
 void OnceTable::drop_lowest_reply(OnceClient& client) {
   if (client.kept.size() == 1) return forget_replies(client);
   const OnceReply lowest = client.kept.erase_at(0);
-  client.expired_below = std::max(client.expired_below, lowest.number + 1);
+  const uint64_t next = lowest.number + (COTERIE_MUTANT("replay-of-dropped-number-runs") ? 0 : 1);
+  client.expired_below = std::max(client.expired_below, next);
   client.bytes -= lowest.reply.size();
   bytes_ -= lowest.reply.size();
   --replies_;

@@ -33,6 +33,17 @@ std::span<const workload::CommandSyntax> data_commands() {
   return all;
 }
 
+std::span<const workload::CommandSyntax> sparing_commands() {
+  static const std::vector<workload::CommandSyntax> all = [] {
+    std::vector<workload::CommandSyntax> found;
+    for (const workload::CommandSyntax& command : data_commands()) {
+      if (!command.name.starts_with("flush") && command.name != "swapdb") found.push_back(command);
+    }
+    return found;
+  }();
+  return all;
+}
+
 workload::model::Command model_command(const state::CommandDefinition& command, uint8_t db,
                                        std::span<const std::string_view> args) {
   workload::model::Command result{db, std::string(command.name), {args.begin(), args.end()}};

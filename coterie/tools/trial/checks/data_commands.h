@@ -18,6 +18,8 @@ bool is_data_command(const state::CommandDefinition& command);
 // Those up to feature level 7; subcommands stand for the command that holds them. Later commands
 // have clients of their own, since one more here would change the run of every recorded seed.
 std::span<const workload::CommandSyntax> data_commands();
+// The same without those that flush or swap databases, which would take the data of other clients.
+std::span<const workload::CommandSyntax> sparing_commands();
 
 // With the keys that the command's key specifications find.
 workload::model::Command model_command(const state::CommandDefinition& command, uint8_t db,

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/fence.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -332,7 +333,13 @@ void JudgedState::judge_fence(const Frame& frame, const resp::Value& reply) {
   const std::string resource = frame.command.args[0];
   const uint64_t token = std::strtoull(frame.command.args[1].c_str(), nullptr, 10);
   const uint64_t highest = guards_.fences[resource];
-  if (token < highest ? !frame.inner.empty() : says(reply, "STALETOKEN")) {
+  // A resource that the table has dropped is held to the tokens of others in its family.
+  const bool below_floor = reply.text.find("of similar resources") != std::string::npos &&
+                           std::ranges::any_of(guards_.fences, [&](const auto& other) {
+                             return other.second > token && state::fence_family_name(other.first) ==
+                                                                state::fence_family_name(resource);
+                           });
+  if (token < highest ? !frame.inner.empty() : says(reply, "STALETOKEN") && !below_floor) {
     fail(fmt::format("{} is answered {} after token {}", describe(frame.command),
                      resp::describe(reply), highest));
   }

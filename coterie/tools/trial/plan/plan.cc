@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/tools/trial/plan/plan_everything.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 
 namespace coterie::trial {
@@ -240,6 +241,7 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
+  if (options.everything) return draw_everything(options);
   if (options.shards > 0) {
     PlanOptions one_group = options;
     one_group.shards = 0;

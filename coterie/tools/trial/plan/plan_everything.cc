@@ -1,0 +1,118 @@
+// See plan_everything.h.
+#include "coterie/tools/trial/plan/plan_everything.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/assert.h"
+#include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/trial/plan/plan_lagging.h"
+
+namespace coterie::trial {
+
+namespace {
+
+bool has_client_of(const Plan& plan, workload::Kind kind) {
+  return std::ranges::any_of(plan.clients,
+                             [&](const auto& one) { return one.second.kind == kind; });
+}
+
+// The nodes, the ordinary clients and the faults. The features that are left out here would decide
+// whether commands are generated.
+Plan draw_ordinary_part(Random& random, PlanOptions options) {
+  options.everything = options.sites = false;
+  options.eventual = options.recipes = options.feeds = 0;
+  const uint32_t nodes = random.chance(0.2) ? 5 : 3;
+  if (options.nodes == 0) options.nodes = nodes;
+  options.members |= random.chance(0.25);
+  options.quotas |= random.chance(0.15);
+  options.documents |= random.chance(0.15);
+  options.encryption |= random.chance(0.35);
+  options.leases |= random.chance(0.4);
+  return draw_plan(options);
+}
+
+void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan) {
+  for (auto& [number, client] : plan.clients) {
+    if (client.kind == workload::Kind::memory && options.eventual + options.recipes > 0)
+      client.kind = workload::Kind::commands;
+  }
+  const auto count = [&](uint32_t asked, double probability, uint32_t usual) {
+    return random.chance(probability) && asked == 0 ? usual : asked;
+  };
+  const bool evicts = has_client_of(plan, workload::Kind::memory);
+  plan.restricted = count(options.restricted, 0.3, 8);
+  plan.eventual = count(options.eventual, evicts ? 0 : 0.3, 3);
+  plan.recipes = count(options.recipes, evicts ? 0 : 0.2, 8);
+  plan.feeds = count(options.feeds, has_generated_clients(plan) ? 0.45 : 0.15, 2);
+  plan.sites = random.chance(0.25) || options.sites;
+  plan.logins = random.chance(0.3);
+  plan.replays = random.chance(0.35);
+  plan.many_names = random.chance(0.1);
+  plan.readers = random.chance(plan.leases ? 0.8 : 0.15);
+}
+
+// Some limits are drawn for a state of a few KiB. The recipes' libraries are larger, and the many
+// names take a megabyte.
+void fit_knobs_to_state(Plan& plan) {
+  Knobs& knobs = plan.knobs;
+  if (plan.recipes > 0 || plan.many_names) knobs.catch_up_log_kib = 0;
+  if (!plan.many_names || knobs.snapshot_log_kib == 0) return;
+  knobs.snapshot_log_kib = 128;
+  knobs.snapshot_chunk_bytes = knobs.snapshot_step_bytes = 32 << 10;
+}
+
+}  // namespace
+
+PlanOptions everything_plan_options() {
+  PlanOptions options;
+  options.everything = true;
+  options.nodes = 0;
+  options.clients = 16;
+  options.duration = seconds(5);
+  return options;
+}
+
+Plan draw_everything(const PlanOptions& options) {
+  COTERIE_ASSERT(options.shards == 0);
+  Random random(mix_seed(options.seed, 4'001));
+  Plan plan = draw_ordinary_part(random, options);
+  draw_further_clients(random, options, plan);
+  fit_knobs_to_state(plan);
+  if (!options.faults || !options.only.empty()) return plan;
+  // Under all its faults a cluster is down for much of the time. Some situations take a majority that
+  // works for seconds.
+  if (random.chance(plan.logins || plan.readers || plan.many_names ? 0.6 : 0.2))
+    std::erase_if(plan.faults, [&](const PlannedFault&) { return random.chance(0.8); });
+  draw_lagging_nodes(random, options.hostile, plan);
+  return plan;
+}
+
+std::vector<std::string_view> features_of(const Plan& plan) {
+  using workload::Kind;
+  const std::pair<std::string_view, bool> all[] = {
+      {"documents", has_client_of(plan, Kind::documents)},
+      {"encryption", plan.encryption},
+      {"eventual", plan.eventual > 0},
+      {"eviction", has_client_of(plan, Kind::memory)},
+      {"feeds", plan.feeds > 0},
+      {"five-nodes", plan.founders() == 5},
+      {"generated", has_generated_clients(plan)},
+      {"leases", plan.leases},
+      {"logins", plan.logins},
+      {"many-names", plan.many_names},
+      {"members", plan.changes_members()},
+      {"quotas", has_client_of(plan, Kind::quotas)},
+      {"readers", plan.readers},
+      {"recipes", plan.recipes > 0},
+      {"replays", plan.replays},
+      {"restricted", plan.restricted > 0},
+      {"sites", plan.sites}};
+  std::vector<std::string_view> names;
+  for (const auto& [name, present] : all) {
+    if (present) names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,21 @@
+// The plans of `coterie sim --everything`. The seed decides for each feature by itself whether a run
+// has it, so any two of them meet, and each also runs without the other (Groce et al., "Swarm
+// Testing", 2012). The one exception: eviction would remove the data by which recipes and eventual
+// writes are judged.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "coterie/tools/trial/plan/plan.h"
+
+namespace coterie::trial {
+
+// The usual size of such a run. Its number of nodes is 0, which leaves it to the seed.
+PlanOptions everything_plan_options();
+// A feature that `options` asks for is in every plan. REQUIRES: options.shards == 0
+Plan draw_everything(const PlanOptions& options);
+// The names of the features that a plan has, in a fixed order.
+std::vector<std::string_view> features_of(const Plan& plan);
+
+}  // namespace coterie::trial

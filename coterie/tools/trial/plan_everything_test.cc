@@ -1,0 +1,74 @@
+// Plans whose features are drawn from the seed.
+#include "coterie/tools/trial/plan/plan_everything.h"
+
+#include <gtest/gtest.h>
+
+#include "coterie/tools/trial/campaign.h"
+#include "coterie/tools/trial/scenario.h"
+
+namespace coterie::trial {
+namespace {
+
+TEST(Everything, AnyTwoFeaturesMeetUnlessEvictionWouldTakeTheirData) {
+  std::map<std::string_view, std::set<std::string_view>> met;
+  for (PlanOptions options = everything_plan_options(); options.seed <= 1'000; ++options.seed) {
+    const auto features = features_of(draw_plan(options));
+    for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
+  }
+  EXPECT_EQ(met.size(), 17u);
+  std::string apart;
+  for (const auto& [one, others] : met) {
+    for (auto other = met.upper_bound(one); other != met.end(); ++other) {
+      if (!others.contains(other->first)) apart.append(one).append("+").append(other->first) += ' ';
+    }
+  }
+  EXPECT_EQ(apart, "eventual+eviction eviction+recipes ");
+}
+
+TEST(Everything, KeepsWhatWasAskedFor) {
+  PlanOptions options = everything_plan_options();
+  options.nodes = 3;
+  options.recipes = 5;
+  options.leases = true;
+  options.faults = false;
+  for (; options.seed <= 50; ++options.seed) {
+    const Plan plan = draw_plan(options);
+    EXPECT_EQ(plan.founders(), 3u);
+    EXPECT_EQ(plan.recipes, 5u);
+    EXPECT_TRUE(plan.leases);
+    EXPECT_TRUE(plan.faults.empty());
+  }
+}
+
+TEST(Everything, IsWrittenDownAndReadBack) {
+  for (PlanOptions options = everything_plan_options(); options.seed <= 100; ++options.seed) {
+    Scenario scenario;
+    scenario.plan = draw_plan(options);
+    const auto read = read_scenario(write_scenario(scenario));
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_TRUE(read->plan == scenario.plan) << options.seed;
+  }
+}
+
+TEST(Everything, ResultsSayWhichFeaturesTheFailuresHad) {
+  CampaignOptions options;
+  options.plan = everything_plan_options();
+  options.run = [](const Plan& plan, const TrialOptions&) {
+    TrialReport report;
+    if (plan.logins) report.failure = Failure::judged;
+    return report;
+  };
+  options.shards = 2;
+  std::vector<CampaignResults> parts;
+  for (; options.shard <= 2; ++options.shard)
+    parts.push_back(read_results(write_results(run_campaign(options, {}))).value());
+  const CampaignResults all = merge(parts).value();
+  EXPECT_EQ(all.features.at("logins").first, all.failed.size());
+  EXPECT_EQ(all.features.at("logins").second, all.failed.size());
+  EXPECT_LT(all.features.at("leases").second, all.features.at("leases").first);
+  for (const SeedOutcome& failed : all.failed)
+    EXPECT_NE(failed.features.find("logins"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace coterie::trial

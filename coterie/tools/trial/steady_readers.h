@@ -1,0 +1,32 @@
+// Readers that keep arriving at every node while earlier reads are stuck there (Plan::readers). The
+// other clients wait for their replies, so a node that has been cut off gets no new read just when it
+// is most likely to answer from an old state. promises.h judges the replies.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/sim_client.h"
+
+namespace coterie::trial {
+
+class SteadyReaders {
+ public:
+  SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises);
+
+  // They read for the plan's duration, if the plan has them.
+  void start();
+
+ private:
+  void read_at(NodeId node);
+
+  sim::Simulation& simulation_;
+  const Plan& plan_;
+  Promises& promises_;
+  Random random_;
+  Instant end_;
+  std::map<NodeId, std::deque<SimClient>> connections_;
+};
+
+}  // namespace coterie::trial
