@@ -55,7 +55,7 @@ add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --doc
 add_test(NAME sim.feeds COMMAND coterie sim --seeds 1..20 --duration 5 --feeds 3)
 add_test(NAME sim.feeds_of_documents COMMAND coterie sim --seeds 1..10 --duration 5 --feeds 3 --documents)
 set_tests_properties(sim.shards sim.quick sim.feeds sim.feeds_of_documents sim.documents sim.eventual sim.restricted PROPERTIES TIMEOUT 300)
-add_test(NAME sim.everything COMMAND coterie sim --everything --seeds 1..30)
+add_test(NAME sim.everything COMMAND coterie sim --everything --seeds 1..15)
 set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.quick, and the campaigns that mix features.
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites

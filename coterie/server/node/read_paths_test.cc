@@ -44,6 +44,22 @@ TEST(ReadLeases, AHolderThatIsStillCatchingUpAsksTheLeader) {
     EXPECT_EQ(leases_with_a_returning_holder(seed), "") << seed;
 }
 
+TEST(ReadLeases, ANewLeaderUsesNoneBeforeItHasCommitted) {
+  LeaseRun run(1);
+  const uint64_t leader = run.cluster.leader(), next = 1 + leader % 3;
+  const Replica& successor = *run.cluster.replica(next);
+  run.cluster.simulation.poke(
+      NodeId(leader), [&] { run.cluster.at(leader)->node()->transfer_leadership(NodeId(next)); });
+  run.cluster.run_until([&] { return successor.raft().role() == raft::Role::leader; });
+  for (uint64_t id = 1; id <= 3; ++id) run.cluster.simulation.stall_disk(NodeId(id));
+  for (int i = 0; i < 10; ++i) {
+    run.run_for(milliseconds(10));
+    run.give_up_at(next);
+  }
+  ASSERT_FALSE(successor.raft().committed_in_term());
+  EXPECT_EQ(successor.leased_rounds(), 0u);
+}
+
 class PipelinedReads : public ::testing::Test {
  protected:
   void SetUp() override { cluster.simulation.run_for(seconds(3)); }

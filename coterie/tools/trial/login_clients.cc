@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/tools/trial/stall.h"
+
 namespace coterie::trial {
 
 namespace {
@@ -22,6 +24,7 @@ void LoginClients::start() {
   for (size_t& user : current_users_) user = add_user();
   administrator_.emplace(simulation_, login_administrator, simulation_.nodes(), random_.next());
   administer();
+  for (const NodeId node : simulation_.nodes()) watch(node, simulation_.now());
 }
 
 size_t LoginClients::add_user() {
@@ -53,6 +56,19 @@ void LoginClients::administer() {
     }
     simulation_.after(pause, [this] { administer(); });
   });
+}
+
+// A node that has had no leader for two seconds checks passwords by itself. All users then try it.
+void LoginClients::watch(NodeId node, Instant led_at) {
+  const Instant now = simulation_.now();
+  if (now >= end_) return;
+  const raft::Raft* raft = raft_of(simulation_, node);
+  if (raft == nullptr || raft->leader()) led_at = now;
+  if (now - led_at > milliseconds(2'100)) {
+    for (const size_t user : current_users_) visit(node, user);
+    led_at = now;
+  }
+  simulation_.after(milliseconds(50), [this, node, led_at] { watch(node, led_at); });
 }
 
 void LoginClients::visit(NodeId node, size_t user) {

@@ -38,6 +38,7 @@ class LoginClients {
 
   size_t add_user();
   void administer();
+  void watch(NodeId node, Instant led_at);
   void visit(NodeId node, size_t user);
   void ask_for_rights(Visitor& visitor);
   void check(const Visitor& visitor, int64_t rights, Instant asked);

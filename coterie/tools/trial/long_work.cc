@@ -18,7 +18,6 @@ constexpr std::string_view long_key = "the-entry-that-takes-long";
 constexpr Duration busy_limit = seconds(45);
 constexpr Duration outlasts_session = seconds(40);
 constexpr Duration failover_time = seconds(3);
-constexpr Duration quiet_time = seconds(4);  // for the last effects of faults to pass
 constexpr Duration answer_time = seconds(120);
 constexpr uint32_t first_client = 910;
 constexpr uint64_t writers = 4;
@@ -70,7 +69,7 @@ std::optional<std::string> LongWorkChecks::check(RunUntil run_until) {
 
 // Afterwards there is a leader, and every node has a session.
 bool LongWorkChecks::settle() {
-  if (!run_for(quiet_time)) return false;
+  if (!run_for(long_work_quiet_time)) return false;
   for (const NodeId node : nodes_) ask(new_client(node), {"DEL", "nothing"}, [] {});
   return stop_asking() && (leader() || broken("a cluster without faults has no leader"));
 }

@@ -41,7 +41,7 @@ class SiteClients {
   void finish() { finished_ = true; }              // they begin nothing new
 
   const std::optional<std::string>& broken() const { return broken_; }
-  bool vacuous() const { return plan_.sites && reads_checked_ == 0; }
+  bool vacuous() const { return !token_readers_.empty() && reads_checked_ == 0; }
 
  private:
   using Words = std::vector<std::string>;

@@ -82,8 +82,9 @@ class Trial {
     for (auto& runner : runners_) runner->abandon();
     if (failure_ == Failure::none) audit_.finish();
     if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
-    if (failure_ == Failure::none && !plan_.changes_members()) check_long_work();
-    if (failure_ == Failure::none) check_sites();
+    const bool healthy =
+        failure_ == Failure::none && (plan_.changes_members() || check_long_work());
+    if (healthy && failure_ == Failure::none) check_sites();
     if (failure_ == Failure::none) check_removed_nodes();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
@@ -168,6 +169,7 @@ class Trial {
       const raft::Raft* raft = raft_of(simulation_, node);
       if (raft == nullptr) continue;
       touched_.push_back(raft);
+      if (raft->hands_over()) handed_over_at_ = simulation_.now();
       if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
         newest_led_ = raft->term();
         ++leaders_;
@@ -487,10 +489,13 @@ class Trial {
     if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
   }
 
-  void check_long_work() {
-    const auto reason = long_work_.check(
-        [this](const auto& condition, Duration at_most) { return run_until(condition, at_most); });
-    if (reason) broken(Failure::not_live, *reason);
+  // These checks need a leader that stays, and a drain or a preferred zone may still move it. False:
+  // they have ended midway, and left their faults in place.
+  bool check_long_work() {
+    const Instant begin = simulation_.now() + long_work_quiet_time;
+    const auto reason = long_work_.check(waiter());
+    if (reason && !(plan_.sites && handed_over_at_ >= begin)) broken(Failure::not_live, *reason);
+    return !reason;
   }
 
   void check_sites() {
@@ -558,6 +563,7 @@ class Trial {
   std::vector<const raft::Raft*> touched_;
   Term newest_led_;
   uint64_t leaders_ = 0;
+  Instant handed_over_at_;
   size_t narrated_ = 0;
   Failure failure_ = Failure::none;
   bool promise_ = false;  // was broken

@@ -57,6 +57,9 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
 void fit_knobs_to_state(Plan& plan) {
   Knobs& knobs = plan.knobs;
   if (plan.recipes > 0 || plan.many_names) knobs.catch_up_log_kib = 0;
+  // As in production, the bound for catching up must be far above one chunk of a snapshot.
+  if (knobs.catch_up_log_kib != 0 && knobs.snapshot_chunk_bytes == 0)
+    knobs.snapshot_chunk_bytes = 4'096;
   if (!plan.many_names || knobs.snapshot_log_kib == 0) return;
   knobs.snapshot_log_kib = 128;
   knobs.snapshot_chunk_bytes = knobs.snapshot_step_bytes = 32 << 10;

@@ -28,21 +28,21 @@ void leave_node_behind(Random& random, Duration from, Duration away, Plan& plan)
     add(FaultKind::cut_off, other, node, from + deaf - milliseconds(1), {});
     add(FaultKind::cut_off, node, other, from + mute - milliseconds(1), {});
   }
-  if (random.chance(0.3)) add(FaultKind::stall, node, {}, from + away, slow);
+  if (random.chance(0.7)) add(FaultKind::stall, node, {}, from + away, slow);
 }
 
 }  // namespace
 
 void draw_lagging_nodes(Random& random, bool hostile, Plan& plan) {
   if (plan.founders() < 3 || (!plan.logins && !plan.readers)) return;
-  if (hostile && random.chance(0.5)) {
-    plan.knobs.append_bytes = static_cast<uint64_t>(random.between(256, 2'048));
-    plan.knobs.in_flight_messages = static_cast<uint64_t>(random.between(1, 4));
+  if (hostile && random.chance(plan.leases ? 0.8 : 0.3)) {
+    plan.knobs.append_bytes = static_cast<uint64_t>(random.between(256, 1'024));
+    plan.knobs.in_flight_messages = static_cast<uint64_t>(random.between(1, 2));
   }
   bool is_long = plan.logins;
   for (Duration at = milliseconds(random.between(300, 800)); at < plan.duration;) {
     const Duration away =
-        milliseconds(is_long ? random.between(2'300, 3'000) : random.between(220, 500));
+        milliseconds(is_long ? random.between(2'800, 3'200) : random.between(220, 500));
     leave_node_behind(random, at, away, plan);
     at = at + away + milliseconds(random.between(500, 1'000) * (is_long ? 2 : 1));
     is_long = plan.logins && (!plan.readers || random.chance(0.3));
