@@ -21,17 +21,20 @@
 #include "coterie/tools/trial/eventual_clients.h"
 #include "coterie/tools/trial/feed_clients.h"
 #include "coterie/tools/trial/key_changes.h"
+#include "coterie/tools/trial/login_clients.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan_settings.h"
 #include "coterie/tools/trial/promises.h"
 #include "coterie/tools/trial/recipe_clients.h"
+#include "coterie/tools/trial/replay_clients.h"
 #include "coterie/tools/trial/script_runner.h"
 #include "coterie/tools/trial/served_node.h"
 #include "coterie/tools/trial/site_clients.h"
 #include "coterie/tools/trial/slow_apply.h"
 #include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/steady_readers.h"
 #include "coterie/tools/trial/subscribers.h"
 
 namespace coterie::trial {
@@ -79,8 +82,9 @@ class Trial {
     for (auto& runner : runners_) runner->abandon();
     if (failure_ == Failure::none) audit_.finish();
     if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
-    if (failure_ == Failure::none && !plan_.changes_members()) check_long_work();
-    if (failure_ == Failure::none) check_sites();
+    const bool healthy =
+        failure_ == Failure::none && (plan_.changes_members() || check_long_work());
+    if (healthy && failure_ == Failure::none) check_sites();
     if (failure_ == Failure::none) check_removed_nodes();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
@@ -135,7 +139,7 @@ class Trial {
     script.pause_mean = microseconds(static_cast<int64_t>(plan_.pause_us));
     script.keys = plan_.keys;
     script.value_bytes = plan_.value_bytes;
-    script.commands = data_commands();
+    script.commands = plan_.eventual + plan_.recipes > 0 ? sparing_commands() : data_commands();
     script.run_seed = plan_.seed;
     script.epoch_ms = simulation_.options().clock.start.ms;
     return script;
@@ -165,6 +169,7 @@ class Trial {
       const raft::Raft* raft = raft_of(simulation_, node);
       if (raft == nullptr) continue;
       touched_.push_back(raft);
+      if (raft->hands_over()) handed_over_at_ = simulation_.now();
       if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
         newest_led_ = raft->term();
         ++leaders_;
@@ -256,6 +261,9 @@ class Trial {
     access_.start();
     eventual_.start();
     sites_.start();
+    readers_.start();
+    logins_.start();
+    replays_.start();
     if (recipes_) recipes_->start();
     if (feeds_) feeds_->start();
     faults_->start();
@@ -481,10 +489,13 @@ class Trial {
     if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
   }
 
-  void check_long_work() {
-    const auto reason = long_work_.check(
-        [this](const auto& condition, Duration at_most) { return run_until(condition, at_most); });
-    if (reason) broken(Failure::not_live, *reason);
+  // These checks need a leader that stays, and a drain or a preferred zone may still move it. False:
+  // they have ended midway, and left their faults in place.
+  bool check_long_work() {
+    const Instant begin = simulation_.now() + long_work_quiet_time;
+    const auto reason = long_work_.check(waiter());
+    if (reason && !(plan_.sites && handed_over_at_ >= begin)) broken(Failure::not_live, *reason);
+    return !reason;
   }
 
   void check_sites() {
@@ -537,6 +548,9 @@ class Trial {
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
   SiteClients sites_{simulation_, plan_};
+  SteadyReaders readers_{simulation_, plan_, promises_};
+  LoginClients logins_{simulation_, plan_, audit_};
+  ReplayClients replays_{simulation_, plan_, audit_};
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
   const bool generated_ = has_generated_clients(plan_);
@@ -549,6 +563,7 @@ class Trial {
   std::vector<const raft::Raft*> touched_;
   Term newest_led_;
   uint64_t leaders_ = 0;
+  Instant handed_over_at_;
   size_t narrated_ = 0;
   Failure failure_ = Failure::none;
   bool promise_ = false;  // was broken
