@@ -47,17 +47,36 @@ void DiskHelper::set_crawling(bool crawls) {
   const std::lock_guard guard(mutex_);
   crawls_ = crawls;
   if (crawls) call_sync_threads();
+  wake_sync_threads_.notify_all();
   wake_.notify_one();
+}
+
+size_t DiskHelper::files_to_sync() const {
+  std::set<std::string_view> files(syncing_.begin(), syncing_.end());
+  for (const std::unique_ptr<DiskTask>& task : queue_) {
+    if (task->synced_write()) files.insert(task->name);
+  }
+  return files.size();
 }
 
 // If the system refuses a thread, the others do its work.
 void DiskHelper::call_sync_threads() {
-  while (sync_threads_.size() < std::min(syncing_.size() + queue_.size(), syncs_at_once_max)) {
+  join_ended_threads();
+  const size_t wanted = std::min(files_to_sync(), syncs_at_once_max);
+  while (sync_threads_.size() < wanted) {
     Result<std::thread> thread = start_thread_without_signals([this] { run_syncs(); });
     if (!thread) break;
     sync_threads_.push_back(*std::move(thread));
   }
   wake_sync_threads_.notify_all();
+}
+
+void DiskHelper::join_ended_threads() {
+  for (const std::thread::id id : std::exchange(ended_, {})) {
+    const auto thread = std::ranges::find(sync_threads_, id, &std::thread::get_id);
+    thread->join();
+    sync_threads_.erase(thread);
+  }
 }
 
 DiskTasks DiskHelper::take_done() {
@@ -69,11 +88,12 @@ void DiskHelper::run() {
   const FileStore::Breathe breather = [this] { return breathe(); };
   std::unique_lock lock(mutex_);
   while (!ending_) {
-    if (!has_sync_threads() && write_urgent(lock)) continue;
+    join_ended_threads();
+    const bool wrote = write_waiting(lock);
     const auto holds_up = [&](const std::string& name) { return queue_.front()->touches(name); };
-    if (queue_.empty() || queue_.front()->synced_write() ||
+    if (ending_ || queue_.empty() || queue_.front()->synced_write() ||
         std::ranges::any_of(syncing_, holds_up)) {
-      wake_.wait(lock);
+      if (!wrote) wake_.wait(lock);
       continue;
     }
     DiskTasks one;
@@ -90,9 +110,11 @@ void DiskHelper::run() {
 
 void DiskHelper::run_syncs() {
   std::unique_lock lock(mutex_);
-  while (!ending_) {
-    if (!crawls_ || !write_urgent(lock)) wake_sync_threads_.wait(lock);
+  while (!ending_ && crawls_) {
+    if (!write_urgent(lock)) wake_sync_threads_.wait(lock);
   }
+  ended_.push_back(std::this_thread::get_id());
+  wake_.notify_one();
 }
 
 DiskTasks DiskHelper::take_urgent() {
@@ -122,10 +144,16 @@ DiskTasks DiskHelper::take_urgent() {
 
 bool DiskHelper::breathe() {
   std::unique_lock lock(mutex_);
-  while (!ending_ && !has_sync_threads() && write_urgent(lock)) {
+  if (write_waiting(lock))
     COTERIE_COVERAGE_MARK("synced write between the slices of long disk work");
-  }
   return !ending_;
+}
+
+bool DiskHelper::write_waiting(std::unique_lock<std::mutex>& lock) {
+  const size_t files = files_to_sync();
+  size_t written = 0;
+  while (written < files && !ending_ && !has_sync_threads() && write_urgent(lock)) ++written;
+  return written > 0;
 }
 
 bool DiskHelper::write_urgent(std::unique_lock<std::mutex>& lock) {

@@ -1,11 +1,12 @@
 // The helper thread for slow work on the disk, the only one beside the loop: making and removing
 // files, syncing large ones, reading, compressing, and while the disk is slow the synced writes too. Those go
 // first: they overtake other work and are let in between the slices of long work, unless they touch
-// the same file.
+// the same file. The two kinds take turns, so that steady writes cannot hold up a snapshot for ever.
 //
 // While syncs take very long, those of different files run at the same time, on threads of their
 // own, and each begins at once. Otherwise each group of a sharded node would wait for the syncs of the
-// others, and nothing else would ever be done.
+// others, and nothing else would ever be done. Each such thread costs over a MiB, so they end when
+// the disk has recovered.
 #pragma once
 
 #include <condition_variable>
@@ -45,11 +46,14 @@ class DiskHelper {
   void run();
   void run_syncs();
   bool breathe();
-  // These five need the mutex. The last two release it for a while.
-  bool has_sync_threads() const { return crawls_ && !sync_threads_.empty(); }
+  // The rest need the mutex. The last three release it for a while.
+  bool has_sync_threads() const { return crawls_ && sync_threads_.size() > ended_.size(); }
+  size_t files_to_sync() const;
   void call_sync_threads();
+  void join_ended_threads();
   DiskTasks take_urgent();  // the synced writes to one file that may go now; empty: there are none
-  bool write_urgent(std::unique_lock<std::mutex>& lock);  // false: there were none
+  bool write_urgent(std::unique_lock<std::mutex>& lock);   // false: there were none
+  bool write_waiting(std::unique_lock<std::mutex>& lock);  // the same, once for each file
   void hand_back(DiskTasks tasks, std::unique_lock<std::mutex>& lock);
 
   FileStore& store_;
@@ -59,6 +63,7 @@ class DiskHelper {
   bool crawls_ = false;
   std::set<std::string> syncing_;  // the files with a synced write under way
   std::vector<std::thread> sync_threads_;
+  std::vector<std::thread::id> ended_;  // those of them that need only be joined
   std::deque<std::unique_ptr<DiskTask>> queue_;
   DiskTasks done_;
   bool ending_ = false;

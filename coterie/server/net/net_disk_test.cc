@@ -2,7 +2,9 @@
 // and the order.
 #include "coterie/server/net/net_disk.h"
 
+#include <filesystem>
 #include <thread>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -100,6 +102,26 @@ TEST_F(NetDiskTest, VerySlowSyncsLeaveTheLoopAtOnceAndKeepTheOrderOfEachFile) {
   EXPECT_EQ(text_of_file(scratch_.path("data-1/h")).substr(0, 2), "bc");
 }
 
+TEST_F(NetDiskTest, VerySlowSyncsTakeOneThreadForEachFileAndOnlyWhileTheyLast) {
+  const auto threads = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
+  };
+  const auto write = [&] { disk().write("f", 0, parts("a"), Sync::yes, done("")); };
+  create("f");
+  const auto usual = threads();
+  calls_.sync_takes_ms = 150;
+  write();
+  ASSERT_TRUE(until(" "));
+  for (int i = 0; i < 10; ++i) write();
+  ASSERT_TRUE(until(std::string(11, ' ')));
+  EXPECT_EQ(threads(), usual + 1);
+  calls_.sync_takes_ms = 0;
+  EXPECT_TRUE(run_until({world_.get()}, [&] {
+    if (!std::exchange(order_, {}).empty()) write();
+    return threads() <= usual;
+  }));
+}
+
 TEST_F(NetDiskTest, WhatWaitsForTheHelperIsSyncedTogether) {
   create("f");
   calls_.sync_takes_ms = 20;
@@ -154,6 +176,22 @@ TEST_F(NetDiskTest, SyncedWritesGoBetweenTheSlicesOfLongWork) {
   EXPECT_EQ(order_, "slow ");
   calls_.write_out_gate.open();
   EXPECT_TRUE(until("slow urgent create ")) << order_;
+}
+
+TEST_F(NetDiskTest, SteadyWritesToASlowDiskLeaveTimeForOtherWork) {
+  create("f");
+  calls_.sync_takes_ms = 30;
+  disk().write("f", 0, parts("a"), Sync::yes, done("slow"));
+  ASSERT_TRUE(until("slow "));
+  const auto write = [&] {
+    disk().write("f", 0, parts("a"), Sync::yes, [](const Result<void>&) {});
+  };
+  write();
+  disk().create("g", 4u << 20, done("create"));
+  EXPECT_TRUE(run_until({world_.get()}, [&] {
+    write();
+    return order_ == "slow create ";
+  }));
 }
 
 TEST_F(NetDiskTest, AWriteToTheFileThatIsBeingWorkedOnWaits) {
