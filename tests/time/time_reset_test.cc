@@ -73,6 +73,18 @@ TEST(TimeReset, FieldsStreamsViewsAndRepliesFollow) {
   EXPECT_EQ(cluster.number({"exists", "new", "lock"}), 0);
 }
 
+TEST(TimeReset, StreamsForgetIdempotentMessagesOnTime) {
+  WrongClocks cluster(3, 1);
+  const auto add = [&] { return cluster.run({"xadd", "jobs", "idmp", "p", "m", "*", "f", "v"}); };
+  cluster.step_clocks(clock_error);
+  const std::string id = add();
+  reset_after_correction(cluster);
+  EXPECT_EQ(add(), id);
+  cluster.simulation.run_for(seconds(101));  // the default duration is 100 s
+  add();
+  EXPECT_EQ(cluster.number({"xlen", "jobs"}), 2);
+}
+
 TEST(TimeReset, WaitersTimeOutOnTime) {
   WrongClocks cluster(3, 1);
   cluster.run_subcommand({"xgroup", "create", "jobs", "g", "0", "mkstream"});

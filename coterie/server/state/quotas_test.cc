@@ -48,6 +48,18 @@ class MemoryQuotas : public ::testing::Test {
   SessionId session = log.open(1);
 };
 
+TEST_F(MemoryQuotas, RefuseToMakeASketchDenseFromLevel11On) {
+  log = LogDriver();
+  log.feature_level = 10;
+  session = log.open(1);
+  for (const char* key : {"t:early", "t:late"}) run({"PFADD", key, "a"});
+  fill();
+  EXPECT_EQ(run({"PFDEBUG", "TODENSE", "t:early"}), ":1\r\n");
+  log.feature_level = 11;
+  for (const char* verb : {"TODENSE", "GETREG"})
+    EXPECT_TRUE(is_refused({"PFDEBUG", verb, "t:late"}));
+}
+
 TEST_F(MemoryQuotas, RefuseEveryWayInAndNothingElse) {
   run({"RPUSH", "t:list", "a", "b"});
   run({"RPUSH", "list", "1", "2"});

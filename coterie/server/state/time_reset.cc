@@ -124,9 +124,10 @@ class TimeShift {
     }
   }
 
-  static bool has_times_inside(const Record& record) {
-    return record.has_field_deadlines() || (record.value.is(ValueType::stream) &&
-                                            !record.value.stream().get().groups.all().empty());
+  bool has_times_inside(const Record& record) const {
+    if (!record.value.is(ValueType::stream)) return record.has_field_deadlines();
+    const Stream& stream = record.value.stream().get();
+    return !stream.groups.all().empty() || (shifts_messages_ && stream.producers.in_use());
   }
 
   void shift_key(uint8_t db, const KeyPlace& place) {
@@ -143,7 +144,9 @@ class TimeShift {
     const uint64_t bytes_before = record.value.content_bytes();
     keyspace.forget_fields(db, record);
     if (record.value.is(ValueType::stream)) {
-      shift_consumers(record.value.stream().change().groups);
+      Stream& stream = record.value.stream().change();
+      shift_consumers(stream.groups);
+      if (shifts_messages_) shift_messages(stream.producers);
     } else {
       shift_fields(record.value.hash(), record.revision);
     }
@@ -177,6 +180,21 @@ class TimeShift {
         }
         return true;
       });
+      return true;
+    });
+  }
+
+  // The messages that XADD IDMP remembers keep their age, as far as their order allows.
+  void shift_messages(StreamProducers& producers) const {
+    const auto frozen = producers.messages();
+    StreamProducers::Arrival earliest;
+    frozen.visit(0, [&](StreamProducers::Message message) {
+      if (message.arrival.ms > to_ms_) {
+        producers.remove(message.arrival);
+        message.arrival = std::max(earliest, {std::min(earlier(message.arrival.ms), to_ms_), 0});
+        producers.put(message);
+      }
+      earliest = {message.arrival.ms, message.arrival.order + 1};
       return true;
     });
   }
@@ -224,6 +242,7 @@ class TimeShift {
   const int64_t from_ms_, to_ms_, back_ms_;
   const Revision before_error_;
   const bool keeps_deadlines_;
+  const bool shifts_messages_ = state_.feature_level >= 11;
 };
 
 }  // namespace

@@ -76,9 +76,11 @@ std::string refusal_of_keys(const StateData& state, const CommandDefinition& com
   if (command.keys.size() > 1 && (command.keys[0].flags & key_delete) != 0)
     found.keys[0] = {};  // the source of LMOVE and the like
   db = database_added_to(command, db, args);
+  // XREADGROUP and PFDEBUG add to the keys that they are said to read.
+  const bool adds_by_reading =
+      command.has(flag_needs_streams) || (command.name == "pfdebug" && state.feature_level >= 11);
   for (const ArgumentRun& run : found.keys) {
-    // XREADGROUP adds to the keys that it is said to read.
-    if (run.needed == acl::Access::read && !command.has(flag_needs_streams)) continue;
+    if (run.needed == acl::Access::read && !adds_by_reading) continue;
     for (size_t i = 0; i < run.count; ++i) {
       std::string error = refusal_of_key(state, db, args[run.first + i * run.step], judge);
       if (!error.empty()) return error;
