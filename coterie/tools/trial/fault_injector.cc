@@ -109,6 +109,11 @@ void FaultInjector::look() {
   been_whole_ = true;
 }
 
+bool FaultInjector::is_stopping(NodeId node) const {
+  const auto asked = stopping_.find(node);
+  return asked != stopping_.end() && asked->second == simulation_.node(node).incarnation();
+}
+
 bool FaultInjector::may_stop(NodeId node) const {
   const auto faults = may_stop_.find(node);
   return faults != may_stop_.end() && faults->second > 0;

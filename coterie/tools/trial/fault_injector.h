@@ -72,6 +72,8 @@ class FaultInjector {
   const std::map<FaultKind, InjectionCount>& by_kind() const { return by_kind_; }
   // Why the node stopped, if no fault of the plan explains that it did.
   std::optional<std::string> unexplained_stop() const;
+  // The node was asked to stop, and will restart when it has done so. Healing does not prevent that.
+  bool is_stopping(NodeId node) const;
   // Whether a fault has made it lose data that it may still miss.
   bool has_damaged(NodeId node) const {
     return damaged_.contains(node) || left_damaged_.contains(node);
@@ -190,11 +192,12 @@ class FaultInjector {
   uint64_t lasting_fault_count_ = 0;
   std::vector<LastingFault> lasting_faults_;
   std::map<std::pair<NodeId, NodeId>, int> blocked_;  // how many faults block a link
-  std::set<NodeId> damaged_;           // has lost data, and is not known to be whole again
-  std::map<NodeId, uint64_t> astray_;  // a write went astray; what the disk had written by then
-  bool been_whole_ = false;            // the cluster has been bootstrapped
-  std::set<NodeId> full_;              // disks
-  std::map<NodeId, int> may_stop_;     // how many faults make it stop by itself
+  std::set<NodeId> damaged_;             // has lost data, and is not known to be whole again
+  std::map<NodeId, uint64_t> astray_;    // a write went astray; what the disk had written by then
+  bool been_whole_ = false;              // the cluster has been bootstrapped
+  std::set<NodeId> full_;                // disks
+  std::map<NodeId, uint64_t> stopping_;  // the incarnation that was asked to stop
+  std::map<NodeId, int> may_stop_;       // how many faults make it stop by itself
   Instant storm_until_;
   Random storm_random_{0};
   const PlannedFault* storm_ = nullptr;  // the last

@@ -438,7 +438,7 @@ class Trial {
     std::optional<std::pair<Index, uint64_t>> first;
     for (NodeId node : nodes_) {
       const raft::Raft* raft = raft_of(simulation_, node);
-      if (raft == nullptr) return false;
+      if (raft == nullptr || faults_->is_stopping(node)) return false;
       if (plan_.changes_members()
               ? !members_.has_its_place(node)
               : !raft->may_vote() || raft->membership().voters() != nodes_.size())

@@ -40,7 +40,17 @@ struct Pending {
   std::string consumer;
   int64_t delivered_ms = 0;
   int64_t deliveries = 0;
-  bool operator==(const Pending&) const = default;
+  // Higher for a later XNACK. It cannot be read from a store, so it is not compared. 0: unknown.
+  uint64_t release = 0;
+
+  bool is_released() const { return consumer.empty() && delivered_ms == 0; }
+  bool is_idle_for(int64_t idle_ms, int64_t now_ms) const {
+    return is_released() || idle_ms <= 0 || now_ms - delivered_ms >= idle_ms;
+  }
+  bool operator==(const Pending& other) const {
+    return consumer == other.consumer && delivered_ms == other.delivered_ms &&
+           deliveries == other.deliveries;
+  }
 };
 struct Group {
   Id last;

@@ -207,11 +207,13 @@ Reply xnack(Call& c) {
                                                  : -1;
   const bool force = c.option("FORCE");
   int64_t released = 0;
+  uint64_t release = 0;
+  for (const auto& [id, pending] : group.pending) release = std::max(release, pending.release);
   for (const std::string& word : ids) {
     const Id id = parse_id(c, word);
     if (!group.pending.contains(id) && !(force && stream.entries.contains(id))) continue;
     const int64_t counted = group.pending[id].deliveries - (mode.contains("SILENT") ? 1 : 0);
-    group.pending[id] = {"", 0, given >= 0 ? given : std::max<int64_t>(counted, 0)};
+    group.pending[id] = {"", 0, given >= 0 ? given : std::max<int64_t>(counted, 0), ++release};
     ++released;
   }
   return integer(released);
@@ -267,17 +269,22 @@ Replies entries_after(const Stream& stream, const Id& id, size_t count) {
   return all;
 }
 
-// For CLAIM: those that have been idle longest come first.
-std::vector<Id> idle_entries(const Call& c, const Stream& stream, const Group& group,
+// For CLAIM: first the released entries in the order of their release, then those idle longest.
+std::vector<Id> idle_entries(Call& c, const Stream& stream, const Group& group,
                              const Reading& reading) {
   std::vector<Id> ids;
+  int of_unknown_order = 0;
   for (const auto& [id, pending] : group.pending) {
-    if (reading.claim_ms && stream.entries.contains(id) &&
-        c.now_ms - pending.delivered_ms >= *reading.claim_ms)
-      ids.push_back(id);
+    if (!reading.claim_ms || !stream.entries.contains(id) ||
+        !pending.is_idle_for(*reading.claim_ms, c.now_ms))
+      continue;
+    ids.push_back(id);
+    if (pending.is_released() && pending.release == 0 && ++of_unknown_order == 2) c.abstain();
   }
-  std::ranges::stable_sort(ids, {},
-                           [&](const Id& id) { return group.pending.at(id).delivered_ms; });
+  std::ranges::stable_sort(ids, {}, [&](const Id& id) {
+    const Pending& pending = group.pending.at(id);
+    return std::pair(pending.is_released() ? -1 : pending.delivered_ms, pending.release);
+  });
   ids.resize(std::min(ids.size(), reading.count));
   return ids;
 }
@@ -383,9 +390,8 @@ Reply xclaim(Call& c) {
       group.pending.erase(id);
       continue;
     }
-    if (group.pending.contains(id)
-            ? idle_ms > 0 && c.now_ms - group.pending[id].delivered_ms < idle_ms
-            : !chosen.contains("FORCE"))
+    if (group.pending.contains(id) ? !group.pending[id].is_idle_for(idle_ms, c.now_ms)
+                                   : !chosen.contains("FORCE"))
       continue;
     Pending& pending = group.pending.try_emplace(id, Pending{"", 0, 1}).first->second;
     const int64_t counted =
@@ -417,7 +423,7 @@ Reply xautoclaim(Call& c) {
       continue;
     }
     ++it;
-    if (idle_ms > 0 && c.now_ms - pending.delivered_ms < idle_ms) continue;
+    if (!pending.is_idle_for(idle_ms, c.now_ms)) continue;
     pending = {consumer, c.now_ms, only_ids ? pending.deliveries : once_more(pending.deliveries)};
     claimed.push_back(only_ids ? id_text(id) : entry_of(stream, id));
     --count;
