@@ -17,8 +17,13 @@ using RaftOutcome = raft::ChangeVerdict::Outcome;
 using MemberOutcome = MemberReply::Outcome;
 
 constexpr Duration member_ask_interval = milliseconds(25);
+constexpr Duration member_reply_patience = milliseconds(500);
 
 Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
+
+Reply change_in_doubt(const std::string& why) {
+  return reply_error("UNKNOWN the outcome of this command is not known: " + why);
+}
 
 std::string members_need_upgrade(uint16_t level) {
   return fmt::format(
@@ -71,41 +76,51 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
   const uint16_t level = replica_.state().feature_level();
   if (level < feature_level_of_rosters && too_old_.contains(leader))
     return answer(reply_error("ERR " + members_need_upgrade(level)));
+  const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
   if (now >= open.ask_at) {
     open.ask_at = now + member_ask_interval;
-    const MemberRequest request{only_group, ticket, open.asked_at.ns, members_.committed().version,
-                                change};
-    open.sent |= leader && !change.dry_run;
-    if (leader && !open.verdict && leader == options_.node) {
-      take_reply(open, decide(request));
-    } else if (leader && !open.verdict) {
-      world_.network().send(leader, encode_frame(NodeMessage{request}));
-    }
+    if (leader && !open.verdict && !late) send_copy(ticket, open, leader, now);
   }
-  const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
-  if (open.verdict && open.verdict->outcome == MemberOutcome::refused)
-    return answer(reply_error("ERR " + open.verdict->reason));
+  const bool in_doubt = open.unanswered > 0;
+  const bool awaits_replies =
+      in_doubt && now - open.sent_at < member_reply_patience && !members_.removed();
+  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) {
+    const std::string& why = open.verdict->reason;
+    return !awaits_replies && answer(in_doubt ? change_in_doubt(why) : reply_error("ERR " + why));
+  }
   if (open.verdict) {
     // A LIST that follows at this node should show the change.
     const bool known_here = members_.committed().version >= open.verdict->version;
     return (known_here || late) && answer(reply_changed(open.changed));
   }
   const bool leaderless = now - open.leader_seen_at >= options_.election_patience;
-  if (!late && !leaderless) return false;
+  if (!leaderless && (!late || awaits_replies)) return false;
   const std::string why = leaderless || open.reason.empty()
                               ? "no majority, and the members cannot be changed without one"
                               : open.reason;
-  if (!leaderless && !open.changed && !open.reason.empty())
+  if (!leaderless && !open.changed && !in_doubt && !open.reason.empty())
     return answer(reply_error("TRYAGAIN " + why));
-  return answer(reply_error(open.sent ? "UNKNOWN the outcome of this command is not known: " + why
-                                      : "CLUSTERDOWN not executed: " + why));
+  return answer(open.sent ? change_in_doubt(why) : reply_error("CLUSTERDOWN not executed: " + why));
+}
+
+void MemberChanges::send_copy(Ticket ticket, Open& open, NodeId leader, Instant now) {
+  const MemberRequest request{only_group, ticket, open.asked_at.ns, members_.committed().version,
+                              open.change};
+  open.sent = !open.change.dry_run;
+  if (leader == options_.node) return take_reply(open, decide(request));
+  if (open.sent) ++open.unanswered;
+  open.sent_at = now;
+  world_.network().send(leader, encode_frame(NodeMessage{request}));
 }
 
 void MemberChanges::on_reply(const MemberReply& reply) {
   const auto found = open_.find(reply.number);
   // An earlier process of this node has used the same numbers.
-  if (found != open_.end() && found->second.asked_at.ns == reply.asked_ns && !found->second.verdict)
-    take_reply(found->second, reply);
+  if (found == open_.end() || found->second.asked_at.ns != reply.asked_ns) return;
+  Open& open = found->second;
+  open.unanswered = std::max(open.unanswered - 1, 0);
+  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) open.verdict.reset();
+  if (!open.verdict) take_reply(open, reply);
 }
 
 void MemberChanges::take_reply(Open& open, const MemberReply& reply) {

@@ -1,7 +1,8 @@
 // Carries out what COTERIE MEMBER asks for. Any node takes such a request and puts it to the leader
 // again and again, until the leader finds the committed roster to be as asked, or refuses. So the
 // leader keeps nothing about requests, and a change of leader needs no care. A request names the
-// version of the roster that its sender knows, so a delayed copy cannot undo a later change.
+// version of the roster that its sender knows, so a delayed copy cannot undo a later change. But the
+// leader may refuse one copy and accept the next, so a refusal counts only when all are answered.
 //
 // The leader also keeps the roster up to date by itself: it adds the nodes of a longer --cluster,
 // and takes over the address of a node that has moved.
@@ -55,6 +56,8 @@ class MemberChanges {
     Instant asked_at;
     Instant ask_at;
     Instant leader_seen_at;
+    Instant sent_at = {};
+    int unanswered = 0;  // copies that a leader may still accept
     bool sent = false;
     bool changed = false;                     // a leader has accepted it
     std::string reason = {};                  // why the leader last made it wait
@@ -63,6 +66,7 @@ class MemberChanges {
   // A change for Raft with the roster that goes with it. None: the cluster is as asked.
   using Plan = std::optional<raft::MembershipChange>;
 
+  void send_copy(Ticket ticket, Open& open, NodeId leader, Instant now);
   // True if it is answered.
   bool drive(Ticket ticket, Open& open, Instant now);
   static void take_reply(Open& open, const MemberReply& reply);

@@ -41,6 +41,22 @@ TEST(Members, AnIdReturnsWithoutItsOldData) { EXPECT_TRUE(an_id_returns_without_
 TEST(Members, AnUncommittedRemovalStopsNobody) {
   EXPECT_TRUE(an_uncommitted_removal_stops_nobody(1));
 }
+// The leader refuses while the other follower is down, and accepts a copy that comes after its return.
+TEST(Members, AChangeThatHappensIsNotAnsweredAsRefused) {
+  ChangingCluster cluster(3, 1);
+  const uint64_t leader = cluster.leader(), asked = leader % 3 + 1, other = asked % 3 + 1;
+  sim::LinkOptions slow;
+  slow.delay = sim::Delay::uniform(milliseconds(150), milliseconds(151));
+  cluster.simulation.link(NodeId(asked), NodeId(leader)).set_options(slow);
+  cluster.simulation.crash(NodeId(other));
+  cluster.simulation.run_for(seconds(2));
+  EXPECT_THAT(cluster.change(asked, MemberAction::remove, asked), ::testing::StartsWith("-ERR"));
+  cluster.simulation.run_for(seconds(1));
+  cluster.simulation.after(milliseconds(155), [&] { cluster.simulation.start(NodeId(other)); });
+  EXPECT_EQ(cluster.change(asked, MemberAction::remove, asked), ":1\r\n");
+  EXPECT_TRUE(cluster.exits_as_removed(asked));
+}
+
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
 TEST(Members, MoreThanSixteenNeedFeatureLevelNine) {
