@@ -44,6 +44,7 @@ endif()
 # one of them clash in the everyday build too.
 function(coterie_kind_of_source variable source)
   file(RELATIVE_PATH name ${PROJECT_SOURCE_DIR} ${source})
+  string(REGEX REPLACE "^.*/planted_bugs/" "" name ${name})
   set(${variable} main PARENT_SCOPE)
   if(name MATCHES "^coterie/server/state/.*commands")
     set(${variable} commands PARENT_SCOPE)

@@ -106,7 +106,7 @@ std::vector<std::string> within_reach() {
   });
   // Likewise: everything_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) {
-    return name.starts_with("login-") || name.starts_with("replay-");
+    return name.starts_with("login-") || name.starts_with("replay-") || name.starts_with("mixed-");
   });
   // Likewise: offer_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("offer-"); });

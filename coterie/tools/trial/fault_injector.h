@@ -67,6 +67,8 @@ class FaultInjector {
   // when a majority alone cannot serve (the cluster has not been bootstrapped).
   std::set<NodeId> heal_majority(bool bootstrapped);
   void heal_all();
+  // A loss of power that is not in the plan. It does nothing once healing has begun.
+  void cut_power(NodeId node, Duration down, uint64_t seed);
 
   uint64_t injected() const { return injected_; }
   const std::map<FaultKind, InjectionCount>& by_kind() const { return by_kind_; }

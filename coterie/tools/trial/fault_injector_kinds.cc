@@ -34,6 +34,10 @@ bool FaultInjector::crash(NodeId node, sim::CrashKind kind, uint64_t seed, Durat
   return true;
 }
 
+void FaultInjector::cut_power(NodeId node, Duration down, uint64_t seed) {
+  if (generation_ == 0) crash(node, sim::CrashKind::power, seed, down);
+}
+
 bool FaultInjector::crash_all(const PlannedFault& fault, sim::CrashKind kind) {
   Random random(fault.seed);
   if (!std::all_of(nodes_.begin(), nodes_.end(),

@@ -149,6 +149,7 @@ const std::vector<Setting>& scenario_settings() {
       {"logins", "yes or no", read_plan_switch<&Plan::logins>},
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
+      {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
       {"sites", "yes or no", read_plan_switch<&Plan::sites>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };
@@ -309,8 +310,10 @@ class Reader {
     }
     if (plan.shards == 0 && !plan.shard_changes.empty())
       return bad("changes of shards need a sharded cluster: add a line `shards 3`");
-    if (plan.shards != 0 && (plan.readers || plan.logins || plan.replays || plan.many_names))
-      return bad("`shards` does not go with `readers`, `logins`, `replays` or `many-names`");
+    if (plan.shards != 0 &&
+        (plan.ambushes || plan.readers || plan.logins || plan.replays || plan.many_names))
+      return bad(
+          "`shards` does not go with `ambushes`, `readers`, `logins`, `replays` or `many-names`");
     const bool others = plan.restricted + plan.eventual + plan.recipes + plan.feeds > 0;
     if (plan.shards != 0 &&
         (others || plan.changes_members() || plan.sites || plan.encryption || plan.early))

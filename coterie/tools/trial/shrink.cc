@@ -225,6 +225,7 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.logins = false; });
   any |= try_with([](Plan& plan) { plan.replays = false; });
   any |= try_with([](Plan& plan) { plan.many_names = false; });
+  any |= try_with([](Plan& plan) { plan.ambushes = false; });
   any |= try_with([](Plan& plan) { plan.freeze = false; });
   any |= try_with([](Plan& plan) { plan.frozen_ms = 0; });
   any |= try_with([](Plan& plan) { plan.pause_us = Plan().pause_us; });

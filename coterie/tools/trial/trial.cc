@@ -14,6 +14,8 @@
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/access_clients.h"
+#include "coterie/tools/trial/ambushes.h"
+#include "coterie/tools/trial/checks/clock_check.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
@@ -169,6 +171,7 @@ class Trial {
       const raft::Raft* raft = raft_of(simulation_, node);
       if (raft == nullptr) continue;
       touched_.push_back(raft);
+      if (ambushes_) ambushes_->look(*raft);
       if (raft->hands_over()) handed_over_at_ = simulation_.now();
       if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
         newest_led_ = raft->term();
@@ -186,6 +189,7 @@ class Trial {
             "node {} takes its log for damaged, and nothing has damaged it", raft->node()));
     }
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
+    if (auto reason = clocks_.look(touched_)) return promise_broken(*std::move(reason));
     // What a node has said comes before what it leads to.
     if (promises_.broken()) return promise_broken(*promises_.broken());
     if (auto held = invariants_.observe(touched_); !held)
@@ -267,6 +271,7 @@ class Trial {
     if (recipes_) recipes_->start();
     if (feeds_) feeds_->start();
     faults_->start();
+    if (plan_.ambushes) ambushes_.emplace(simulation_, *faults_, plan_.seed);
     members_.start(*faults_, [this](const std::vector<NodeId>& known) {
       for (auto& runner : runners_) runner->move_to(known);
       access_.move_to(known);
@@ -541,6 +546,8 @@ class Trial {
   LongWorkChecks long_work_{simulation_, plan_};
   KeyChanges keys_{simulation_, plan_};
   std::optional<FaultInjector> faults_;
+  std::optional<Ambushes> ambushes_;
+  ClockCheck clocks_{simulation_};
   Seen seen_;
   raft::Invariants invariants_;
   Promises promises_{invariants_};

@@ -302,6 +302,46 @@ class QuotaKeeper final : public Pipelines {
   }
 };
 
+// A pipeline arrives within one entry, so the keys change between an offer and its acceptance.
+class Contender final : public Pipelines {
+ public:
+  using Pipelines::Pipelines;
+
+ protected:
+  Pipeline draw() override {
+    if (random().chance(0.35)) return {{"DEL", "contended:0", "contended:1"}, wait()};
+    Pipeline pipeline(1 + random().below(5));
+    for (Words& words : pipeline) words = change();
+    return pipeline;
+  }
+
+ private:
+  bool uses_lists() const { return options().run_seed % 3 != 0; }
+  std::pair<std::string, std::string> both_keys() {
+    const uint64_t first = random().below(2);
+    return {fmt::format("contended:{}", first), fmt::format("contended:{}", 1 - first)};
+  }
+
+  Words wait() {
+    const auto [key, other] = both_keys();
+    if (random().chance(0.5)) return {uses_lists() ? "BLPOP" : "BZPOPMIN", key, other, "0.1"};
+    if (!uses_lists()) return {"BZMPOP", "0.1", "2", key, other, "MAX", "COUNT", "2"};
+    if (random().chance(0.5)) return {"BLMOVE", key, other, "LEFT", "RIGHT", "0.1"};
+    return {"BLMPOP", "0.1", "2", key, other, "RIGHT", "COUNT", "2"};
+  }
+
+  Words change() {
+    const auto [key, other] = both_keys();
+    const uint64_t chosen = random().below(10);
+    if (chosen < 1) return {"DEL", key};
+    if (chosen < 2) return {"PEXPIRE", key, "1"};
+    if (chosen < 4) return {"RENAME", key, other};
+    if (chosen < 6) return {uses_lists() ? "LPOP" : "ZPOPMIN", key};
+    if (uses_lists()) return {"RPUSH", key, number(0, 99)};
+    return {"ZADD", key, number(0, 9), number(0, 99)};
+  }
+};
+
 class Documents final : public Pipelines {
  public:
   using Pipelines::Pipelines;
@@ -327,6 +367,7 @@ class Documents final : public Pipelines {
 
 std::unique_ptr<Script> generated_script(const ScriptOptions& options) {
   if (options.kind == Kind::documents) return std::make_unique<Documents>(options);
+  if (options.kind == Kind::contender) return std::make_unique<Contender>(options);
   if (options.kind == Kind::cache) return std::make_unique<Cache>(options);
   if (options.kind == Kind::publisher) return std::make_unique<PipelinedPublisher>(options);
   if (options.kind == Kind::listener) return std::make_unique<Listener>(options);

@@ -10,9 +10,9 @@ namespace coterie::workload {
 
 namespace {
 constexpr std::array<std::string_view, kinds> names = {
-    "strings",  "sets",   "hashes",    "queue",    "once",       "lock",   "transfer",
-    "expiry",   "pubsub", "watch",     "streams",  "priorities", "lua",    "mixed",
-    "commands", "cache",  "publisher", "listener", "memory",     "quotas", "documents"};
+    "strings",   "sets",     "hashes",  "queue",      "once",      "lock",     "transfer", "expiry",
+    "pubsub",    "watch",    "streams", "priorities", "lua",       "mixed",    "commands", "cache",
+    "publisher", "listener", "memory",  "quotas",     "documents", "contender"};
 }
 
 std::string_view kind_name(Kind kind) { return names[static_cast<size_t>(kind)]; }
@@ -66,6 +66,7 @@ std::unique_ptr<Script> make_script(const ScriptOptions& options) {
     case Kind::memory:
     case Kind::quotas:
     case Kind::documents:
+    case Kind::contender:
       return generated_script(options);
     case Kind::pubsub:
       return options.client % 2 == 0 ? publisher_script(options) : subscriber_script(options);

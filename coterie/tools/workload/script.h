@@ -100,8 +100,9 @@ enum class Kind : uint8_t {
   memory,     // sets maxmemory and its policy; writes keys that gain and lose deadlines
   quotas,     // sets and deletes memory quotas; writes, renames and moves keys under them
   documents,  // the JSON.* commands: alone, in pipelines, and in work that is undone
+  contender,  // waits for two keys, or fills and empties them while others wait
 };
-inline constexpr size_t kinds = static_cast<size_t>(Kind::documents) + 1;
+inline constexpr size_t kinds = static_cast<size_t>(Kind::contender) + 1;
 constexpr bool is_generated(Kind kind) { return kind >= Kind::commands; }
 std::string_view kind_name(Kind kind);
 std::optional<Kind> kind_of(std::string_view name);

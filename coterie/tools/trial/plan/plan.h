@@ -127,6 +127,7 @@ struct Plan {
   bool logins = false;      // passwords change while clients log in: login_clients.h
   bool replays = false;     // old requests of ONCE and FENCE come again: replay_clients.h
   bool many_names = false;  // ONCE gets more names than it keeps; the same
+  bool ambushes = false;    // nodes lose power just after rare steps: ambushes.h
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }

@@ -50,6 +50,9 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
   plan.replays = random.chance(0.35);
   plan.many_names = random.chance(0.1);
   plan.readers = random.chance(plan.leases ? 0.8 : 0.15);
+  if (!has_generated_clients(plan) || !random.chance(0.35)) return;
+  for (uint32_t i = 0; i < 3; ++i)
+    plan.clients[options.clients + i].kind = workload::Kind::contender;
 }
 
 // Some limits are drawn for a state of a few KiB. The recipes' libraries are larger, and the many
@@ -88,12 +91,15 @@ Plan draw_everything(const PlanOptions& options) {
   if (random.chance(plan.logins || plan.readers || plan.many_names ? 0.6 : 0.2))
     std::erase_if(plan.faults, [&](const PlannedFault&) { return random.chance(0.8); });
   draw_lagging_nodes(random, options.hostile, plan);
+  plan.ambushes = random.chance(0.4);
   return plan;
 }
 
 std::vector<std::string_view> features_of(const Plan& plan) {
   using workload::Kind;
   const std::pair<std::string_view, bool> all[] = {
+      {"ambushes", plan.ambushes},
+      {"contenders", has_client_of(plan, Kind::contender)},
       {"documents", has_client_of(plan, Kind::documents)},
       {"encryption", plan.encryption},
       {"eventual", plan.eventual > 0},
