@@ -47,7 +47,7 @@ def train_plain(cluster: Cluster, seconds: float) -> None:
     for templates in DATA_TYPES:
         for keys in (5000, 2):
             output_of(BINARY, "bench", "--url", cluster.leader().url(), "--command", *templates, "--keys", keys, "--pipeline", 8,
-                      "--duration", f"{seconds * 500:.0f}ms")
+                      "--requests", round(seconds * 50_000))
     follower = cluster.followers()[0]
     follower.terminate()
     follower.start()

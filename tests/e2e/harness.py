@@ -27,6 +27,7 @@ import redis
 
 BINARY = os.environ.get("COTERIE_BINARY", "build/release/coterie")
 SHIM = os.environ.get("COTERIE_DISK_SHIM", "")
+SANITIZER = os.environ.get("COTERIE_SANITIZER", "")
 PATIENCE_S = 30.0
 EXIT_REMOVED = 77
 
@@ -119,6 +120,8 @@ class Node:
 
     def start(self, *more_flags):
         assert self.process is None
+        if SANITIZER and any(str(word).startswith(("--as=", "--data=")) for word in self.started_by):
+            raise unittest.SkipTest("a sanitizer needs an unlimited address space")
         flags = [
             *self.started_by, self.cluster.binary or BINARY, "serve", "--node", str(self.number),
             "--listen", f"127.0.0.1:{self.resp_port}",

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from harness import BINARY, ClusterTest, free_ports, wait_until
+from harness import BINARY, SANITIZER, ClusterTest, free_ports, wait_until
 
 # No name service is asked for it: a label has 63 characters at most.
 UNKNOWN_NAME = "x" * 64
@@ -129,6 +129,7 @@ class Output(unittest.TestCase):
 
 
 class Memory(ClusterTest):
+    @unittest.skipIf(SANITIZER, "a sanitizer takes memory too")
     def test_what_is_said_is_what_the_process_takes(self):
         cluster = self.cluster(1, start=False)
         node = cluster[1]

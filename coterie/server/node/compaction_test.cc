@@ -91,7 +91,8 @@ TEST_F(Growing, ALeaderThatRestartsNeedsNoSnapshot) {
   grow_to_a_large_snapshot();
   // Each node makes its snapshots at its own times. Neither successor may be close to its next one.
   for (const uint64_t node : {follower, follower % 3 + 1})
-    cluster.simulation.poke(NodeId(node), [&] { EXPECT_TRUE(cluster.at(node)->node()->save()); });
+    cluster.simulation.poke(NodeId(node),
+                            [this, node] { EXPECT_TRUE(cluster.at(node)->node()->save()); });
   cluster.simulation.run_for(seconds(1));
   add_keys(40);
   follower = leader;

@@ -25,7 +25,8 @@ void name_seed(int) { std::fprintf(stderr, "seed %ld\n", static_cast<long>(runni
 // COTERIE_SEEDS and COTERIE_FIRST_SEED choose others.
 TEST(RaftSeeds, KeepEveryPromiseAndRecover) {
   const uint64_t first = number_from_environment("COTERIE_FIRST_SEED", 1);
-  const uint64_t count = number_from_environment("COTERIE_SEEDS", 1000);
+  const bool is_sanitized = std::getenv("COTERIE_SANITIZER") != nullptr;  // many times slower
+  const uint64_t count = number_from_environment("COTERIE_SEEDS", is_sanitized ? 100 : 1000);
   std::signal(SIGABRT, name_seed);
   uint64_t events = 0;
   uint64_t committed = 0;
