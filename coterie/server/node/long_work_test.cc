@@ -116,6 +116,14 @@ TEST_F(BusyNodes, AFollowerThatIsBusyAloneKeepsItsSession) {
   expect_same_leader();
 }
 
+TEST_F(BusyNodes, ALeaderThatWaitsForAllItsFollowersKeepsItsSession) {
+  start();
+  const SessionId session = cluster.replica(leader)->session().id();
+  for (const uint64_t id : {follower, other}) work(id, seconds(60));
+  expect_served_for(65);
+  EXPECT_EQ(cluster.replica(leader)->session().id(), session);
+}
+
 TEST_F(BusyNodes, ABlockedLeaderIsReplacedAtOnce) {
   start();
   work(leader, seconds(60), Work::blocked);

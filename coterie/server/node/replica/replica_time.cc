@@ -45,8 +45,11 @@ void Replica::propose_housekeeping(Now now) {
     for (std::string& line : time_warnings_.take(state_, ahead_ms, now.monotonic))
       callbacks_.note(world::LogLevel::warning, std::move(line));
   }
-  if (now_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
-  for (SessionId silent : state_.silent_sessions(now_ms)) {
+  // What a session has sent since then is in entries that wait, as for a majority that is busy.
+  const Entry* waiting = raft_.entry_at(state_.applied().next());
+  const int64_t known_ms = waiting == nullptr ? now_ms : std::min(now_ms, waiting->stamp_ms);
+  if (known_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
+  for (SessionId silent : state_.silent_sessions(known_ms)) {
     if (silence_is_excused(silent, now.monotonic)) continue;
     COTERIE_COVERAGE_MARK("replica: a silent session closed");
     PayloadBuilder body;
