@@ -18,6 +18,7 @@ using MemberOutcome = MemberReply::Outcome;
 
 constexpr Duration member_ask_interval = milliseconds(25);
 constexpr Duration member_reply_patience = milliseconds(500);
+constexpr const char* request_is_outdated = "the node that was asked has not caught up";
 
 Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
 
@@ -51,7 +52,7 @@ Result<void> check_address_is_free(const Roster& roster, const MemberChange& cha
 
 void MemberChanges::ask(Ticket ticket, const MemberChange& change) {
   const Instant now = world_.now().monotonic;
-  open_.emplace(ticket, Open{change, now, now, now});
+  open_.emplace(ticket, Open{change, now, now, now, replica_.freshness().next_round});
   world_.want_turn();
 }
 
@@ -81,12 +82,15 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
     open.ask_at = now + member_ask_interval;
     if (leader && !open.verdict && !late) send_copy(ticket, open, leader, now);
   }
+  if (may_be_outdated(open)) open.verdict.reset();
   const bool in_doubt = open.unanswered > 0;
   const bool awaits_replies =
       in_doubt && now - open.sent_at < member_reply_patience && !members_.removed();
   if (open.verdict && open.verdict->outcome == MemberOutcome::refused) {
     const std::string& why = open.verdict->reason;
-    return !awaits_replies && answer(in_doubt ? change_in_doubt(why) : reply_error("ERR " + why));
+    return !awaits_replies &&
+           answer(in_doubt || (open.changed && open.sent) ? change_in_doubt(why)
+                                                          : reply_error("ERR " + why));
   }
   if (open.verdict) {
     // A LIST that follows at this node should show the change.
@@ -103,9 +107,17 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
   return answer(open.sent ? change_in_doubt(why) : reply_error("CLUSTERDOWN not executed: " + why));
 }
 
+// A leader that has been replaced without knowing it may find nothing to do in its old roster.
+bool MemberChanges::may_be_outdated(const Open& open) {
+  if (!open.verdict || open.verdict->outcome != MemberOutcome::done || open.changed) return false;
+  members_.follow(replica_.raft());
+  return replica_.freshness().applied_round < open.round ||
+         members_.committed().version > open.verdict->version;
+}
+
 void MemberChanges::send_copy(Ticket ticket, Open& open, NodeId leader, Instant now) {
-  const MemberRequest request{only_group, ticket, open.asked_at.ns, members_.committed().version,
-                              open.change};
+  const MemberRequest request{only_group, ticket, open.asked_at.ns,
+                              open.accepted_at.value_or(members_.committed().version), open.change};
   open.sent = !open.change.dry_run;
   if (leader == options_.node) return take_reply(open, decide(request));
   if (open.sent) ++open.unanswered;
@@ -126,7 +138,14 @@ void MemberChanges::on_reply(const MemberReply& reply) {
 void MemberChanges::take_reply(Open& open, const MemberReply& reply) {
   const bool accepted = reply.outcome == MemberOutcome::accepted;
   open.changed |= accepted;
-  if (reply.outcome == MemberOutcome::wait || (accepted && !open.change.dry_run)) {
+  if (accepted && open.change.kind != MemberChange::Kind::promote) open.accepted_at = reply.version;
+  if (open.accepted_at && reply.version > *open.accepted_at &&
+      reply.reason == request_is_outdated) {
+    open.verdict = reply;
+    open.verdict->outcome = MemberOutcome::refused;
+    open.verdict->reason =
+        "another change of the members has overtaken it: see `coterie member list`";
+  } else if (reply.outcome == MemberOutcome::wait || (accepted && !open.change.dry_run)) {
     open.reason = reply.reason;
   } else {
     open.verdict = reply;
@@ -170,7 +189,7 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
   if (!planned) return reply(MemberOutcome::refused, planned.error().message);
   if (!*planned) return reply(MemberOutcome::done, {});
   if (request.version != members_.committed().version && !COTERIE_MUTANT("late-member-request"))
-    return reply(MemberOutcome::wait, "the node that was asked has not caught up");
+    return reply(MemberOutcome::wait, request_is_outdated);
   const auto backlog = backlog_until_.find(request.change.node);
   if (request.change.kind == MemberChange::Kind::remove && backlog != backlog_until_.end() &&
       world_.now().monotonic < backlog->second) {

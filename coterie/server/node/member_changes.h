@@ -56,6 +56,10 @@ class MemberChanges {
     Instant asked_at;
     Instant ask_at;
     Instant leader_seen_at;
+    uint64_t round = 0;  // Freshness::next_round when it was asked
+    // Once a change of one step is accepted, its copies keep naming that version of the roster.
+    // Otherwise two opposite requests would undo each other again and again.
+    std::optional<uint64_t> accepted_at = {};
     Instant sent_at = {};
     int unanswered = 0;  // copies that a leader may still accept
     bool sent = false;
@@ -66,6 +70,7 @@ class MemberChanges {
   // A change for Raft with the roster that goes with it. None: the cluster is as asked.
   using Plan = std::optional<raft::MembershipChange>;
 
+  bool may_be_outdated(const Open& open);
   void send_copy(Ticket ticket, Open& open, NodeId leader, Instant now);
   // True if it is answered.
   bool drive(Ticket ticket, Open& open, Instant now);

@@ -57,6 +57,27 @@ TEST(Members, AChangeThatHappensIsNotAnsweredAsRefused) {
   EXPECT_TRUE(cluster.exits_as_removed(asked));
 }
 
+TEST(Members, OppositeRequestsTakeEffectOnceEach) {
+  ChangingCluster cluster(3, 1);
+  const uint64_t leader = cluster.leader();
+  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  cluster.simulation.run_for(seconds(1));
+  const uint64_t before = cluster.at(leader)->node()->roster().version;
+  cluster.begin(leader, MemberAction::remove, 4);
+  cluster.simulation.run_for(milliseconds(12));
+  EXPECT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  EXPECT_EQ(cluster.at(leader)->node()->roster().version, before + 2);
+}
+
+TEST(Members, ALeaderThatIsCutOffDoesNotSayThatNothingIsToBeDone) {
+  ChangingCluster cluster(3, 1);
+  const uint64_t leader = cluster.leader();
+  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  EXPECT_EQ(cluster.change(leader, MemberAction::add, 4), ":0\r\n");
+  cluster.simulation.partition({NodeId(leader)});
+  EXPECT_THAT(cluster.change(leader, MemberAction::add, 4), ::testing::HasSubstr("no majority"));
+}
+
 TEST(Members, ALateRequestUndoesNothing) { EXPECT_TRUE(a_late_request_undoes_nothing(1)); }
 
 TEST(Members, MoreThanSixteenNeedFeatureLevelNine) {

@@ -202,6 +202,28 @@ ChangeVerdict change_alone(LoneMachine& lone, MembershipChange::Kind kind, uint6
   return verdict;
 }
 
+TEST(KeptPlaces, AreNotTakenByWhatWasAnnouncedBeforeThem) {
+  using Kind = MembershipChange::Kind;
+  LoneOptions options;
+  options.voters = 1;
+  LoneMachine lone(options);
+  lone.lead();
+  change_alone(lone, Kind::add_learner, 2);
+  change_alone(lone, Kind::remove, 2);
+  lone.turn(PeerReplica{NodeId(2), replica_of(2)});
+  lone.raft().change_membership({.kind = Kind::add_learner, .node = NodeId(2), .context = "roster"},
+                                lone.now(), lone.out);
+  const auto holder = [&] {
+    lone.turn(Tick{});
+    lone.sync();
+    lone.turn(Tick{});
+    return lone.raft().membership().find(NodeId(2))->replica;
+  };
+  EXPECT_FALSE(holder());
+  lone.turn(PeerReplica{NodeId(2), replica_of(2)});
+  EXPECT_EQ(holder(), replica_of(2));
+}
+
 TEST(MemberLimits, BoundTheMembersAndTheRemovedOnes) {
   using Kind = MembershipChange::Kind;
   LoneOptions options;

@@ -33,6 +33,9 @@ void Raft::tend_membership(Turn& turn) {
 void Raft::learn_replicas(const Membership& next) {
   for (const Member& member : next.members) {
     const Member* before = membership().find(member.node);
+    // What was said under this id before the place was kept has not been checked against the new context.
+    if (!member.replica && !next.context.empty() && (before == nullptr || before->replica))
+      announced_replicas_.erase(member.node);
     if (!member.replica || (before != nullptr && before->replica == member.replica)) continue;
     if (const auto said = announced_replicas_.find(member.node); said != announced_replicas_.end())
       said->second = member.replica;

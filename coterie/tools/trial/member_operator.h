@@ -57,6 +57,7 @@ class MemberOperator {
   bool settled() const;
   // It runs, knows the committed membership, and votes unless it is a read replica there.
   bool has_its_place(NodeId node) const;
+  bool holds_removed_data(NodeId node) const { return removed_data_.contains(node); }
   // It has stopped because it was removed.
   bool explains_stop(NodeId node) const;
   // How many of the node's data directories were removed; and how many of those it has given up.
@@ -84,7 +85,6 @@ class MemberOperator {
   void tell_of_members(NodeId node);
   void move(const std::map<NodeId, std::string>& addresses);
   NodeId leader() const;
-  bool holds_removed_data(NodeId node) const { return removed_data_.contains(node); }
 
   // member_operator_checks.cc
   void follow_committed();

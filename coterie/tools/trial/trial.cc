@@ -2,7 +2,6 @@
 #include "coterie/tools/trial/trial.h"
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <set>
 
@@ -298,7 +297,10 @@ class Trial {
     const std::set<NodeId> chosen = faults_->heal_majority(bootstrapped && !changing);
     if (changing && !members_settle()) return false;
     std::vector<NodeId> healed = nodes_;
-    std::erase_if(healed, [&](NodeId node) { return !chosen.contains(node); });
+    // A read replica that was added with its removed data serves nobody until it gets an empty disk.
+    std::erase_if(healed, [&](NodeId node) {
+      return !chosen.contains(node) || members_.holds_removed_data(node);
+    });
     for (auto& runner : runners_) {
       runner->move_to(healed);
       runner->finish();
@@ -580,13 +582,6 @@ class Trial {
 };
 
 }  // namespace
-
-std::string_view failure_word(Failure failure) {
-  constexpr std::array<std::string_view, failures> words = {
-      "none",   "not-founded", "stopped", "invariant", "not-live",
-      "differ", "surprise",    "judged",  "bound-met"};
-  return words[static_cast<size_t>(failure)];
-}
 
 TrialReport run_trial(const Plan& plan, const TrialOptions& options) {
   COTERIE_ASSERT(plan.shards == 0);
