@@ -1,6 +1,7 @@
 """Users that must be kept apart, with one group and with several: their feeds, their ONCE records, and the rules that they bring from Redis."""
 
 import unittest
+from socket import create_connection
 
 import redis
 
@@ -89,6 +90,10 @@ class Tenants(ClusterTest):
         for request in (b"HELLO 3\r\n", many_words):
             socket.sendall(request)
             self.assertRegex(replies.readline(), b"^-LOADING")
+        for first in (b"SELECT 1", b"MULTI", b"WATCH k"):  # what follows them must never run alone
+            with create_connection(("127.0.0.1", cluster[1].resp_port), timeout=15) as pipeline:
+                pipeline.sendall(first + b"\r\nSET k alone\r\n")
+                self.assertRegex(pipeline.makefile("rb").read(), b"^-LOADING.*\n$")
         for node in cluster.nodes[1:]:
             node.start()
         wait_until(lambda: cluster[1].client().set("k", "v"), "the users to be known")
