@@ -18,3 +18,4 @@ coterie_move_to_tier(course TESTS e2e.test_labs_for_real)
 set_tests_properties(e2e.test_torture e2e.test_long_work e2e.test_extreme_arguments e2e.test_stop PROPERTIES PROCESSORS 2)
 # The longest begin first.
 set_tests_properties(e2e.test_change_guards e2e.test_slow_disks e2e.test_members e2e.test_backup e2e.test_torture PROPERTIES COST 50)
+coterie_allow_for_sanitizers()

@@ -28,7 +28,7 @@ import redis
 BINARY = os.environ.get("COTERIE_BINARY", "build/release/coterie")
 SHIM = os.environ.get("COTERIE_DISK_SHIM", "")
 SANITIZER = os.environ.get("COTERIE_SANITIZER", "")
-PATIENCE_S = 30.0
+PATIENCE_S = 120.0 if SANITIZER else 30.0
 EXIT_REMOVED = 77
 
 # No test trusts the system's authorities, and redis-py would parse them all for each connection.
@@ -180,7 +180,7 @@ class Node:
         shutil.rmtree(self.data, ignore_errors=True)
 
     def client(self, **options):
-        options = {"socket_timeout": 15, "decode_responses": True, **self.cluster.client_options, **options}
+        options = {"socket_timeout": PATIENCE_S / 2, "decode_responses": True, **self.cluster.client_options, **options}
         return redis.Redis(host="127.0.0.1", port=self.resp_port, **options)
 
     def status(self, *words):

@@ -67,7 +67,7 @@ class AgainstRedis(BenchTest):
         self.assertEqual(self.client.get("n"), b"300")
 
     def test_values_larger_than_a_socket_takes(self):
-        self.bench(self.url, "--clients 1 --pipeline 2 --requests 3 --value-bytes 20000000", "SET k {value}; GET k")
+        self.bench(self.url, "--clients 1 --pipeline 2 --requests 3 --value-bytes 20000000 --timeout 100s", "SET k {value}; GET k")
         self.assertEqual(self.client.strlen("k"), 20_000_000)
 
     def test_broken_connections_come_back_with_their_password(self):

@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import itertools
 import random
 
 import redis
@@ -106,5 +105,7 @@ class Campaign:
 
     def _write(self, nodes, node):
         connection = nodes.client(node).connection_pool.get_connection("APPEND")
-        for count in itertools.cycle([4, 1, 8]):
+        # Snapshots yield to clients, and would take minutes in the emulator if the writes never ended.
+        for count in [4, 1, 8] * 12:
             self.scenario.ledger.write(connection, count)
+        nodes.machine.supply.failed.wait()

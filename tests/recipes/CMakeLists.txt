@@ -25,3 +25,4 @@ endif()
 
 add_subdirectory(faults)
 add_subdirectory(simulated)
+coterie_allow_for_sanitizers()

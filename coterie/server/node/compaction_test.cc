@@ -89,12 +89,12 @@ TEST_F(Growing, AFollowerThatMissedMuchGetsASnapshotWhenItIsBack) {
 // Its successor does not know how far its log goes.
 TEST_F(Growing, ALeaderThatRestartsNeedsNoSnapshot) {
   grow_to_a_large_snapshot();
-  // Each node makes its snapshots at its own times. Neither successor may be close to its next one.
-  for (const uint64_t node : {follower, follower % 3 + 1})
-    cluster.simulation.poke(NodeId(node),
-                            [this, node] { EXPECT_TRUE(cluster.at(node)->node()->save()); });
-  cluster.simulation.run_for(seconds(1));
-  add_keys(40);
+  // Each node makes its snapshots at its own times. Both successors must have dropped entries since.
+  const auto has_dropped = [&](uint64_t node) {
+    return machine(node).first_index() > machine(node).snapshot().index.next();
+  };
+  while (keys < 1'000 && !(has_dropped(follower) && has_dropped(6 - leader - follower)))
+    add_keys(1);
   follower = leader;
   stop_follower();
   ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
