@@ -52,7 +52,7 @@ TEST(Plan, ASwarmHasEverythingNowAndThen) {
   with_quotas.quotas = with_quotas.documents = true;
   const Plan plan_with_quotas = draw_plan(with_quotas);
   for (const auto& [number, client] : plan_with_quotas.clients) clients.insert(client.kind);
-  EXPECT_EQ(clients.size(), workload::kinds);
+  EXPECT_EQ(clients.size(), workload::kinds - 1);  // contenders: plan_everything_test.cc
 }
 
 // A link has two ends, a side is neither empty nor everything.
