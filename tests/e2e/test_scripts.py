@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from harness import ClusterTest, wait_until
+from harness import SANITIZER, ClusterTest, wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('draw', function(keys) return redis.call('rpush', keys[1], math.random(), tostring({})) end)"
 
@@ -50,6 +50,7 @@ class Scripts(ClusterTest):
         self.assertNotIn("script: two", leader.log_text())
         self.assertEqual(leader.client().execute_command("EVALSHA_RO", sha1, 1, "drawn"), 4)
 
+    @unittest.skipIf(SANITIZER == "tsan", "TSan keeps its shadow of freed memory")
     def test_scripts_without_end_are_undone_and_their_memory_returns(self):
         cluster = self.cluster()
         client = cluster[1].client()
