@@ -28,7 +28,7 @@ REFUSALS = [
         "A sharded cluster cannot be restored to a moment between two backups. The test restores the earlier one."),
 ]
 
-# The check of `feature` fails with this message. The test says so when it no longer does.
+# The check of `feature` fails with this message. The test fails if that check passes.
 KNOWN_FAULTS = [
     Gap(Quotas, Shards, "the quota shows no use", "A known fault: `COTERIE QUOTAS` shows a use of 0, because it counts only the control group."),
 ]

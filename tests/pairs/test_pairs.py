@@ -34,7 +34,7 @@ class Scenario(ClusterTest):
             with Background(stage.keep_writing) if feature.under_load else contextlib.nullcontext():
                 self.attempt(feature.exercise)
             self.check()
-        self.assertEqual(self.refusals, [], "this is no longer refused: remove it from matrix.py")
+        self.assertEqual(self.refusals, [], "matrix.py expects a refusal, but this is accepted: remove the entry")
         stage.nodes[0].client().save()  # so that one node starts from a snapshot, and the others from their logs
         stage.kill_all()
         stage.start_all()
