@@ -36,6 +36,7 @@ class Workload:
         while not stop.wait(self.pause_s):
             wait_until(lambda: self._try_step() or self.abandoned, f"a step of {type(self).__name__}", PATIENCE_S, step_s=0.2)
             self.steps += 1
+        self._connections.clear()  # some lead to nodes that have restarted since, and check_at_end() does not try twice
 
     def _try_step(self):
         try:
