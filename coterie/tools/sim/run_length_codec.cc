@@ -12,11 +12,12 @@ class RunLengthCodec final : public world::BlockCodec {
   bool compress(std::string_view plain, std::string& out) const override {
     const size_t start = out.size();
     for (size_t at = 0; at < plain.size();) {
-      out += plain[at];
-      const std::string_view next = plain.substr(at, 255);
+      const std::string_view others = plain.substr(at, plain.find('\0', at) - at);
+      out += others;
+      const std::string_view next = plain.substr(at + others.size(), 255);
       const size_t zeros = std::min(next.find_first_not_of('\0'), next.size());
-      if (zeros > 0) out += static_cast<char>(zeros);
-      at += std::max<size_t>(zeros, 1);
+      if (zeros > 0) out += '\0', out += static_cast<char>(zeros);
+      at += others.size() + zeros;
     }
     if (out.size() - start < plain.size()) return true;
     out.resize(start);
