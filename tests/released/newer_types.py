@@ -1,4 +1,4 @@
-"""What feature levels 3 to 8 can store, for make.py. All of it is in a database of its own."""
+"""What feature levels 3 to 11 can store, for make.py. All of it is in a database of its own."""
 
 import contextlib
 import json
@@ -61,6 +61,12 @@ def fill(do, level, prefix):
         do("XACKDEL", key("stream"), "group", "IDS", 1, "2-0")
         do("ONCE", key("request"), 1, "INCR", key("counter"))
         do("FENCE", key("resource"), 5, "INCR", key("counter"))
+    if level >= 11:
+        do("CONFIG", "SET", "json-delete-empty", "yes")
+        do("JSON.NUMPOWBY", key("document"), "$.ratio", 3)
+        do("JSON.SET", key("emptied"), "$", '{"c++":[1,2]}')
+        do("JSON.ARRPOP", key("emptied"), "FORMAT", "EXPAND", "$.c++")
+        do("JSON.DEL", key("emptied"), "$[?@.*==1]")
 
 
 def answers(do, prefixes):

@@ -42,10 +42,11 @@ std::string draw_path(Random& random) {
   std::string path = random.chance(0.75) ? "$" : "";
   path += any_of(random, {".a", ".a", ".b", ".b", ".c", "['c']", ".*", "..a", "..b", "..*"});
   for (int left = 2; left > 0 && random.chance(0.5); --left) {
-    path += random.chance(0.5)
-                ? any_of(random, {".a", ".b", ".c", ".m40", "[0]", "[0]", "[1]", "[-1]", "[63]"})
-                : any_of(random, {"[*]", "..c", "[0,0]", "[2,0]", "['b','a']", "[1:]", "[::2]",
-                                  "[-2:70]", "[?@>1]", "[?@<3]", "[?@.a]", "[?@.b==1]"});
+    path +=
+        random.chance(0.5)
+            ? any_of(random, {".a", ".b", ".c", ".m40", "[0]", "[0]", "[1]", "[-1]", "[63]"})
+            : any_of(random, {"[*]", "..c", "[0,0]", "[2,0]", "['b','a']", "[1:]", "[::2]",
+                              "[-2:70]", "[?@>1]", "[?@<3]", "[?@.a]", "[?@.b==1]", "[?@.*>1]"});
   }
   return path;
 }
@@ -74,12 +75,13 @@ std::vector<std::string> draw_document_command(Random& random) {
       chosen < 10 ? "JSON.SET k $ d"
       : chosen < 65
           ? any_of(random,
-                   {"JSON.SET k p v", "JSON.SET k p v", "JSON.SET k p v NX", "JSON.SET k p v XX",
-                    "JSON.MSET k p v k p v", "JSON.MERGE k p o", "JSON.MERGE k p v", "JSON.DEL k p",
-                    "JSON.FORGET k p", "JSON.CLEAR k p", "JSON.TOGGLE k p", "JSON.NUMINCRBY k p n",
-                    "JSON.NUMMULTBY k p n", "JSON.STRAPPEND k p s", "JSON.ARRAPPEND k p v",
-                    "JSON.ARRINSERT k p i v v", "JSON.ARRPOP k p", "JSON.ARRPOP k p i",
-                    "JSON.ARRTRIM k p i i"})
+                   {"JSON.SET k p v",           "JSON.SET k p v",        "JSON.SET k p v NX",
+                    "JSON.SET k p v XX",        "JSON.MSET k p v k p v", "JSON.MERGE k p o",
+                    "JSON.MERGE k p v",         "JSON.DEL k p",          "JSON.FORGET k p",
+                    "JSON.CLEAR k p",           "JSON.TOGGLE k p",       "JSON.NUMINCRBY k p n",
+                    "JSON.NUMMULTBY k p n",     "JSON.STRAPPEND k p s",  "JSON.ARRAPPEND k p v",
+                    "JSON.ARRINSERT k p i v v", "JSON.ARRPOP k p",       "JSON.ARRPOP k p i",
+                    "JSON.ARRTRIM k p i i",     "JSON.NUMPOWBY k p 2"})
       : chosen < 94
           ? any_of(random, {"JSON.GET k", "JSON.GET k p", "JSON.GET k p p", "JSON.MGET k k p",
                             "JSON.TYPE k p", "JSON.RESP k p", "JSON.STRLEN k p", "JSON.ARRLEN k p",

@@ -52,9 +52,16 @@ void add_with_descendants(Document& node, DocumentNodes& all) {
   for (Document& child : node.children) add_with_descendants(child, all);
 }
 
-// "@", "@.name", and either of them with <, > or == and a whole number.
+// "@", "@.name", "@.*", and any of them with <, > or == and a whole number.
 std::optional<bool> passes_filter(Document& node, std::string_view test) {
   if (!skip_prefix(test, "@")) return {};
+  if (skip_prefix(test, ".*")) {
+    for (Document& child : node.children) {
+      const std::optional<bool> passes = passes_filter(child, "@" + std::string(test));
+      if (passes != false) return passes;
+    }
+    return false;
+  }
   const Document* operand = skip_prefix(test, ".") ? node.member(take_until(test, "<>=")) : &node;
   if (test.empty()) return operand != nullptr;
   const char comparison = test[0];

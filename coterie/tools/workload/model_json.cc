@@ -276,7 +276,10 @@ Reply json_calculate(Call& c) {
   const Reply results = update_each(c, target, [&](Document& node) -> std::optional<Reply> {
     if (!node.number()) return {};
     const double a = *node.number(), b = *operand.number();
-    const double result = c.is("json.numincrby") ? a + b : a * b;
+    const bool squares = c.is("json.numpowby");
+    // Other powers are rounded.
+    if (squares && (b != 2 || a != static_cast<double>(static_cast<float>(a)))) c.abstain();
+    const double result = c.is("json.numincrby") ? a + b : a * (squares ? a : b);
     // Beyond these a number is rounded, or printed with an exponent.
     if (std::abs(result) > 1e12 || (result != 0 && std::abs(result) < 1e-3)) c.abstain();
     if (node.type() == "integer" && operand.type() == "integer") {
@@ -363,7 +366,7 @@ void add_json_rules(Rules& rules) {
   add_rules(rules, "json.mset", json_mset);
   add_rules(rules, "json.del json.forget json.clear", json_remove);
   add_rules(rules, "json.toggle", json_toggle);
-  add_rules(rules, "json.numincrby json.nummultby", json_calculate);
+  add_rules(rules, "json.numincrby json.nummultby json.numpowby", json_calculate);
   add_rules(rules, "json.strappend", json_strappend);
   add_rules(rules, "json.arrappend json.arrinsert", json_insert);
   add_rules(rules, "json.arrpop", json_arrpop);

@@ -437,7 +437,7 @@ const std::map<std::string, Words> not_drawn = {
       "json.objlen",    "json.objkeys",   "json.resp",      "json.debug",     "json.set",
       "json.mset",      "json.merge",     "json.del",       "json.forget",    "json.clear",
       "json.toggle",    "json.numincrby", "json.nummultby", "json.strappend", "json.arrappend",
-      "json.arrinsert", "json.arrpop",    "json.arrtrim",   "json.arrindex"}},
+      "json.arrinsert", "json.arrpop",    "json.arrtrim",   "json.arrindex",  "json.numpowby"}},
     {"their arguments are programs: the tests of scripts",
      {"eval", "evalsha", "eval_ro", "evalsha_ro", "fcall", "fcall_ro", "script", "function"}},
     {"sizes in memory are each server's own", {"memory"}},

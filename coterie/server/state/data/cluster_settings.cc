@@ -48,6 +48,7 @@ constexpr ClusterSetting setting_table[] = {
     {"once-retention", &ClusterSettings::once_retention, syntax::integer(60, INT32_MAX), {}, 5},
     {"fence-memory", &ClusterSettings::fence_memory, fingerprint_bytes, {}, 5},
     {"view-memory", &ClusterSettings::view_memory, syntax::bytes(), {}, 8},
+    {"json-delete-empty", &ClusterSettings::json_delete_empty, syntax::yes_or_no, {}, 11},
     {"acl-pubsub-default",
      &ClusterSettings::acl_pubsub_default,
      syntax::one_of(pubsub_defaults),

@@ -70,6 +70,7 @@ struct ClusterSettings {
   int64_t fence_memory = 64 << 20;  // bytes
   int64_t acl_pubsub_default = 0;   // 1: new users and selectors may use all channels
   int64_t view_memory = 0;          // bytes that views may pin on a node; 0: see view_copies.h
+  int64_t json_delete_empty = 0;    // 1: JSON.DEL deletes a key whose document it has emptied
   std::string prefer_zone = {};     // for the leader; empty: none
 
   // The leader has found the data above maxmemory, and nothing to evict.

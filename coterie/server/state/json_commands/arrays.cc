@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coterie/server/state/json_commands/definitions.h"
+#include "coterie/server/state/json_commands/replies.h"
 #include "coterie/server/state/json_commands/request.h"
 #include "coterie/server/state/text/errors.h"
 
@@ -58,21 +59,27 @@ Result<void> json_arrinsert(Request& request) {
 }
 
 Result<void> json_arrpop(Request& request) {
-  if (request.x.argc() > 3) return refusal(errors::syntax);
-  COTERIE_TRY(index, request.integer(2, -1));
+  const std::optional<ReplyForm> format = format_at(request.x, 1, "STRINGS");
+  const ReplyForm form = format.value_or(ReplyForm::text);
+  const size_t path_at = format ? 3 : 1;
+  if (request.x.argc() > path_at + 2) return refusal(errors::syntax);
+  COTERIE_TRY(index, request.integer(path_at + 1, -1));
   const auto rank_in = [&](const Node& array) {
     return nearest_rank(index, array, array.size() - 1);
   };
-  const Update update{.accepts = is_array_node,
+  const Update update{.path_at = path_at,
+                      .accepts = is_array_node,
                       .complaint = no_array,
+                      .expands_answers = form == ReplyForm::expanded,
                       .plan = [&](const Match& match) -> Result<Plan> {
                         if (match.node->size() == 0) return Plan();
                         return Plan{match.node->at(rank_in(*match.node)), true};
                       },
                       .apply = [&](Node& array, const Plan&) { array.erase(rank_in(array)); }};
   COTERIE_TRY(answers, carry_out(request, update));
-  reply_answers(request.x.reply(), answers,
-                [](ReplyBuilder& reply, const Node& element) { reply.bulk(print(element)); });
+  reply_answers(request.x.reply(), answers, [&](ReplyBuilder& reply, const Node& element) {
+    reply_node(reply, element, form);
+  });
   return {};
 }
 
@@ -208,7 +215,7 @@ constexpr CommandDefinition array_definitions[] = {
      .keys = written_key,
      .group = "json",
      .summary = "Removes an element of each array at a path, by default the last.",
-     .arguments = "key [path [index]]",
+     .arguments = "key [FORMAT STRINGS | EXPAND1 | EXPAND] [path [index]]",
      .run = run<json_arrpop>},
     {.number = 1733,
      .name = "json.arrtrim",

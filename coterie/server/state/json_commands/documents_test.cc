@@ -254,5 +254,34 @@ TEST_F(Documents, AChangeOfTenMegabytesCopiesAFewLeaves) {
   EXPECT_EQ(&root(state).at(0).at(1), neighbour) << "what nobody shares is changed in place";
 }
 
+TEST_F(Documents, AnEmptiedOneIsDeletedIfTheSettingSaysSo) {
+  const auto rest_of = [&](const char* document, const char* path) {
+    ask({"JSON.SET", "k", "$", document});
+    ask({"JSON.DEL", "k", path});
+    return ask({"EXISTS", "k"}) == ":0" ? "no key" : ask({"JSON.GET", "k"});
+  };
+  EXPECT_EQ(rest_of(R"({"a":1})", "$.a"), "${}");
+  ASSERT_EQ(ask({"#8", "json-delete-empty", "yes"}), "+OK");
+  EXPECT_EQ(rest_of(R"({"a":1})", "$.a"), "no key");
+  EXPECT_EQ(rest_of("[[1],2]", "$..*"), "no key");
+  EXPECT_EQ(rest_of("[1,2]", "$[0,0]"), "$[2]");
+  EXPECT_EQ(rest_of("[[1]]", "$[0][0]"), "$[[]]");
+  EXPECT_EQ(rest_of("{}", "$.*"), "${}");
+}
+
+TEST(DocumentsAtLevel10, AreAnsweredAsThatLevelDid) {
+  LogDriver log;
+  log.feature_level = 10;
+  const SessionId session = log.open(1);
+  log.run(session, {"JSON.SET", "k", "$", R"({"c++":[1,2]})"});
+  const std::vector<std::string> newer[] = {{"JSON.ARRAPPEND", "k", "$.c++", "3"},
+                                            {"JSON.ARRPOP", "k", "FORMAT", "EXPAND", "$.*"},
+                                            {"JSON.DEL", "k", "$[?@.*==1]"},
+                                            {"#8", "json-delete-empty", "yes"}};
+  for (const auto& words : newer) EXPECT_EQ(log.run(session, words)[0], '-') << words[0];
+  log.feature_level = 11;
+  for (const auto& words : newer) EXPECT_NE(log.run(session, words)[0], '-') << words[0];
+}
+
 }  // namespace
 }  // namespace coterie::state

@@ -212,5 +212,33 @@ TEST_F(JsonCommands, AWildcardMultipliesNeitherSizeNorWorkWithoutEnd) {
   EXPECT_EQ(ask("JSON.GET k"), "$" + zeros);
 }
 
+TEST_F(JsonCommands, Powers) {
+  check({{"NUMPOWBY k b.n 27", "$7450580596923828125", sample_with("5", "7450580596923828125")},
+         {"NUMPOWBY k b.n 28", "-ERR numeric overflow"},
+         {"NUMPOWBY k b.n 9223372036854775807", "-ERR numeric overflow"},
+         {"NUMPOWBY k b.n 0", "$1", sample_with("5", "1")},
+         {"NUMPOWBY k b.n -1", "-ERR a negative power"},
+         {"NUMPOWBY k b.n -1.0", "$0.2", sample_with("5", "0.2")},
+         {"NUMPOWBY k $.a[*] 3", "$[1,8.0,null]", sample_with("2.0", "8.0")},
+         {"NUMPOWBY k $.a[*] 2000", "-ERR result is not a number"}});
+  ask("JSON.SET k $ -2");
+  EXPECT_THAT(ask("JSON.NUMPOWBY k . 0.5"), ::testing::HasSubstr("needs a whole exponent"));
+  EXPECT_EQ(ask("JSON.NUMPOWBY k . 63"), "$-9223372036854775808");
+}
+
+TEST_F(JsonCommands, Formats) {
+  ask(R"(JSON.SET k $ {"format":[{"t":true},"s",1.5,null]})");
+  EXPECT_EQ(ask("JSON.GET k $..t FORMAT STRING"), "$[true]");
+  EXPECT_EQ(ask("JSON.GET k format"), R"($[{"t":true},"s",1.5,null])");
+  EXPECT_EQ(runner.run({"JSON.GET", "k", "FORMAT", "EXPAND", "$.none", ".format", "$.none"}),
+            "*3\r\n*0\r\n*1\r\n*4\r\n%1\r\n$1\r\nt\r\n#t\r\n$1\r\ns\r\n,1.5\r\n_\r\n*0\r\n");
+  EXPECT_EQ(runner.run({"JSON.GET", "k", "format", "EXPAND1", "$.format[*]"}),
+            "*1\r\n*4\r\n$10\r\n{\"t\":true}\r\n$3\r\n\"s\"\r\n,1.5\r\n_\r\n");
+  EXPECT_EQ(runner.run({"JSON.ARRPOP", "k", "FORMAT", "EXPAND", "$.format", "0"}),
+            "*1\r\n%1\r\n$1\r\nt\r\n#t\r\n");
+  EXPECT_EQ(ask("JSON.ARRPOP k FORMAT STRINGS format"), "$null");
+  EXPECT_EQ(ask("JSON.ARRPOP k format 0"), R"($"s")");
+}
+
 }  // namespace
 }  // namespace coterie::state

@@ -24,6 +24,7 @@ Result<std::optional<Node>> selection(Request& request, const Path& path, const 
 }
 
 struct GetOptions {
+  ReplyForm form = ReplyForm::text;
   Layout layout;
   std::vector<std::pair<size_t, Path>> paths;  // with their places among the arguments
   bool are_legacy = true;
@@ -43,6 +44,9 @@ Result<GetOptions> parse_get_options(Request& request) {
       if (x.arg(i).size() > part_bytes_max)
         return refusal("ERR INDENT, NEWLINE and SPACE can have at most 1024 bytes");
       *part = x.arg(i);
+    } else if (const auto form = format_at(x, i, "STRING")) {
+      options.form = *form;
+      ++i;
     } else if (!same_word(x.arg(i), "noescape")) {
       COTERIE_TRY(path, request.path(i));
       options.are_legacy = options.are_legacy && path.is_legacy();
@@ -53,10 +57,22 @@ Result<GetOptions> parse_get_options(Request& request) {
   return options;
 }
 
+// An array of matches for each path, also for a legacy one.
+Result<void> reply_expanded(Request& request, const GetOptions& options, const Node& root) {
+  Shown shown{.form = options.form, .layout = options.layout, .in_array = true};
+  for (const auto& [at, path] : options.paths) {
+    COTERIE_TRY(matches, request.find(path, root));
+    shown.groups.push_back(matches.size());
+    for (const Match& match : matches) shown.nodes.emplace_back(*match.node);
+  }
+  return reply_nodes(request, std::move(shown));
+}
+
 Result<void> json_get(Request& request) {
   COTERIE_TRY(options, parse_get_options(request));
   COTERIE_TRY(root, request.document());
   if (root == nullptr) return request.x.reply().null(), Result<void>();
+  if (options.form != ReplyForm::text) return reply_expanded(request, options, *root);
   Node result = Node::object();
   for (const auto& [at, path] : options.paths) {
     COTERIE_TRY(selected, selection(request, path, *root, !options.are_legacy));
@@ -202,7 +218,8 @@ constexpr CommandDefinition read_definitions[] = {
      .keys = read_key,
      .group = "json",
      .summary = "The values at paths of a document, as JSON.",
-     .arguments = "key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]",
+     .arguments = "key [INDENT indent] [NEWLINE newline] [SPACE space] "
+                  "[FORMAT STRING | EXPAND1 | EXPAND] [path ...]",
      .run = run<json_get>},
     {.number = 1701,
      .name = "json.mget",

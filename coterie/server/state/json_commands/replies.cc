@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/json/walk.h"
+#include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state::json {
 
@@ -18,7 +19,11 @@ struct RespWriter {
     if (left == 0) return false;
     --left;
     if (name != nullptr) reply.bulk(name->view());
-    if (node.is_container()) {
+    if (expands && node.is_container()) {
+      node.is(Kind::array) ? reply.array(node.size()) : reply.map(node.size());
+    } else if (expands && node.is(Kind::boolean)) {
+      reply.boolean(node.as_boolean());
+    } else if (node.is_container()) {
       const bool is_array = node.is(Kind::array);
       reply.array(1 + size_t{node.size()} * (is_array ? 1 : 2));
       reply.simple(is_array ? "[" : "{");
@@ -35,7 +40,13 @@ struct RespWriter {
 
   ReplyBuilder& reply;
   uint64_t& left;
+  bool expands;  // false: as JSON.RESP does it
 };
+
+bool is_shown_as_text(const Node& node, ReplyForm form) {
+  return form == ReplyForm::text ||
+         (form == ReplyForm::scalars && (node.is_container() || node.is(Kind::string)));
+}
 
 // Its elements are nodes, members, or so many bytes of text.
 constexpr uint64_t text_element_bytes = 32;
@@ -49,8 +60,10 @@ class NodesReply final : public LargeReply {
   Cost cost() const override { return cost_; }
 
   bool write(uint64_t elements, ReplyBuilder& reply) override {
-    if (shown_.in_array && !std::exchange(has_header_, true)) reply.array(shown_.nodes.size());
-    while (next_ < shown_.nodes.size() && !reply.too_large()) {
+    if (shown_.in_array && !std::exchange(has_header_, true))
+      reply.array(shown_.groups.empty() ? shown_.nodes.size() : shown_.groups.size());
+    for (open_groups(reply); next_ < shown_.nodes.size() && !reply.too_large();
+         open_groups(reply)) {
       if (elements == 0) return false;
       const std::optional<Node>& node = shown_.nodes[next_];
       if (!node) reply.null(), --elements;
@@ -64,11 +77,19 @@ class NodesReply final : public LargeReply {
   }
 
  private:
+  // Those that begin at the next node. All but the last are empty.
+  void open_groups(ReplyBuilder& reply) {
+    while (next_ == group_end_ && next_group_ < shown_.groups.size()) {
+      reply.array(shown_.groups[next_group_]);
+      group_end_ += shown_.groups[next_group_++];
+    }
+  }
+
   // Takes from `elements` what it has used, one at least. True: the node is complete.
   bool write_part(const Node& node, uint64_t& elements, ReplyBuilder& reply) {
-    if (shown_.form == ReplyForm::text) return write_text(node, elements, reply);
-    if (shown_.form == ReplyForm::resp) {
-      RespWriter writer{reply, elements};
+    if (is_shown_as_text(node, shown_.form)) return write_text(node, elements, reply);
+    if (shown_.form != ReplyForm::names) {
+      RespWriter writer{reply, elements, shown_.form != ReplyForm::resp};
       return walk(node, position_.next, writer);
     }
     if (!is_begun_) reply.array(node.size()), --elements;
@@ -97,6 +118,7 @@ class NodesReply final : public LargeReply {
   std::vector<uint64_t> bytes_;
   Cost cost_;
   bool has_header_ = false;
+  size_t next_group_ = 0, group_end_ = 0;
   size_t next_ = 0;        // the node that is being written
   bool is_begun_ = false;  // some of it is in the reply
   PrintPosition position_;
@@ -104,6 +126,25 @@ class NodesReply final : public LargeReply {
 };
 
 }  // namespace
+
+std::optional<ReplyForm> format_at(const Execution& x, size_t at, std::string_view text_word) {
+  if (x.feature_level() < feature_level_of_more_json || at + 1 >= x.argc() ||
+      !same_word(x.arg(at), "format"))
+    return {};
+  // Redis, too, takes these words in capitals only.
+  if (x.arg(at + 1) == text_word) return ReplyForm::text;
+  if (x.arg(at + 1) == "EXPAND") return ReplyForm::expanded;
+  if (x.arg(at + 1) == "EXPAND1") return ReplyForm::scalars;
+  return {};
+}
+
+void reply_node(ReplyBuilder& reply, const Node& node, ReplyForm form) {
+  if (is_shown_as_text(node, form)) return reply.bulk(print(node));
+  uint64_t unlimited = UINT64_MAX;
+  RespWriter writer{reply, unlimited, true};
+  Location start;
+  walk(node, start, writer);
+}
 
 Result<void> reply_nodes(Request& request, Shown shown) {
   LargeReply::Cost cost{.elements = shown.nodes.size()};
@@ -124,8 +165,9 @@ Result<void> reply_nodes(Request& request, Shown shown) {
     }
     bytes[i] = printed_bytes(*node, shown.layout);
     cost.bytes += bytes[i];
-    cost.elements += shown.form == ReplyForm::text ? bytes[i] / text_element_bytes : weight.nodes;
-    if (shown.form == ReplyForm::text) COTERIE_CHECK(request.may_reply(cost.bytes));
+    const bool is_text = is_shown_as_text(*node, shown.form);
+    cost.elements += is_text ? bytes[i] / text_element_bytes : weight.nodes;
+    if (is_text) COTERIE_CHECK(request.may_reply(cost.bytes));
   }
   request.x.reply_large<NodesReply>(std::move(shown), std::move(bytes), cost);
   return {};

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "coterie/base/result.h"
@@ -13,9 +14,11 @@ namespace coterie::state::json {
 
 // How a node is written.
 enum class ReplyForm : uint8_t {
-  text,   // a bulk string of JSON
-  resp,   // as JSON.RESP does it
-  names,  // an array of the names of its members
+  text,      // a bulk string of JSON
+  resp,      // as JSON.RESP does it
+  names,     // an array of the names of its members
+  expanded,  // FORMAT EXPAND: with the maps, arrays and scalars of RESP3
+  scalars,   // FORMAT EXPAND1: null, booleans and numbers as above, and the rest as text
 };
 
 struct Shown {
@@ -23,7 +26,15 @@ struct Shown {
   Layout layout = {};                           // its strings are arguments of the command
   bool in_array = false;                        // false: there is exactly one node
   std::vector<std::optional<Node>> nodes = {};  // none: a null
+  std::vector<size_t> groups = {};  // if any, the array holds arrays of so many nodes each
 };
+
+// The form that "FORMAT WORD" asks for at this argument. None: something else is there, such as the
+// legacy path `format`. `text_word` is the command's word for ReplyForm::text.
+std::optional<ReplyForm> format_at(const Execution& x, size_t at, std::string_view text_word);
+
+// At once. REQUIRES: the form is text, expanded or scalars
+void reply_node(ReplyBuilder& reply, const Node& node, ReplyForm form);
 
 // At once or in slices. REQUIRES: the command has flag_large_reply
 Result<void> reply_nodes(Request& request, Shown shown);

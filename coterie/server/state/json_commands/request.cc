@@ -40,7 +40,8 @@ Result<Path> Request::path(size_t at) {
   if (at >= x.argc()) return Path();
   // JSON.GET keeps all its paths, which take far more memory than their text.
   COTERIE_CHECK(spend(8 + 2 * std::min(x.arg(at).size(), PathLimits::bytes_max)));
-  Result<Path> parsed = Path::parse(x.arg(at));
+  const bool is_wide = x.feature_level() >= feature_level_of_more_json;
+  Result<Path> parsed = Path::parse(x.arg(at), is_wide ? Grammar::wide : Grammar::narrow);
   if (!parsed) return refusal("ERR " + parsed.error().message);
   return parsed;
 }
@@ -188,6 +189,8 @@ Result<Answers> carry_out(Request& request, const Update& update) {
     COTERIE_TRY(plan, update.plan(matches[i]));
     if (path.is_legacy()) reply_bytes = 0;
     if (plan.answer) reply_bytes += plan.answer->weight().text_bytes;
+    if (plan.answer && update.expands_answers)
+      reply_bytes += plan.answer->weight().nodes * framing_bytes;
     plans[i] = std::move(plan);
     last_accepted = i;
   }
@@ -213,7 +216,7 @@ Result<Answers> carry_out(Request& request, const Update& update) {
 }
 
 void reply_answers(ReplyBuilder& reply, const Answers& answers,
-                   void (*write)(ReplyBuilder& reply, const Node& answer)) {
+                   const std::function<void(ReplyBuilder& reply, const Node& answer)>& write) {
   const auto write_or_null = [&](const std::optional<Node>& answer) {
     answer ? write(reply, *answer) : reply.null();
   };

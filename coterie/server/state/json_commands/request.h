@@ -19,6 +19,9 @@
 
 namespace coterie::state::json {
 
+// It brings JSON.NUMPOWBY, the option FORMAT and the wide grammar of paths.
+inline constexpr uint16_t feature_level_of_more_json = 11;
+
 class Request {
  public:
   explicit Request(Execution& execution);
@@ -87,6 +90,7 @@ struct Update {
   bool (*accepts)(const Node& node) = nullptr;
   // For missing_path(), if a legacy path selects no such node.
   std::string_view complaint;
+  bool expands_answers = false;  // then each node within them has a frame in the reply
   std::function<Result<Plan>(const Match& match)> plan;
   std::function<void(Node& node, const Plan& plan)> apply;
 };
@@ -103,7 +107,7 @@ Result<Answers> carry_out(Request& request, const Update& update);
 
 // Writes the answer to a legacy path, or an array of all, with null for those that are missing.
 void reply_answers(ReplyBuilder& reply, const Answers& answers,
-                   void (*write)(ReplyBuilder& reply, const Node& answer));
+                   const std::function<void(ReplyBuilder& reply, const Node& answer)>& write);
 void reply_integer_node(ReplyBuilder& reply, const Node& integer);
 
 }  // namespace coterie::state::json

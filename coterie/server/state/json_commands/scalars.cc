@@ -2,6 +2,7 @@
 // answer for the last node that they have changed.
 #include <cmath>
 
+#include "coterie/base/portable_math.h"
 #include "coterie/server/state/json_commands/definitions.h"
 #include "coterie/server/state/json_commands/replies.h"
 #include "coterie/server/state/json_commands/request.h"
@@ -35,22 +36,41 @@ Result<void> json_toggle(Request& request) {
   return {};
 }
 
-enum class Arithmetic : uint8_t { add, multiply };
+enum class Arithmetic : uint8_t { add, multiply, raise };
+constexpr uint64_t steps_per_power = 64;  // it is format
+
+// None: it does not fit. REQUIRES: an exponent is not negative
+std::optional<int64_t> exact_result(Arithmetic arithmetic, int64_t a, int64_t b) {
+  int64_t result = 1;
+  if (arithmetic == Arithmetic::add && __builtin_add_overflow(a, b, &result)) return {};
+  if (arithmetic == Arithmetic::multiply && __builtin_mul_overflow(a, b, &result)) return {};
+  for (; arithmetic == Arithmetic::raise && b > 0; b /= 2) {
+    if (b % 2 == 1 && __builtin_mul_overflow(result, a, &result)) return {};
+    if (b > 1 && __builtin_mul_overflow(a, a, &a)) return {};
+  }
+  return result;
+}
 
 // Two whole numbers give an exact result or an error, never a rounded one.
 Result<Node> calculated(Arithmetic arithmetic, const Node& a, const Node& b) {
-  const bool adds = arithmetic == Arithmetic::add;
   const auto is_whole = [](const Node& n) { return n.is(Kind::integer) || n.as_large_natural(); };
   if (is_whole(a) && is_whole(b)) {
-    int64_t result = 0;
-    if (a.is(Kind::real) || b.is(Kind::real) ||
-        (adds ? __builtin_add_overflow(a.as_integer(), b.as_integer(), &result)
-              : __builtin_mul_overflow(a.as_integer(), b.as_integer(), &result)))
-      return refusal("ERR numeric overflow: whole numbers are calculated in 64 bits, with a sign");
-    return Node::integer(result);
+    if (arithmetic == Arithmetic::raise && b.as_real() < 0)
+      return refusal("ERR a negative power is no whole number: write the exponent as in -1.0");
+    if (a.is(Kind::integer) && b.is(Kind::integer)) {
+      if (const auto result = exact_result(arithmetic, a.as_integer(), b.as_integer()))
+        return Node::integer(*result);
+    }
+    return refusal("ERR numeric overflow: whole numbers are calculated in 64 bits, with a sign");
   }
-  const double result = adds ? a.as_real() + b.as_real() : a.as_real() * b.as_real();
-  if (!std::isfinite(result))
+  // The C library's pow() can differ between replicas in its last bit.
+  const double result = arithmetic == Arithmetic::add ? a.as_real() + b.as_real()
+                        : arithmetic == Arithmetic::multiply
+                            ? a.as_real() * b.as_real()
+                            : portable::pow(a.as_real(), b.as_real());
+  if (std::isnan(result))
+    return refusal("ERR result is not a number: a negative number needs a whole exponent");
+  if (std::isinf(result))
     return refusal("ERR result is not a number: it is too large for a double");
   return Node::real(result);
 }
@@ -74,6 +94,8 @@ Result<void> json_calculate(Request& request) {
   const Update update{.accepts = [](const Node& node) { return node.is_number(); },
                       .complaint = " or does not contain a number",
                       .plan = [&](const Match& match) -> Result<Plan> {
+                        if (arithmetic == Arithmetic::raise)
+                          COTERIE_CHECK(request.spend(steps_per_power));
                         COTERIE_TRY(result, calculated(arithmetic, *match.node, operand));
                         return replacement(*match.node, result);
                       },
@@ -137,6 +159,16 @@ constexpr CommandDefinition scalar_definitions[] = {
      .summary = "Multiplies each number at a path.",
      .arguments = "key path number",
      .run = run<json_calculate<Arithmetic::multiply>>},
+    {.number = 1724,
+     .name = "json.numpowby",
+     .arity = 4,
+     .flags = flag_write | flag_denyoom,
+     .feature_level = feature_level_of_more_json,
+     .keys = written_key,
+     .group = "json",
+     .summary = "Raises each number at a path to a power.",
+     .arguments = "key path exponent",
+     .run = run<json_calculate<Arithmetic::raise>>},
     {.number = 1723,
      .name = "json.strappend",
      .arity = -3,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/json_commands/definitions.h"
 #include "coterie/server/state/json_commands/request.h"
 #include "coterie/server/state/text/errors.h"
@@ -173,7 +174,10 @@ Result<void> json_del(Request& request) {
   if (root == nullptr) return x.reply().integer(0), Result<void>();
   COTERIE_TRY(matches, request.find(path, *root));
   const std::vector<size_t> order = outermost_in_order_of_change(matches);
-  if (path.is_root()) {
+  const auto is_child_of_root = [&](size_t i) { return matches[i].location.size() == 1; };
+  const bool empties = !order.empty() && order.size() == root->size() &&
+                       std::ranges::all_of(order, is_child_of_root);
+  if (path.is_root() || (empties && x.settings().json_delete_empty != 0)) {
     x.erase(x.arg(0));
     x.notify(EventClass::of_modules, event, x.arg(0));
   } else if (!order.empty()) {

@@ -110,6 +110,8 @@ constexpr MutantDescription descriptions[] = {
     {"quota-left-out-of-snapshot", "server/state", "a snapshot leaves out the memory quotas"},
     {"json-delete-shifts-indexes", "server/state",
      "a JSON.DEL of several elements removes the neighbours of all but the first"},
+    {"json-filter-compares-first-only", "server/state",
+     "a comparison sees only the first of several nodes"},
     {"json-merge-replaces", "server/state", "JSON.MERGE drops the members that its patch lacks"},
     {"json-repeated-match-changed-twice", "server/state",
      "a node that a path selects twice is changed twice"},

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/json/path/characters.h"
 #include "coterie/server/state/json/path/path.h"
 #include "coterie/server/state/json/path/pattern.h"
@@ -33,8 +34,9 @@ long double exact_number(const Node& number) {
 
 // Takes the nodes that a query selects.
 struct Selection {
-  std::vector<Match>* matches = nullptr;  // nullptr: they are only counted
-  uint64_t wanted = UINT64_MAX;           // the query stops when it has so many
+  std::vector<Match>* matches = nullptr;      // nullptr: they are only counted
+  std::vector<const Node*>* nodes = nullptr;  // the same without their locations
+  uint64_t wanted = UINT64_MAX;               // the query stops when it has so many
   uint64_t count = 0;
   const Node* last = nullptr;
   Location location = {};  // of the node that is looked at; only with `matches`
@@ -73,6 +75,13 @@ class PathEvaluator {
     uint64_t weight = 0;
   };
 
+  // Holds the values of one side of a comparison.
+  struct Side {
+    Node computed;
+    const Node* single = nullptr;
+    std::vector<const Node*> several;
+  };
+
   bool spend(uint64_t steps) {
     if (error_) return false;
     budget_.used += steps;
@@ -88,6 +97,7 @@ class PathEvaluator {
       if (!spend(8 + 2 * selection.location.size())) return false;
       selection.matches->push_back({&node, selection.location});
     }
+    if (selection.nodes != nullptr) selection.nodes->push_back(&node);
     selection.last = &node;
     return ++selection.count < selection.wanted;
   }
@@ -180,11 +190,40 @@ class PathEvaluator {
       }
       return !decisive;
     }
-    Node computed[2];
-    const Node* const left = value_of(test.operands[0], current, computed[0]);
-    const Node* const right = value_of(test.operands[1], current, computed[1]);
-    if (test.form == Form::equal) return equal(left, right);
-    if (test.form == Form::unequal) return !equal(left, right);
+    return finds_pair(test, current) != (test.form == Form::unequal);
+  }
+
+  bool finds_pair(const Expression& test, const Node& current) {
+    Side left, right;
+    const auto lefts = values_of(test.operands[0], current, left);
+    const auto rights = values_of(test.operands[1], current, right);
+    const uint64_t steps_per_pair = lefts.size() > 1 || rights.size() > 1 ? 1 : 0;
+    for (const Node* a : lefts) {
+      for (const Node* b : rights) {
+        if (!spend(steps_per_pair)) return false;
+        if (are_related(test, a, b)) return true;
+      }
+    }
+    return false;
+  }
+
+  // One at least: a query that selects no node gives Nothing.
+  std::span<const Node* const> values_of(const Expression& operand, const Node& current,
+                                         Side& side) {
+    if (operand.form == Form::several) {
+      Selection selection{.nodes = &side.several};
+      if (COTERIE_MUTANT("json-filter-compares-first-only")) selection.wanted = 1;
+      select(operand.from_root ? root_ : current, operand.query, selection);
+      if (!side.several.empty()) return side.several;
+    } else {
+      side.single = value_of(operand, current, side.computed);
+    }
+    return {&side.single, 1};
+  }
+
+  // `!=` holds if no pair is equal, so it looks for the same pairs as `==`.
+  bool are_related(const Expression& test, const Node* left, const Node* right) {
+    if (test.form == Form::equal || test.form == Form::unequal) return equal(left, right);
     if (test.form == Form::less) return less(left, right);
     if (test.form == Form::greater) return less(right, left);
     if (test.form == Form::less_or_equal) return less(left, right) || equal(left, right);

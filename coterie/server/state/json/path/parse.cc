@@ -1,6 +1,6 @@
 // Path::parse(), by recursive descent over the grammar of RFC 9535, appendix A, with the type rules
 // of section 2.4.3. Beyond the RFC it accepts more characters in a name after a dot, a dot before a
-// bracket, and `=~`. No valid query changes its meaning by that.
+// bracket, `=~`, and any query in a comparison. No valid query changes its meaning by that.
 #include <algorithm>
 #include <charconv>
 
@@ -16,8 +16,9 @@ namespace {
 
 constexpr std::string_view path_blanks = " \t\n\r", path_digits = "0123456789";
 
-bool fits_bare_name(char letter) {
-  constexpr std::string_view reserved = ".[](){}*,'\"=!<>&|?+\x7f";
+bool fits_bare_name(char letter, Grammar grammar) {
+  if (letter == '+') return grammar == Grammar::wide;
+  constexpr std::string_view reserved = ".[](){}*,'\"=!<>&|?\x7f";
   const auto code = static_cast<unsigned char>(letter);
   return (code >= 'a' && code <= 'z') ||
          (code > ' ' && reserved.find(letter) == std::string_view::npos);
@@ -26,7 +27,8 @@ bool fits_bare_name(char letter) {
 // After the first error nothing is left to read, so that all loops end.
 class PathParser {
  public:
-  explicit PathParser(std::string_view text) : text_(text), rest_(text) {}
+  PathParser(std::string_view text, Grammar grammar)
+      : text_(text), rest_(text), grammar_(grammar) {}
 
   Result<Query> parse(bool legacy) {
     Query query;
@@ -100,7 +102,8 @@ class PathParser {
 
   Selector after_dot() {
     if (take("*")) return {.form = Selector::Form::wildcard};
-    const auto end = std::find_if_not(rest_.begin(), rest_.end(), fits_bare_name);
+    const auto end = std::ranges::find_if_not(
+        rest_, [&](char letter) { return fits_bare_name(letter, grammar_); });
     const std::string_view name = take_first(static_cast<size_t>(end - rest_.begin()));
     if (name.empty()) stop("expected a name, * or [");
     return {.name = std::string(name)};
@@ -235,9 +238,9 @@ class PathParser {
       result = operand();
       if (const auto form = comparison()) {
         if (negated) stop_at(start, "a comparison after ! needs parentheses");
-        require_value(result, start);
-        result = applied(*form, std::move(result));
-        result.operands.push_back(value());
+        result = applied(*form, compared(std::move(result), start));
+        const std::string_view second = rest_;
+        result.operands.push_back(compared(operand(), second));
       } else if (result.form != Form::query && result.form < Form::any) {
         stop("expected ==, !=, <, <=, >, >= or =~ after a value");
       } else if (rest_.starts_with('=')) {
@@ -262,6 +265,13 @@ class PathParser {
     if (operand.form >= Form::any) stop_at(start, "match() and search() give no value");
     if (operand.form == Form::query && !is_singular(operand.query))
       stop_at(start, "a value is needed, but this query can select several nodes");
+  }
+
+  Expression compared(Expression side, std::string_view start) {
+    if (grammar_ == Grammar::wide && side.form == Form::query && !is_singular(side.query))
+      side.form = Form::several;
+    require_value(side, start);
+    return side;
   }
 
   Expression value() {
@@ -315,6 +325,7 @@ class PathParser {
   }
 
   std::string_view text_, rest_;
+  Grammar grammar_;
   size_t filters_ = 0, parentheses_ = 0;  // that are open
   std::string error_;
 };
@@ -327,7 +338,7 @@ bool is_singular(std::span<const Selector> query) {
   });
 }
 
-Result<Path> Path::parse(std::string_view text) {
+Result<Path> Path::parse(std::string_view text, Grammar grammar) {
   if (text.empty()) return fail(Fault::invalid, "the path is empty; the whole document is $");
   if (text.size() > PathLimits::bytes_max) {
     return fail(Fault::invalid,
@@ -336,8 +347,8 @@ Result<Path> Path::parse(std::string_view text) {
   if (!is_utf8(text)) return fail(Fault::invalid, "the path is not UTF-8");
   Path path;
   // As in Redis, `$ref` is the legacy path of a member with that name.
-  path.legacy_ = text[0] != '$' || (text.size() > 1 && fits_bare_name(text[1]));
-  COTERIE_TRY(query, PathParser(text).parse(path.legacy_));
+  path.legacy_ = text[0] != '$' || (text.size() > 1 && fits_bare_name(text[1], grammar));
+  COTERIE_TRY(query, PathParser(text, grammar).parse(path.legacy_));
   path.query_ = std::move(query);
   return path;
 }

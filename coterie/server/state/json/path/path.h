@@ -37,11 +37,14 @@ struct Match {
   Location location;
 };
 
+// `wide` also has `+` in a name after a dot, and comparisons of queries that select several nodes.
+enum class Grammar : uint8_t { narrow, wide };
+
 class Path {
  public:
   Path() = default;  // the legacy root, `.`
   // An error says what was expected, and at which character. It quotes nothing of the text.
-  static Result<Path> parse(std::string_view text);
+  static Result<Path> parse(std::string_view text, Grammar grammar = Grammar::wide);
 
   bool is_legacy() const { return legacy_; }
   bool is_root() const { return query_.empty(); }

@@ -131,7 +131,7 @@ TEST(JsonPath, AnErrorNamesThePlaceAndTheCause) {
       {"$[?@.a=1]", "character 7: expected == or =~"},
       {"$[?@.a==Ann]", "character 9: expected @, $, a string in quotes"},
       {"$[?@.a==1.]", "character 9: expected a number"},
-      {"$[?@.*==1]", "character 4: a value is needed"},
+      {"$[?length(@.*)==1]", "character 11: a value is needed"},
       {"$[?!@.a==1]", "needs parentheses"},
       {"$[?length(@)]", "after a value"},
       {"$[?match(@,'a')==true]", "give no value"},
@@ -221,6 +221,23 @@ TEST(JsonPath, MorePatternsThanAreKeptAllMatch) {
   std::string document = "[0";
   for (int i = 0; i < 40; ++i) document += fmt::format(R"(,{{"t":"{0}","p":"{0}"}})", i % 13);
   EXPECT_EQ(selected_by("$[?!match(@.t,@.p) || match(@.t,'x')]", document + "]"), "[0]");
+}
+
+TEST(JsonPathAsInRedis, AnyOfSeveralNodesSatisfiesAComparison) {
+  expect_selections(R"([{"n":1,"c++":["a","b"]},{"n":2,"c++":["b","c"]},{"n":3,"c++":[]}])",
+                    {{"$[?@.c++[*]=='b'].n", "[1,2]"},
+                     {"$[?@.c++[*]!='a'].n", "[2,3]"},
+                     {"$[?'b'<@.c++.*].n", "[2]"},
+                     {"$[?@..*=~'^c'].n", "[2]"},
+                     {"$[?@.c++[*]==$[0].c++[*]].n", "[1,2]"},
+                     {"$[?@.c++[*]==@.none].n", "[3]"}});
+}
+
+TEST(JsonPathAsInRedis, EachComparedPairCostsAStep) {
+  const Node zeros = parse("[[0" + repeated_text(",0", 999) + "]]").value();
+  Budget budget{.steps_max = 500'000};
+  EXPECT_TRUE(Path::parse("$[?@.*<0]")->find(zeros, budget));
+  EXPECT_FALSE(Path::parse("$[?@.*<@.*]")->find(zeros, budget));
 }
 
 }  // namespace

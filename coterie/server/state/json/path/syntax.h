@@ -33,7 +33,8 @@ bool is_singular(std::span<const Selector> query);
 struct Expression {
   enum class Form : uint8_t {
     literal,
-    query,  // a value if it is singular; as a test: it selects something
+    query,    // a value if it is singular; as a test: it selects something
+    several,  // a query that is not singular, in a comparison: any of its nodes will do
     // These give a value.
     length,
     count,
