@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from ._connection import Address, Connection
-from ._resp import pack
+from ._login import log_in
 from ._settings import Settings
 from .errors import Refused, ReplyError
 from .steps import NEVER, Event, Steps, Wait, now
@@ -20,8 +20,9 @@ _REFRESH_INTERVAL = 1.0
 _STRIKES_MAX = 3
 # A linearizable read, which only a node with a majority answers. An error such as NOPERM will do too.
 _HEALTH_CHECK = b"*1\r\n$6\r\nDBSIZE\r\n"
-# The ways to learn the members, best first. The first needs a permission in @dangerous, and the second tells no zones.
+# The ways to learn the members, best first. The first needs a permission in @dangerous, and the others tell no zones.
 _STATUS, _SHARDS = b"*2\r\n$7\r\nCOTERIE\r\n$6\r\nSTATUS\r\n", b"*2\r\n$7\r\nCLUSTER\r\n$6\r\nSHARDS\r\n"
+_NODES = b"*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n"
 _EMPTY_TRANSACTION = b"*1\r\n$5\r\nMULTI\r\n*1\r\n$4\r\nEXEC\r\n"
 # ONCE also stores the errors of scripts, which may choose any code. So these are the server's own words.
 NOT_EXECUTED = ("CLUSTERDOWN not executed", "CLUSTERDOWN The cluster is down", "LOADING not ", "LOADING this node", "TRYAGAIN 'onerror'",
@@ -70,6 +71,16 @@ def _members_in_shards(source: Address, reply: list[Any]) -> tuple[str, dict[int
         number, cluster = int(node[b"id"][:8], 16), node[b"id"][8:].decode()
         address, is_up = _reachable(source, node[b"port"], node[b"endpoint"].decode()), node[b"health"] == b"online"
         members[number] = Member(address, "", not is_up, is_up and node[b"role"] == b"master")
+    return cluster, members
+
+
+def _members_in_nodes(source: Address, reply: bytes) -> tuple[str, dict[int, Member]]:
+    cluster, members = "", {}
+    for line in reply.decode().splitlines():
+        name, place, flags = line.split()[:3]
+        host, _, port = place.partition("@")[0].rpartition(":")
+        cluster = name[8:]
+        members[int(name[:8], 16)] = Member(_reachable(source, int(port or 0), host), "", flags.endswith("fail"), flags.endswith("master"))
     return cluster, members
 
 
@@ -145,15 +156,14 @@ def unavailable(replies: list[Any]) -> str:
 
 
 class Cluster:
-    def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
+    def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._greeting = b"".join(pack(command, encode) for command in settings.greeting)
         self._lock = threading.RLock()
         self._checking = threading.Lock()
         self._nodes = {address: Node(address, True) for address in settings.addresses}
         self._members: dict[int, Member] = {}
         self._id = ""
-        self._queries = [_STATUS, _SHARDS]  # those that have not been refused
+        self._queries = [_STATUS, _SHARDS, _NODES]  # those that have not been refused
         self._refresh_at = 0.0
         self._next_check_at = NEVER
         self._is_closed = False
@@ -208,10 +218,8 @@ class Cluster:
 
     def _greet(self, node: Node, connection: Connection) -> Steps[None]:
         yield from connection.open(self._settings.tls.context() if self._settings.tls else None)
-        if self._greeting:
-            for reply in (yield from connection.ask(self._greeting, len(self._settings.greeting))):
-                if isinstance(reply, ReplyError):
-                    raise self._refusal(node, reply)
+        if refusal := (yield from log_in(connection, self._settings.url_for(node.address))):
+            raise self._refusal(node, refusal)
         while query := self._queries[:1]:
             answer, = yield from connection.ask(query[0], 1)
             self._learn(node, query[0], answer)
@@ -228,7 +236,7 @@ class Cluster:
 
     def _learn(self, node: Node, query: bytes, answer: Any) -> None:
         if isinstance(answer, ReplyError):
-            if answer.code == "NOPERM" or (query == _SHARDS and "cluster support disabled" in str(answer)):
+            if answer.code == "NOPERM" or (query != _STATUS and "cluster support disabled" in str(answer)):
                 self._queries = [other for other in self._queries if other != query]
             elif query == _STATUS or not str(answer).startswith("CLUSTERDOWN"):
                 raise self._refusal(node, answer)
@@ -237,7 +245,7 @@ class Cluster:
             status = json.loads(answer)
             cluster, members, node.member = status["cluster"], _members_in_status(node.address, status), status["id"]
         else:
-            cluster, members = _members_in_shards(node.address, answer)
+            cluster, members = (_members_in_shards if query == _SHARDS else _members_in_nodes)(node.address, answer)
         cluster = cluster.lstrip("0")
         if not cluster:
             return  # the node has not joined yet

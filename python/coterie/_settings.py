@@ -3,29 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import os
-import re
 import ssl
-import urllib.parse
 from collections.abc import Iterable
-from typing import NamedTuple, Union
+from typing import Any, NamedTuple, Union
 
 from ._connection import Address
-from ._resp import Command
+from ._url import Url, parse_url, password_in_file, split_urls, warn
 
 File = Union[str, "os.PathLike[str]", None]
 
-_DEFAULT_PORT = 7379
-# A comma belongs to a password if an @ follows before the next scheme.
-_SEPARATOR = re.compile(r",(?!(?:(?!://).)*@)", re.DOTALL)
-
-
-class Url(NamedTuple):
-    address: Address
-    use_tls: bool
-    username: bytes
-    password: bytes
-    db: int
+_LOGIN = ("username", "password", "password_file")
+# What holds for all nodes, with its default.
+_SHARED = {"db": None, "ca_file": None, "cert_file": None, "key_file": None, "timeout": 15.0, "zone": "", "discover": True,
+           "decode_responses": False, "encoding": "utf-8", "encoding_errors": "strict"}
 
 
 class Tls:
@@ -55,9 +47,8 @@ class Tls:
 
 
 class Settings(NamedTuple):
-    addresses: list[Address]
+    urls: list[Url]
     tls: Tls | None
-    greeting: list[Command]  # what each new connection sends first
     zone: str
     discover: bool
     timeout: float
@@ -65,38 +56,70 @@ class Settings(NamedTuple):
     hedge_after: float
     max_calls: int
 
+    @property
+    def addresses(self) -> list[Address]:
+        return [url.address for url in self.urls]
 
-def _parse_url(text: str) -> Url:
-    if not isinstance(text, str):
-        raise TypeError(f"the URL of a node is a str such as 'redis://host:7379', not {type(text).__name__}")
-    text = text.strip()
-    shown = re.sub(r"^(\w+://)?.*@", r"\1***@", text, flags=re.DOTALL).partition("?")[0]
-    try:
-        parts = urllib.parse.urlsplit(text if "://" in text else f"redis://{text}")
-        port = _DEFAULT_PORT if parts.port is None else parts.port
-        host = (parts.hostname or "").encode("idna").decode()
-        db = int(parts.path[1:] or "0")
-        if parts.scheme in ("redis", "rediss") and re.fullmatch(r"[\w.:%-]+", host) and port > 0 and db >= 0 and not (parts.query or parts.fragment):
-            username, password = (urllib.parse.unquote_to_bytes(part or "") for part in (parts.username, parts.password))
-            return Url(Address(host, port), parts.scheme == "rediss", username, password, db)
-    except ValueError:
-        pass  # its message may quote a part of the password
-    raise ValueError(f"{shown!r} is not the URL of a node: write redis://[[user]:password@]host[:port][/db], or rediss://... for TLS")
+    def url_for(self, address: Address) -> Url:
+        """Whose login to use there. A node that was discovered gets the first that any URL has."""
+        return max(self.urls, key=lambda url: (url.address == address, url.has_login))
 
 
-def parse_urls(urls: str | Iterable[str] | None) -> list[Url]:
-    """A text may hold several URLs, separated by commas. None stands for $COTERIE_URL, or else the default port of this machine."""
+def _overridden(url: Url, given: dict[str, Any]) -> Url:
+    for name, value in given.items():
+        if getattr(url, name) not in (None, value):
+            warn(f"the argument {name} replaces what the URL says")
+    if "password" in given and "password_file" not in given and url.password_file:
+        warn("the argument password replaces the URL's password_file")
+        given = {**given, "password_file": None}
+    url = dataclasses.replace(url, **given)
+    if not url.password_file:
+        return url
+    if not (password := password_in_file(url.password_file) or url.password):
+        raise ValueError(f"the password file {url.password_file!r} cannot be read, or its first line is empty")
+    return dataclasses.replace(url, password=password)
+
+
+def _like_first(url: Url, first: Url) -> Url:
+    if url.use_tls and not first.use_tls:
+        raise ValueError(f"{url.address} uses TLS, but {first.address} does not: write rediss:// for all")
+    if url.use_tls is False and first.use_tls:
+        warn(f"{url.address} is reached with TLS, like the first URL: write rediss:// for all")
+    if url.db not in (None, first.db or 0):
+        raise ValueError(f"the URLs of {first.address} and {url.address} name different databases: write the same number in all")
+    for name in _SHARED:
+        if name != "db" and getattr(url, name) not in (None, getattr(first, name)):
+            warn(f"the options in the URL of {url.address} have no effect: those of the first URL hold for all nodes")
+    return dataclasses.replace(first, address=url.address, **{name: getattr(url, name) for name in _LOGIN if url.has_login})
+
+
+def parse_urls(urls: str | Iterable[str] | None, **given: Any) -> list[Url]:
+    """The nodes, each with all that holds for it. A text may hold several URLs, separated by commas. None stands for $COTERIE_URL, or else this machine.
+
+    `given` are the client's arguments that a URL can hold too. They win over it, unless they are None or have their default.
+    """
     if urls is None:
         urls = os.environ.get("COTERIE_URL") or "127.0.0.1"
-    parsed = [_parse_url(text) for text in (_SEPARATOR.split(urls) if isinstance(urls, str) else urls)]
+    given = {name: value for name, value in given.items() if value not in (None, _SHARED.get(name))}
+    for name, value in given.items():
+        if name.endswith("_file"):
+            given[name] = os.fspath(value)
+        elif name in _LOGIN and isinstance(value, str):
+            given[name] = value.encode()
+    has_password = "password" in given or "password_file" in given
+    parsed = [parse_url(text, has_password) for text in (split_urls(urls) if isinstance(urls, str) else urls)]
     if not parsed:
         raise ValueError("the client needs the URL of at least one node")
-    if not parsed[0].use_tls and any(url.use_tls for url in parsed):
-        raise ValueError("the first URL decides whether TLS is used, and it lacks rediss:// although a later one has it")
-    return parsed
+    return [_overridden(_like_first(url, parsed[0]), given) for url in parsed]
 
 
-def tls(url: Url, ca_file: File, cert_file: File, key_file: File, given: ssl.SSLContext | None) -> Tls | None:
+def shared(url: Url, name: str) -> Any:
+    """The value of an option that holds for all nodes, or else its default."""
+    return _SHARED[name] if getattr(url, name) is None else getattr(url, name)
+
+
+def tls(url: Url, given: ssl.SSLContext | None) -> Tls | None:
+    ca_file, cert_file, key_file = url.ca_file, url.cert_file, url.key_file
     has_files = bool(ca_file or cert_file or key_file)
     if not url.use_tls:
         if has_files or given:
@@ -108,10 +131,3 @@ def tls(url: Url, ca_file: File, cert_file: File, key_file: File, given: ssl.SSL
         return Tls(given, ca_file, cert_file, key_file)
     except OSError as error:
         raise ValueError(f"cannot load {', '.join(str(file) for file in (ca_file, cert_file, key_file) if file)}: {error}") from error
-
-
-def greeting(url: Url, username: str | None, password: str | None) -> list[Command]:
-    user = url.username if username is None else username.encode()
-    secret = url.password if password is None else password.encode()
-    commands: list[Command] = [("AUTH", user or b"default", secret)] if user or secret else []
-    return [*commands, ("SELECT", url.db)] if url.db else commands

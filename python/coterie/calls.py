@@ -53,10 +53,10 @@ class _Lane:
 class _Process:
     """All that a forked child must not share with its parent."""
 
-    def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
+    def __init__(self, settings: Settings) -> None:
         self.pid = os.getpid()
         self.closed = Event()
-        self.cluster = Cluster(settings, encode)
+        self.cluster = Cluster(settings)
         self.budget = RetryBudget()
         self.unsealed: dict[Ticket, None] = {}  # of writes that were given up
         self.lock = threading.RLock()
@@ -230,12 +230,12 @@ class Calls:
     def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
         self._settings = settings
         self._encode = encode
-        self._state = _Process(settings, encode)
+        self._state = _Process(settings)
 
     @property
     def closed(self) -> Event:
         if self._state.pid != os.getpid() and not self._state.closed.is_set():
-            self._state = _Process(self._settings, self._encode)
+            self._state = _Process(self._settings)
         return self._state.closed
 
     def close(self) -> None:

@@ -32,7 +32,7 @@ _SelfPipeline = TypeVar("_SelfPipeline", bound="_BasePipeline")
 class BaseClient:
     """What both clients share. Creating one sends nothing. Any number of threads or tasks may use it, and so may a forked child.
 
-    urls         of some members. The login, the database and the use of TLS of the first hold for all. None: $COTERIE_URL, or else 127.0.0.1:7379
+    urls         of some members. The first holds for all, but each may have its own login. None: $COTERIE_URL, or else 127.0.0.1:7379
     zone         nodes in this zone are preferred
     timeout      the seconds after which a call gives up
     silence      the seconds without a reply after which a call also goes to another node
@@ -50,11 +50,11 @@ class BaseClient:
         for name, value in ("timeout", timeout), ("silence", silence), ("hedge_after", hedge_after), ("max_calls", max_calls):
             if not isinstance(value, int if name == "max_calls" else (int, float)) or not 0 < value < math.inf:
                 raise ValueError(f"{name} must be a positive number, not {value!r}")
-        parsed = _settings.parse_urls(urls)
-        settings = _settings.Settings([url.address for url in parsed], _settings.tls(parsed[0], ca_file, cert_file, key_file, ssl_context),
-                                      _settings.greeting(parsed[0], username, password), zone or "", discover, timeout, silence, hedge_after, max_calls)
-        self.zone = settings.zone
-        self._encoder = Encoder(encoding, encoding_errors, decode_responses)
+        parsed = _settings.parse_urls(urls, username=username, password=password, ca_file=ca_file, cert_file=cert_file, key_file=key_file, zone=zone,
+                                      discover=discover, timeout=timeout, decode_responses=decode_responses, encoding=encoding, encoding_errors=encoding_errors)
+        self.zone, discover, timeout = (_settings.shared(parsed[0], name) for name in ("zone", "discover", "timeout"))
+        settings = _settings.Settings(parsed, _settings.tls(parsed[0], ssl_context), self.zone, discover, timeout, silence, hedge_after, max_calls)
+        self._encoder = Encoder(*(_settings.shared(parsed[0], name) for name in ("encoding", "encoding_errors", "decode_responses")))
         self.calls = Calls(settings, self._encoder.encode)
         self._commands = Commands(self.calls, self._encoder)
 

@@ -136,7 +136,7 @@ class Commands(RecipeTest):
 
 class Connecting(RecipeTest):
     def test_wrong_options_are_refused_without_showing_a_password(self):
-        for urls in [], "", "http://a", "redis://:secret@a:port", "redis://:secret/x@a", "redis://a?password=secret", "a b", "redis://a/-1", "a,rediss://b":
+        for urls in [], "", "http://a", "redis://:secret@a:port", "redis://:secret/x@a", "redis://a?password=secret&db", "a b", "redis://a/-1", "a,rediss://b":
             with self.subTest(urls), self.assertRaises(ValueError) as raised:
                 coterie.Client(urls)
             self.assertNotIn("secret", str(raised.exception))

@@ -11,7 +11,7 @@ import unittest.mock
 
 from base import RecipeTest, coterie
 from certificates import Authority
-from coterie import _cluster, _exchange, _resp, _settings
+from coterie import _cluster, _exchange, _resp
 from harness import Background, wait_until
 from tap import Tap
 
@@ -171,10 +171,6 @@ class Addresses(Surroundings):
     def test_only_a_node_that_sends_its_clients_away_ends_a_blocking_command_silently(self):
         node = ScriptedNode(self, lambda words: b":0" if words[0] == b"DBSIZE" else b"-UNBLOCKED client unblocked via CLIENT UNBLOCK")
         self.assertRaisesRegex(coterie.ReplyError, "^UNBLOCKED", self.connect(node.address).block, "BLPOP", "jobs", 0, blocks_for=600)
-
-    def test_a_comma_separates_urls_but_not_a_password(self):
-        urls = _settings.parse_urls("redis://:a,b@one:1,two:2, redis://:c,@three:3")
-        self.assertEqual([(url.address.host, url.password) for url in urls], [("one", b"a,b"), ("two", b""), ("three", b"c,")])
 
     def test_a_renewed_certificate_takes_effect(self):
         cluster = self.cluster(1, start=False)

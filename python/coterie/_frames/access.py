@@ -40,9 +40,7 @@ def access_of(client: Client) -> Access:
     settings = client.calls._settings
     if settings.tls and settings.tls.is_given:
         raise ValueError("an ssl_context cannot be sent to workers: create the client with ca_file, cert_file and key_file")
-    greeting: dict[Any, Any] = {command[0]: command[1:] for command in settings.greeting}
-    login = ":".join("".join(f"%{byte:02x}" for byte in word) for word in greeting.get("AUTH", ()))
-    urls = tuple(f"{'rediss' if settings.tls else 'redis'}://{login}@{address}/{greeting.get('SELECT', (0,))[0]}" for address in settings.addresses)
+    urls = tuple(url.with_login() for url in settings.urls)
     options = {"urls": urls, "zone": settings.zone, "discover": settings.discover, "timeout": settings.timeout,
                "silence": max(settings.silence, _LEAST_SILENCE), "hedge_after": None}
     paths = zip(_FILE_OPTIONS, settings.tls.files if settings.tls else ())
