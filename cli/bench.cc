@@ -82,7 +82,9 @@ Result<void> complete(load::Plan& plan, const Options& options, const Flags& fla
     return fail(Fault::invalid, "--requests takes 1 or more");
   if (flags.given("--skew") && options.distribution != "zipf")
     return fail(Fault::invalid, "--skew needs --distribution zipf");
-  COTERIE_CHECK(assign(plan.target, "--url", load::parse_target(options.url)));
+  COTERIE_CHECK(
+      assign(plan.target, "--url",
+             load::parse_target(options.url, {.has_password = flags.given("--password-file")})));
   COTERIE_CHECK(assign(plan.duration, "--duration", read_duration(options.duration)));
   COTERIE_CHECK(assign(plan.warm_up, "--warm-up", read_duration(options.warm_up)));
   COTERIE_CHECK(assign(plan.patience, "--timeout", read_duration(options.timeout)));
@@ -126,11 +128,12 @@ Result<void> add_login(load::Target& target, const LoginFlags& login, bool url_g
     if (login.any_given()) return fail(Fault::invalid, "etcd:// takes neither a login nor TLS");
     return {};
   }
-  for (const client::RedisUrl& node : running_local_nodes()) {
+  for (const client::RedisUrl& node : running_local_nodes(login)) {
     if (!url_given && node.address() == target.url.address()) target.url = node;
   }
-  COTERIE_TRY(url, login.apply(target.url));
-  target.url = std::move(url);
+  COTERIE_TRY(urls, login.apply({target.url}));
+  drop_client_options(urls);
+  target.url = urls.front();
   return {};
 }
 
@@ -151,6 +154,7 @@ int bench(Arguments arguments) {
   declare_bench_flags(flags, options, plan);
   LoginFlags login(flags);
   if (const auto code = flags.parse(arguments)) return *code;
+  warn_of_inherited_url(flags);
   if (const Result<void> completed = complete(plan, options, flags); !completed) {
     fmt::print(stderr, "coterie bench: {}\n", completed.error().message);
     return exit_usage;

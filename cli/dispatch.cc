@@ -39,6 +39,7 @@ constexpr Subcommand subcommands[] = {
     {"service", manage_service, "register a server, find its instances, or keep a proxy current"},
     {"bench", bench, "measure throughput and latency of Coterie, Redis or etcd"},
     {"queue", manage_queue, "add jobs to a work queue, run a command for each, or inspect them"},
+    {"quote", quote_command, "print a command with any values as one line, for a job's writes"},
     {"cron", manage_schedules, "put jobs into a queue at the times of a cron expression"},
     {"limit", limit_rate, "wait for a turn at a shared rate limiter"},
     {"cache", cache_output, "cache a command's output, and let only one caller at a time run it"},

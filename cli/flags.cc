@@ -11,6 +11,8 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
+#include "coterie/client/redis_url.h"
+#include "coterie/client/warning.h"
 
 namespace coterie::cli {
 
@@ -118,7 +120,10 @@ std::string Flags::Impl::unexpected() const {
   for (const CLI::Option* option : app.get_options()) {
     for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
   }
-  const std::string first = left.empty() ? "" : left.front().substr(0, left.front().find('='));
+  const std::string word = left.empty()                    ? ""
+                           : left.front().starts_with('-') ? left.front()
+                                                           : client::without_password(left.front());
+  const std::string first = word.substr(0, word.find('='));
   const bool dashed = first.starts_with('-');
   return fmt::format("{} was not expected{}", first,
                      did_you_mean(dashed ? first : "--" + first, names));
@@ -161,6 +166,14 @@ std::optional<int> Flags::parse(Arguments arguments) {
 
 bool Flags::given(const std::string& name) const {
   return impl_->app.get_option(name)->count() > 0;
+}
+
+void Flags::warn_unused(std::initializer_list<const char*> names, std::string_view when) const {
+  for (const char* name : names) {
+    const CLI::Option* option = impl_->app.get_option_no_throw(name);
+    if (option != nullptr && option->count() > 0)
+      client::warn(fmt::format("{} has no effect {}", name, when));
+  }
 }
 
 std::string Flags::value(const std::string& name) const {

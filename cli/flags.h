@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -47,6 +48,8 @@ class Flags {
   bool given(const std::string& name) const;
   // As it was written there. REQUIRES: given(name)
   std::string value(const std::string& name) const;
+  // Warns of each of these flags that was given: "--ttl has no effect " and `when`.
+  void warn_unused(std::initializer_list<const char*> names, std::string_view when) const;
 
  private:
   struct Impl;

@@ -1,25 +1,53 @@
 // See login_flags.h.
 #include "cli/login_flags.h"
 
+#include <cstdlib>
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "cli/exit_codes.h"
 #include "cli/files.h"
 #include "coterie/base/host.h"
 #include "coterie/client/stream.h"
+#include "coterie/client/warning.h"
 #include "coterie/server/tls/context.h"
 #include "coterie/tools/process/shell_word.h"
 
 namespace coterie::cli {
 
+namespace {
+
+Result<void> add_tls_files(client::RedisUrl& url, const GivenLogin& given) {
+  if (!given.key_file.empty() && given.cert_file.empty())
+    return fail(Fault::invalid, fmt::format("{0}key needs {0}cert", given.prefix));
+  if (!url.use_tls) {
+    if (given.ca_file.empty() && given.cert_file.empty()) return {};
+    return fail(Fault::invalid, fmt::format("{0}cacert and {0}cert are for TLS: write rediss://{1}",
+                                            given.prefix, url.address()));
+  }
+  replace_by_flag(url.ca_file, given.ca_file, given.prefix + "cacert");
+  replace_by_flag(url.cert_file, given.cert_file, given.prefix + "cert");
+  if (!given.cert_file.empty()) url.key_file = given.key_file;
+  if (url.ca_file.empty() && is_loopback_host(url.host)) {
+    for (const client::RedisUrl& node : running_local_nodes()) {
+      if (node.port == url.port) url.ca_file = node.ca_file;
+    }
+  }
+  COTERIE_CHECK(client::tls_context_for(url));
+  return {};
+}
+
+}  // namespace
+
 LoginFlags::LoginFlags(Flags& flags) {
-  flags.text("--user", "NAME", user_, "log in as this user");
-  flags.text("--password-file", "FILE", password_file_,
+  flags.text("--user", "NAME", user, "log in as this user");
+  flags.text("--password-file", "FILE", password_file,
              "a file whose first line is the password; unlike a URL, it is not visible in ps");
-  flags.text("--cacert", "FILE", ca_file_,
+  flags.text("--cacert", "FILE", ca_file,
              "for TLS: the authorities to trust, instead of those of the system");
-  flags.text("--cert", "FILE", cert_file_, "for TLS: the certificate to show to the server");
-  flags.text("--key", "FILE", key_file_, "the private key of that certificate");
+  flags.text("--cert", "FILE", cert_file, "for TLS: the certificate to show to the server");
+  flags.text("--key", "FILE", key_file, "the private key of that certificate");
 }
 
 bool LoginFlags::any_given() const { return !as_typed().empty(); }
@@ -27,51 +55,89 @@ bool LoginFlags::any_given() const { return !as_typed().empty(); }
 std::string LoginFlags::as_typed() const {
   std::string typed;
   for (const auto& [flag, value] :
-       {std::pair{"--user", user_}, std::pair{"--password-file", password_file_},
-        std::pair{"--cacert", ca_file_}, std::pair{"--cert", cert_file_},
-        std::pair{"--key", key_file_}}) {
+       {std::pair{"--user", user}, std::pair{"--password-file", password_file},
+        std::pair{"--cacert", ca_file}, std::pair{"--cert", cert_file},
+        std::pair{"--key", key_file}}) {
     if (!value.empty()) typed += fmt::format(" {} {}", flag, process::shell_word(value));
   }
   return typed;
 }
 
-Result<client::RedisUrl> LoginFlags::apply(client::RedisUrl url) const {
-  if (!user_.empty()) url.user = user_;
-  if (!password_file_.empty()) {
-    const Result<Password> password = read_password_file(password_file_);
-    if (!password)
-      return fail(password.error().fault, "--password-file: " + password.error().message);
-    url.password = password->text;
-    url.password_file = password_file_;
+Result<std::vector<client::RedisUrl>> GivenLogin::apply(
+    const std::vector<client::RedisUrl>& given) const {
+  COTERIE_TRY(urls, client::with_settings_of_first(given));
+  // Read once for all, because it may be a pipe.
+  const Result<Password> password =
+      password_file.empty() ? Password{} : read_password_file(password_file);
+  if (!password)
+    return fail(password.error().fault, prefix + "password-file: " + password.error().message);
+  if (!password->remark.empty()) client::warn(password->remark);
+  for (client::RedisUrl& url : urls) {
+    replace_by_flag(url.user, user, prefix + "user");
+    replace_by_flag(url.password, password->text, prefix + "password-file");
+    if (!password_file.empty()) url.password_file = password_file;
+    COTERIE_CHECK(add_tls_files(url, *this));
   }
-  if (!key_file_.empty() && cert_file_.empty()) return fail(Fault::invalid, "--key needs --cert");
-  if (!url.use_tls) {
-    if (ca_file_.empty() && cert_file_.empty()) return url;
-    return fail(Fault::invalid,
-                fmt::format("--cacert and --cert are for TLS: write rediss://{}", url.address()));
+  return urls;
+}
+
+void replace_by_flag(std::string& part, const std::string& value, const std::string& flag) {
+  if (value.empty()) return;
+  if (!part.empty() && part != value) client::warn(flag + " replaces what the URL says");
+  part = value;
+}
+
+void drop_database(std::vector<client::RedisUrl>& urls) {
+  for (client::RedisUrl& url : urls) {
+    if (std::exchange(url.database, 0) != 0)
+      client::warn(
+          "the database of the URL has no effect here, because this concerns all databases: leave "
+          "out the number");
   }
-  if (!ca_file_.empty()) url.ca_file = ca_file_;
-  if (!cert_file_.empty()) {
-    url.cert_file = cert_file_;
-    url.key_file = key_file_;
+}
+
+void drop_client_options(std::vector<client::RedisUrl>& urls) {
+  const auto drop = [](auto& option, std::string_view name) {
+    const auto given = std::exchange(option, {});
+    if (given != option)
+      client::warn(
+          fmt::format("the option '{}' of the URL has no effect here: leave it out", name));
+  };
+  for (client::RedisUrl& url : urls) {
+    drop(url.zone, "zone");
+    drop(url.timeout, "socket_timeout");
+    drop(url.discover, "discover");
   }
-  if (url.ca_file.empty() && is_loopback_host(url.host)) {
-    for (const client::RedisUrl& node : running_local_nodes()) {
-      if (node.port == url.port) url.ca_file = node.ca_file;
-    }
-  }
-  COTERIE_CHECK(client::tls_context_for(url));
-  return url;
+}
+
+std::string inherited_url() {
+  const char* text = std::getenv("COTERIE_URL");
+  return text == nullptr ? "" : text;
+}
+
+void warn_of_inherited_url(const Flags& flags) {
+  if (!flags.given("--url") && !inherited_url().empty())
+    client::warn(
+        "$COTERIE_URL has no effect on this subcommand: add --url \"$COTERIE_URL\" to use it");
+}
+
+void warn_of_connection_flags(const Flags& flags, std::string_view when) {
+  flags.warn_unused({"--url", "--user", "--password", "--password-file", "--cacert", "--cert",
+                     "--key", "--zone", "--no-discovery"},
+                    when);
 }
 
 int exit_code_for_login(const Error& error) {
   return error.fault == Fault::not_found ? exit_no_input : exit_usage;
 }
 
-std::vector<client::RedisUrl> urls_of(const ClusterRecord& record) {
+std::vector<client::RedisUrl> urls_of(const ClusterRecord& record, const GivenLogin& given) {
   client::RedisUrl login = record.access.tls_settings();
   if (const Result<Password> password = read_password_file(record.access.password_file))
     login.password = password->text;
+  if (!given.password_file.empty()) login.password.clear();
+  if (!given.ca_file.empty()) login.ca_file.clear();
+  if (!given.cert_file.empty()) login.cert_file.clear();
   std::vector<client::RedisUrl> urls;
   for (const NodeRecord& node : record.nodes) {
     const Result<client::RedisUrl> url = client::parse_redis_url(node.resp);
@@ -80,12 +146,12 @@ std::vector<client::RedisUrl> urls_of(const ClusterRecord& record) {
   return urls;
 }
 
-std::vector<client::RedisUrl> running_local_nodes() {
+std::vector<client::RedisUrl> running_local_nodes(const GivenLogin& given) {
   Result<ClusterRecord> record = ClusterFolder(default_cluster_folder).read();
   if (!record) return {};
   std::erase_if(record->nodes,
                 [](const NodeRecord& node) { return !process::is_alive(node.process); });
-  return urls_of(*record);
+  return urls_of(*record, given);
 }
 
 std::string login_advice(const Error& error) {

@@ -160,6 +160,23 @@ struct SimFlags {
   }
 };
 
+void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
+  if (!given.shrink) flags.warn_unused({"--shrink-runs"}, "without --shrink");
+  if (given.seed.empty() && given.scenario.empty()) {
+    return flags.warn_unused(
+        {"--shrink", "--write", "--html", "--from", "--to", "--picture", "--history"},
+        "without --seed");
+  }
+  flags.warn_unused({"--seeds", "--reached", "--all-reached", "--failures", "--shard", "--results"},
+                    "on a single run");
+  if (given.scenario.empty()) return;
+  flags.warn_unused({"--seed",      "--nodes",   "--clients",    "--restricted", "--eventual",
+                     "--recipes",   "--feeds",   "--shards",     "--workload",   "--duration",
+                     "--pause",     "--faults",  "--limits",     "--everything", "--quotas",
+                     "--documents", "--members", "--encryption", "--sites",      "--leases"},
+                    "with --scenario");
+}
+
 int list_mutants() {
   for (const std::string& name : all_mutants()) {
     const trial::MutantDescription* mutant = trial::described_mutant(name);
@@ -279,6 +296,7 @@ int sim(Arguments arguments) {
               "checkers that know nothing of the store.");
   given.declare(flags);
   if (const auto code = flags.parse(arguments)) return *code;
+  warn_of_unused_sim_flags(given, flags);
   if (given.mutant == "list") return list_mutants();
   if (!given.mutant.empty() && !choose_mutant(given.mutant))
     return refuse(all_mutants().empty()

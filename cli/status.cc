@@ -12,6 +12,7 @@
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
 #include "cli/view_print.h"
+#include "coterie/client/warning.h"
 
 namespace coterie::cli {
 
@@ -76,21 +77,29 @@ int status(Arguments arguments) {
   flags.on("--ready", only_ready,
            "ask only the node at --url; exit code 1: it is not ready, as /readyz would say");
   if (const auto code = flags.parse(arguments)) return *code;
-  Result<client::RedisUrl> url = client::parse_redis_url(address);
-  if (!url) {
-    fmt::print(stderr, "coterie status: --url: {}\n", url.error().message);
+  Result<std::vector<client::RedisUrl>> urls = client::parse_redis_urls(address, login.context());
+  if (!urls) {
+    fmt::print(stderr, "coterie status: --url: {}\n", urls.error().message);
     return exit_usage;
   }
+  warn_of_inherited_url(flags);
+  drop_database(*urls);
+  drop_client_options(*urls);
   if (!flags.given("--url")) {
-    if (const auto local = running_local_nodes(); !local.empty()) url = local.front();
+    if (const auto local = running_local_nodes(login); !local.empty())
+      urls->front() = local.front();
   }
-  url = login.apply(*url);
-  if (!url) {
-    fmt::print(stderr, "coterie status: {}\n", url.error().message);
-    return exit_code_for_login(url.error());
+  urls = login.apply(*urls);
+  if (!urls) {
+    fmt::print(stderr, "coterie status: {}\n", urls.error().message);
+    return exit_code_for_login(urls.error());
   }
+  if (only_ready && urls->size() > 1)
+    client::warn("--ready asks the first URL, and the others have no effect");
   const Result<client::ClusterView> view =
-      only_ready ? view_of_one(*url) : client::ask_cluster(with_neighbours(*url), patience);
+      only_ready ? view_of_one(urls->front())
+                 : client::ask_cluster(urls->size() > 1 ? *urls : with_neighbours(urls->front()),
+                                       patience);
   if (!view) {
     fmt::print(stderr, "coterie status: no node answers: {}{}\n", view.error().message,
                view.error().fault == Fault::refused

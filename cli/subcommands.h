@@ -23,6 +23,7 @@ int manage_schedules(Arguments arguments);
 int limit_rate(Arguments arguments);
 int cache_output(Arguments arguments);
 int manage_queue(Arguments arguments);
+int quote_command(Arguments arguments);
 int recover(Arguments arguments);
 int verify_audit_log(Arguments arguments);
 int manage_certificates(Arguments arguments);

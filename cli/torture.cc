@@ -351,11 +351,10 @@ int torture_another(const TortureFlags& flags, const LoginFlags& login,
   if (target->protocol == torture::Target::Protocol::etcd &&
       load.workload != torture::Workload::mixed)
     return refuse("etcd has no lists: leave --workload out", exit_usage);
-  for (client::RedisUrl& node : target->nodes) {
-    Result<client::RedisUrl> url = login.apply(node);
-    if (!url) return refuse(url.error().message, exit_code_for_login(url.error()));
-    node = *std::move(url);
-  }
+  drop_client_options(target->nodes);
+  const auto nodes = login.apply(target->nodes);
+  if (!nodes) return refuse(nodes.error().message, exit_code_for_login(nodes.error()));
+  target->nodes = *nodes;
   if (const Result<void> prepared = torture::prepare_target(*target, flags.flush); !prepared)
     return refuse(prepared.error().message + login_advice(prepared.error()), exit_unavailable);
   Narration narration(flags.quiet, load.duration);

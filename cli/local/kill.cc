@@ -23,12 +23,11 @@ int refuse_to_kill(const std::string& why, int code) {
 Result<std::string> resolve(const std::string& target, const ClusterRecord& record,
                             const std::string& password, const LoginFlags& login) {
   if (target != "leader") return target;
-  std::vector<client::RedisUrl> entries;
-  for (client::RedisUrl& node : urls_of(record)) {
-    if (!password.empty()) node.password = password;
-    COTERIE_TRY(url, login.apply(node));
-    entries.push_back(url);
+  std::vector<client::RedisUrl> nodes = urls_of(record, login);
+  for (client::RedisUrl& node : nodes) {
+    if (!password.empty() && login.password_file.empty()) node.password = password;
   }
+  COTERIE_TRY(entries, login.apply(nodes));
   COTERIE_TRY(view, client::ask_cluster(entries, seconds(1)));
   if (!view.leader)
     return fail(Fault::not_found,
@@ -51,6 +50,8 @@ int kill_node(Arguments arguments) {
       "the password that is needed to find the leader, unless `coterie up` was given its file");
   LoginFlags login(flags);
   if (const auto code = flags.parse(arguments)) return *code;
+  if (target != "leader") warn_of_connection_flags(flags, "with the number of a node");
+  if (!login.password_file.empty()) flags.warn_unused({"--password"}, "with --password-file");
   const Result<int> signal = process::parse_signal(signal_name);
   if (!signal) return refuse_to_kill("--signal: " + signal.error().message, exit_usage);
   const Result<ClusterRecord> record = ClusterFolder(data).read();

@@ -19,19 +19,21 @@ class ClusterFlags {
   enum class Use {
     // Adds --zone and --no-discovery, and takes $COTERIE_URL if --url is missing.
     recipe,
-    // The environment never decides which cluster is changed, and client() stays with one.
+    // The environment never decides which cluster is changed, and client() stays with one. A database
+    // in the URL gets a warning.
     administration,
+    // The same, but a database is refused: the keys would not arrive where it says.
+    importing,
   };
 
   explicit ClusterFlags(Flags& flags, Use use = Use::recipe);
 
   // After parsing: the nodes to ask, with their login. If none is named, a cluster that `coterie up`
-  // has started in the default folder is preferred. Errors as LoginFlags::apply; Fault::invalid also
+  // has started in the default folder is preferred. Errors as GivenLogin::apply; Fault::invalid also
   // for a wrong --url. exit_code_for_login() gives their exit code.
   Result<std::vector<client::RedisUrl>> urls() const;
-  // The first of them.
-  Result<client::RedisUrl> url() const;
-  // A client for them, which has sent nothing yet. Errors as urls().
+  // A client for them, which has sent nothing yet. Errors as urls(). The first form passes --url and the
+  // other flags on to children as $COTERIE_URL, unless that is set: call it before starting threads.
   Result<client::Client> client() const;
   Result<client::Client> client(std::vector<client::RedisUrl> urls) const;
   std::string address() const;  // as it was written

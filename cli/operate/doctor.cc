@@ -144,6 +144,9 @@ int doctor(Arguments arguments) {
       if (!all.empty() && !cluster.json()) print_findings(all);
       return *code;
     }
+  } else {
+    warn_of_connection_flags(flags, "without --url");
+    flags.warn_unused({"--digests", "--timeout"}, "without --url");
   }
   if (cluster.json()) {
     print_findings_as_json(all);

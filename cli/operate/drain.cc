@@ -263,6 +263,8 @@ int drain(Arguments arguments) {
   if (const auto code = flags.parse(arguments)) return *code;
   const Result<DrainRequest> request = check_drain_request(given, grace, timeout);
   if (!request) return report_failure(drain_name, request.error(), cluster.json(), exit_usage);
+  if (given.undo || given.target.empty())
+    flags.warn_unused({"--grace", "--timeout"}, "unless a drain begins");
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)

@@ -82,8 +82,8 @@ WallTime our_wall_clock() {
 }
 
 // Asks the first of `urls` that answers.
-Result<NodeAnswer> question_as_given(const std::vector<client::RedisUrl>& urls,
-                                     const ClusterExamination& how) {
+Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
+                                 const ClusterExamination& how) {
   COTERIE_TRY(nodes, client::Client::create({.urls = urls,
                                              .discover = false,
                                              .connect_timeout = std::clamp(
@@ -134,23 +134,6 @@ client::RedisUrl without_login(const client::RedisUrl& url) {
           .key_file = url.key_file};
 }
 
-// A node that has no password refuses AUTH, and is asked without it.
-Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
-                                 const ClusterExamination& how) {
-  Result<NodeAnswer> answer = question_as_given(urls, how);
-  if (answer || !mentions(answer.error(), "without any password configured")) return answer;
-  for (const client::RedisUrl& url : urls) {
-    Result<NodeAnswer> open = question_as_given({without_login(url)}, how);
-    if (!open) continue;
-    // The other nodes are asked with the login of this URL, which may be given with another of the list.
-    const auto has_login = [](const client::RedisUrl& one) { return !one.login().empty(); };
-    const auto login = std::ranges::find_if(urls, has_login);
-    open->url = has_login(url) || login == urls.end() ? url : login->at(url);
-    return open;
-  }
-  return answer;
-}
-
 // What can be found out about a node whose version does not tell its protection.
 server::Protection probe_protection(const NodeAnswer& answer, const ClusterExamination& how) {
   using enum server::Safeguard;
@@ -159,7 +142,7 @@ server::Protection probe_protection(const NodeAnswer& answer, const ClusterExami
                            {peer_tls, info.text("tls_peer_mode") == "required"},
                            {encryption, info.number("encryption_enabled") == 1}};
   if (!answer.url.cert_file.empty()) return found;  // the certificate may be a login
-  const auto anybody = question_as_given({without_login(answer.url)}, {.patience = how.patience});
+  const auto anybody = question_node({without_login(answer.url)}, {.patience = how.patience});
   if (anybody || mentions(anybody.error(), "DENIED")) found[login] = false;
   if (!anybody && mentions(anybody.error(), "NOAUTH")) found[login] = true;
   return found;
@@ -252,7 +235,11 @@ Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
   ClusterExamination without_digest = how;
   without_digest.digests = false;
   COTERIE_TRY(first, question_node(urls, without_digest));
-  const client::RedisUrl& url = first.url;
+  // A node without a password may have answered, and the others' login be in another URL of the list.
+  const auto has_login = [](const client::RedisUrl& one) { return !one.login().empty(); };
+  const auto login = std::ranges::find_if(urls, has_login);
+  const client::RedisUrl url =
+      has_login(first.url) || login == urls.end() ? first.url : login->at(first.url);
   const uint64_t first_id = first.fields.number("id"), leader = first.fields.number("leader");
   std::vector<ReportedFields> members = first.members;
   ClusterFacts cluster;

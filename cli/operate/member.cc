@@ -422,6 +422,7 @@ int manage_members(Arguments arguments) {
   order.timeout = *patience;
   if (const Result<void> valid = parse_member_operands(operands, order); !valid)
     return report_failure(member_command, valid.error(), cluster.json(), exit_usage);
+  if (order.action == "list") flags.warn_unused({"--wait", "--timeout"}, "with list");
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   if (!urls)
     return report_failure(member_command, urls.error(), cluster.json(),

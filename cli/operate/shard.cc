@@ -336,6 +336,7 @@ int manage_shards(Arguments arguments) {
   const bool json = cluster.json();
   if (const Result<void> valid = check_shard_order(order, flags); !valid)
     return report_failure(shard_command, valid.error(), json, exit_usage);
+  if (order.no_wait) flags.warn_unused({"--timeout"}, "with --no-wait");
   const Result<std::vector<client::RedisUrl>> urls = cluster.urls();
   const Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
   if (!client)

@@ -130,6 +130,8 @@ int meet_at_barrier(Arguments arguments) {
   if (!times) return report_usage(who, times.error().message);
   const Result<std::optional<Duration>> wait = patience.time();
   if (!wait) return report_usage(who, wait.error().message);
+  if (show) flags.warn_unused({"--count", "--wait", "--try", "--ttl"}, "with --show");
+  if (command.empty()) flags.warn_unused({"--grace"}, "without a command");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(who, client.error(), cluster.json());
   const recipes::Barrier barrier(*client, name, static_cast<uint32_t>(count), {.ttl = times->ttl});

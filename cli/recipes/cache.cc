@@ -144,6 +144,8 @@ int cache_output(Arguments arguments) {
   if (!options) return report_usage(who, options.error().message);
   const Result<std::optional<Duration>> wait = patience.time();
   if (!wait) return report_usage(who, wait.error().message);
+  if (command.empty())
+    flags.warn_unused({"--ttl", "--stale", "--lease", "--wait", "--try"}, "without a command");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(who, client.error(), cluster.json());
   const recipes::CachedValue cache(*client, name, *options);

@@ -199,7 +199,14 @@ int manage_schedules(Arguments arguments) {
   CronRequest request;
   bind_cron_flags(flags, request);
   const ClusterFlags cluster(flags);
-  if (const std::optional<int> code = flags.parse(arguments)) return *code;
+  const std::optional<int> code = flags.parse(arguments);
+  if (code == exit_usage && !take_child_command(arguments).empty()) {
+    fmt::print(stderr,
+               "{}: a schedule only puts jobs into a queue: add it without a command, and run "
+               "`coterie queue work NAME -- COMMAND`\n",
+               cron_subcommand);
+  }
+  if (code) return *code;
   if (const std::string mistake = cron_mistake(flags, request); !mistake.empty())
     return report_usage(cron_subcommand, mistake);
   request.json = cluster.json();

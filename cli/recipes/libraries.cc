@@ -72,6 +72,8 @@ int manage_recipes(Arguments arguments) {
   }
   if (action == "source") {
     if (recipe.empty()) return report_usage(who, "source needs the name of a recipe");
+    warn_of_connection_flags(flags, "with source");
+    flags.warn_unused({"--json"}, "with source");
     const std::string_view source = functions::library(recipe).source;
     std::fwrite(source.data(), 1, source.size(), stdout);
     return exit_done;

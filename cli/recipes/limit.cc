@@ -116,6 +116,7 @@ int limit_rate(Arguments arguments) {
   const Result<std::optional<Duration>> wait = patience.time();
   if (!wait) return report_usage(who, wait.error().message);
   request.wait = *wait;
+  if (show) flags.warn_unused({"--rate", "--burst", "--cost", "--wait", "--try"}, "with --show");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(who, client.error(), cluster.json());
   const recipes::RateLimiter limiter(*client, name, *rate);

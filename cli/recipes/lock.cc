@@ -42,6 +42,10 @@ struct HoldFlags {
     if (name.empty()) return report_usage(who, "NAME must not be empty");
     if ((show ? 1 : 0) + (watches ? 1 : 0) + (command.empty() ? 0 : 1) != 1)
       return report_usage(who, "give either a command after --, or a flag such as --show");
+    if (command.empty()) {
+      flags.warn_unused({"--wait", "--try", "--ttl", "--grace", "--shared", "--permits", "--value"},
+                        "without a command");
+    }
     const Result<LeaseTimes> given_times = lease.times();
     if (!given_times) return report_usage(who, given_times.error().message);
     times = *given_times;

@@ -176,6 +176,9 @@ int run_service_instance(Arguments arguments) {
   if (!order) return report_usage(service_run_name, order.error().message);
   if (command.empty())
     return report_usage(service_run_name, "the server's command must follow after --");
+  if (given.check == "none")
+    flags.warn_unused({"--check-interval", "--check-timeout", "--rise", "--fall"},
+                      "with --check none");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(service_run_name, client.error(), cluster.json());
   order->instance.zone = client->zone();

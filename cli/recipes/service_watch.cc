@@ -257,6 +257,8 @@ int watch_service(Arguments arguments) {
     if (!layout) return failure(layout.error(), exit_data);
     order.layout = *std::move(layout);
   }
+  if (order.once) flags.warn_unused({"--settle"}, "with --once");
+  if (order.reload.empty()) flags.warn_unused({"--reload-timeout"}, "without a command");
   const Result<client::Client> client = cluster.client();
   if (!client) return report_connection_flags(service_watch_name, client.error(), order.json);
   order.zone = client->zone();

@@ -8,11 +8,13 @@
 #include <fmt/format.h>
 
 #include "cli/files.h"
+#include "cli/login_flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
 #include "coterie/base/host.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
+#include "coterie/client/warning.h"
 #include "coterie/server/serve/join_target.h"
 
 namespace coterie::cli {
@@ -51,39 +53,51 @@ class JoinByClientPort final : public server::JoinTarget {
   const std::vector<client::RedisUrl> urls_;
 };
 
-// Clients disagree on whether redis://WORD@HOST names a user or a password. Beside a password file,
-// it can only be a user.
-std::string with_empty_password(std::string text) {
-  const size_t at = text.rfind('@');
-  const size_t scheme_end = text.find("://");
-  const size_t user_at = scheme_end == std::string::npos ? 0 : scheme_end + 3;
-  if (at != std::string::npos && text.find(':', user_at) > at) text.insert(at, 1, ':');
-  return text;
+// Commas and blanks both separate the URLs of --join.
+Result<std::vector<client::RedisUrl>> listed_join_urls(const ServeSettings& settings) {
+  std::string listed = settings.join;
+  for (size_t at = listed.find(','); at != std::string::npos; at = listed.find(',', at + 1)) {
+    const bool in_password =
+        listed.find('@', at) < listed.find("://", at) && listed.find("://") < at;
+    if (!in_password) listed[at] = ' ';
+  }
+  std::istringstream words(listed);
+  std::vector<client::RedisUrl> urls;
+  for (std::string word; words >> word;) {
+    const auto some =
+        client::parse_redis_urls(word, {.has_password = !settings.join_password_file.empty()});
+    if (!some) return fail(Fault::invalid, "--join: " + some.error().message);
+    urls.insert(urls.end(), some->begin(), some->end());
+  }
+  drop_database(urls);
+  drop_client_options(urls);
+  return urls;
 }
 
 // The node logs in as its settings say, or else with the password that it asks of its own clients.
-Result<client::RedisUrl> parse_join_url(const std::string& text, const ServeSettings& settings,
-                                        const server::ServeOptions& options) {
-  Result<client::RedisUrl> url = client::parse_redis_url(
-      settings.join_password_file.empty() ? text : with_empty_password(text));
-  if (!url) return fail(Fault::invalid, "--join: " + url.error().message);
-  if (!settings.join_password_file.empty()) {
-    COTERIE_TRY(path, parse_path("--join-password-file", settings.join_password_file));
-    const auto password = read_password_file(path);
-    if (!password)
-      return fail(password.error().fault, "--join-password-file: " + password.error().message);
-    url->password = password->text;
-    url->password_file = path;
+Result<std::vector<client::RedisUrl>> parse_join_urls(const ServeSettings& settings,
+                                                      const server::ServeOptions& options) {
+  COTERIE_TRY(urls, listed_join_urls(settings));
+  if (!(settings.join_ca_cert_file + settings.join_cert_file + settings.join_key_file).empty() &&
+      !urls.empty() && !urls.front().use_tls)
+    client::warn("the certificates for --join have no effect: write rediss://" +
+                 urls.front().address());
+  if (urls.empty()) return urls;
+  COTERIE_TRY(path, parse_path("--join-password-file", settings.join_password_file));
+  const Result<Password> password = path.empty() ? Password{} : read_password_file(path);
+  if (!password)
+    return fail(password.error().fault, "--join-password-file: " + password.error().message);
+  for (client::RedisUrl& url : urls) {
+    replace_by_flag(url.password, password->text, "--join-password-file");
+    if (!path.empty()) url.password_file = path;
+    if ((url.user + url.password + url.password_file).empty()) url.password = options.password;
+    if (!url.use_tls) continue;
+    replace_by_flag(url.ca_file, settings.join_ca_cert_file, "--join-ca-cert-file");
+    replace_by_flag(url.cert_file, settings.join_cert_file, "--join-cert-file");
+    replace_by_flag(url.key_file, settings.join_key_file, "--join-key-file");
+    if (url.ca_file.empty()) url.ca_file = settings.tls_ca_cert_file;
   }
-  if (url->password.empty() && url->user.empty()) url->password = options.password;
-  if (!url->use_tls) return url;
-  const auto either = [](const std::string& first, const std::string& second) {
-    return first.empty() ? second : first;
-  };
-  url->ca_file = either(settings.join_ca_cert_file, settings.tls_ca_cert_file);
-  url->cert_file = settings.join_cert_file;
-  url->key_file = settings.join_key_file;
-  return url;
+  return urls;
 }
 
 Result<void> check_set_aside(const std::string& value, bool joins) {
@@ -142,14 +156,7 @@ Result<void> parse_join(const ServeSettings& settings, server::ServeOptions& opt
                                             readable(read_replica)));
   }
   options.read_replica = read_replica == "true";
-  std::string listed = settings.join;
-  std::ranges::replace(listed, ',', ' ');
-  std::istringstream words(listed);
-  std::vector<client::RedisUrl> urls;
-  for (std::string word; words >> word;) {
-    COTERIE_TRY(url, parse_join_url(word, settings, options));
-    urls.push_back(std::move(url));
-  }
+  COTERIE_TRY(urls, parse_join_urls(settings, options));
   if (options.read_replica && urls.empty())
     return fail(Fault::invalid, "--read-replica needs --join URL, the cluster that it copies");
   const bool joins = !urls.empty();

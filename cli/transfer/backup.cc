@@ -11,7 +11,6 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"
-#include "cli/transfer/node_urls.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/tools/backup/cluster_source.h"
@@ -241,7 +240,7 @@ int back_up(Arguments arguments) {
   if (!options) return wrong_backup_flags(backup_command, options.error().message, cluster.json());
   // Standard output may be taken by the backup itself.
   const bool json_errors = cluster.json() && wishes.to != "-";
-  const auto urls = node_urls(cluster);
+  const auto urls = cluster.urls();
   if (!urls)
     return report_failure(backup_command, urls.error(), json_errors,
                           exit_code_for_login(urls.error()));

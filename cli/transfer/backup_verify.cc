@@ -8,7 +8,6 @@
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
-#include "cli/transfer/node_urls.h"
 #include "coterie/tools/backup/cluster_source.h"
 #include "coterie/tools/backup/node_finder.h"
 #include "coterie/tools/backup/stream.h"
@@ -145,11 +144,13 @@ int verify_backup(Arguments arguments) {
   }
   std::optional<std::vector<client::RedisUrl>> urls;
   if (flags.given("--url")) {
-    const auto given = node_urls(cluster);
+    const auto given = cluster.urls();
     if (!given)
       return report_failure(verify_command, given.error(), json,
                             exit_code_for_login(given.error()));
     urls = *given;
+  } else {
+    warn_of_connection_flags(flags, "without --url");
   }
   const auto keys = key_flags.read();
   if (!keys) return report_failure(verify_command, keys.error(), json);

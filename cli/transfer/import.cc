@@ -12,13 +12,9 @@
 #include <unistd.h>
 
 #include "cli/exit_codes.h"
-#include "cli/files.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
-#include "cli/transfer/node_urls.h"
-#include "coterie/client/stream.h"
-#include "coterie/server/tls/context.h"
 #include "coterie/tools/import/survey.h"
 
 namespace coterie::cli {
@@ -53,17 +49,6 @@ void switch_on_signals() {
 void end_on_unreadable_file(int /*number*/) {
   write_from_signal("coterie import: the RDB file has shrunk or become unreadable while in use\n");
   std::_Exit(exit_input_output);
-}
-
-bool names_a_database(std::string_view urls) {
-  for (size_t at = 0, end = 0; at < urls.size(); at = end + 1) {
-    end = std::min(urls.find(',', at), urls.size());
-    std::string_view url = urls.substr(at, end - at);
-    if (const size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
-    const size_t slash = std::min(url.find('/'), url.size());
-    if (slash + 1 < url.size() && url.substr(slash) != "/0") return true;
-  }
-  return false;
 }
 
 struct ImportFlags {
@@ -126,27 +111,18 @@ std::string ImportFlags::mistake() const {
 
 Result<client::RedisUrl> ImportFlags::source_url() const {
   constexpr uint16_t port_of_redis = 6379;
-  Result<client::RedisUrl> url = client::parse_redis_url(from);
-  if (!url) return fail(Fault::invalid, "--from: " + url.error().message);
-  const std::string rest = from.substr(from.find("://") + 3);
-  const size_t slash = std::min(rest.find('/'), rest.size());
-  if (names_a_database(from))
+  auto given = client::parse_redis_urls(
+      from, {.port = port_of_redis, .has_password = !password_file.empty()});
+  if (!given) return fail(Fault::invalid, "--from: " + given.error().message);
+  if (given->size() > 1)
+    return fail(Fault::invalid,
+                "--from: name one server. The other nodes of a cluster are found through it");
+  if (given->front().database != 0)
     return fail(Fault::invalid, "--from: all databases are imported: leave out the number");
-  const size_t last = rest.substr(0, slash).find_last_of(":]@");
-  if (last == rest.npos || rest[last] != ':') url->port = port_of_redis;
-  if (!user.empty()) url->user = user;
-  if (!password_file.empty()) {
-    const Result<Password> password = read_password_file(password_file);
-    if (!password)
-      return fail(password.error().fault, "--from-password-file: " + password.error().message);
-    url->password = password->text;
-    url->password_file = password_file;
-  }
-  url->ca_file = ca_file;
-  url->cert_file = cert_file;
-  url->key_file = key_file;
-  if (url->use_tls) COTERIE_CHECK(client::tls_context_for(*url));
-  return url;
+  drop_client_options(*given);
+  const GivenLogin login{"--from-", user, password_file, ca_file, cert_file, key_file};
+  COTERIE_TRY(urls, login.apply(*given));
+  return urls.front();
 }
 
 importer::Options import_options(const ImportFlags& given, std::vector<client::RedisUrl> target,
@@ -248,7 +224,7 @@ int import_data(Arguments arguments) {
               "Copies the data of Redis or Valkey into a cluster, from an RDB file or "
               "from a running server, and compares both sides.");
   ImportFlags given(flags);
-  const ClusterFlags cluster(flags, ClusterFlags::Use::administration);
+  const ClusterFlags cluster(flags, ClusterFlags::Use::importing);
   if (const auto code = flags.parse(arguments)) return *code;
   const auto failure = [&](const Error& error, int code) {
     try {
@@ -259,12 +235,9 @@ int import_data(Arguments arguments) {
   };
   if (const std::string mistake = given.mistake(); !mistake.empty())
     return failure({Fault::invalid, mistake}, exit_usage);
-  const Result<std::vector<client::RedisUrl>> target = node_urls(cluster);
+  const Result<std::vector<client::RedisUrl>> target = cluster.urls();
   if (!target) return failure(target.error(), exit_code_for_login(target.error()));
-  if (names_a_database(cluster.address())) {
-    return failure({Fault::invalid, "--url: each key stays in its database: leave out the number"},
-                   exit_usage);
-  }
+  if (!given.is_server()) flags.warn_unused({"--spool"}, "with an RDB file");
   const Result<client::RedisUrl> source =
       given.is_server() ? given.source_url() : client::RedisUrl();
   if (!source) return failure(source.error(), exit_code_for_login(source.error()));

@@ -1,7 +1,6 @@
 // coterie mapreduce: runs any programs as mappers and reducers (docs/data/mapreduce.md).
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
 
 #include <fmt/format.h>
 
@@ -96,12 +95,16 @@ int run_mapreduce(Arguments arguments) {
   if (!request) return report_usage(mapreduce_name, request.error().message);
   const Result<Duration> lease = given.lease();
   if (!lease) return report_usage(mapreduce_name, lease.error().message);
-  const char* inherited_url = std::getenv("COTERIE_URL");
-  const bool has_url = flags.given("--url") || (inherited_url != nullptr && *inherited_url != '\0');
+  const bool has_url = flags.given("--url") || !inherited_url().empty();
+  if (!has_url) flags.warn_unused({"--lease", "--restart"}, "without --url");
+  if (request->view_prefixes.empty()) flags.warn_unused({"--view-parts"}, "without --view");
   if (has_url || !request->view_prefixes.empty()) {
-    Result<client::Client> client = cluster.client();
+    const auto urls = cluster.urls();
+    Result<client::Client> client = urls ? cluster.client(*urls) : tl::unexpected(urls.error());
     if (!client) return report_connection_flags(mapreduce_name, client.error(), cluster.json());
     request->client = *std::move(client);
+  } else {
+    warn_of_connection_flags(flags, "without --url");
   }
 
   std::signal(SIGCHLD, SIG_DFL);

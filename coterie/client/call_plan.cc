@@ -125,7 +125,9 @@ CallPlan::Step CallPlan::start_or_wait(Instant now) {
 void CallPlan::heard(int attempt, Instant now) {
   open_attempt(attempt).heard_at = now;
   // Only a read's second attempt comes early.
-  next_at_ = now + router_.patience(attempts_ == 1 ? rules_.kind : CallKind::write);
+  const Duration patience = router_.patience(attempts_ == 1 ? rules_.kind : CallKind::write);
+  // A call with a short deadline must get to another node too.
+  next_at_ = now + std::min(patience, (rules_.deadline - began_) / 3);
 }
 
 bool CallPlan::may_send(int attempt, Instant now) {

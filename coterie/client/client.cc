@@ -13,6 +13,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
 #include "coterie/client/once_writer.h"
+#include "coterie/client/warning.h"
 
 namespace coterie::client {
 
@@ -40,23 +41,13 @@ Result<Request> request_for(const Command& command, const CallRules& rules, std:
   return request;
 }
 
-Result<std::vector<RedisUrl>> with_settings_of_first(const std::vector<RedisUrl>& given) {
-  if (given.empty()) return fail(Fault::invalid, "give the URL of at least one node");
-  std::vector<RedisUrl> urls;
-  for (const RedisUrl& one : given) {
-    if (one.use_tls && !given[0].use_tls) {
-      return fail(Fault::invalid,
-                  fmt::format("{} uses TLS, but {} does not: write rediss:// for all",
-                              one.address(), given[0].address()));
-    }
-    RedisUrl url = given[0].at(one);
-    if (!one.login().empty()) {
-      std::tie(url.user, url.password, url.password_file) =
-          std::tie(one.user, one.password, one.password_file);
-    }
-    if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
-  }
-  return urls;
+template <class Value>
+void take_from_url(ClientOptions& options, Value ClientOptions::*option, std::string_view name,
+                   const std::optional<Value>& of_url) {
+  if (!of_url) return;
+  if (options.*option == ClientOptions().*option) options.*option = *of_url;
+  if (options.*option != *of_url)
+    warn(fmt::format("the option `{}` replaces what the URL says", name));
 }
 
 }  // namespace
@@ -108,9 +99,11 @@ struct ProcessState {
 
 // A child leaves its parent's state untouched: even closing a TLS connection would end it for both.
 struct Client::Shared {
-  Shared(Duration call_timeout, std::string own_zone, std::unique_ptr<Dispatcher> dispatcher)
+  Shared(Duration call_timeout, std::string own_zone, uint32_t own_database,
+         std::unique_ptr<Dispatcher> dispatcher)
       : timeout(call_timeout),
         zone(std::move(own_zone)),
+        database(own_database),
         state(new ProcessState(std::move(dispatcher))) {}
   ~Shared() {
     if (state.load()->process == ::getpid()) delete state.load();
@@ -125,11 +118,17 @@ struct Client::Shared {
 
   const Duration timeout;
   const std::string zone;
+  const uint32_t database;
   std::atomic<ProcessState*> state;
 };
 
 Result<Client> Client::create(ClientOptions options) {
   COTERIE_TRY(urls, with_settings_of_first(options.urls));
+  const RedisUrl& first = options.urls.front();
+  take_from_url(options, &ClientOptions::timeout, "timeout", first.timeout);
+  take_from_url(options, &ClientOptions::discover, "discover", first.discover);
+  if (!first.zone.empty())
+    take_from_url(options, &ClientOptions::zone, "zone", std::optional(first.zone));
   if (options.timeout.ns <= 0) return fail(Fault::invalid, "`timeout` must be positive");
   for (const Duration time : {options.silence, options.connect_timeout}) {
     if (time.ns <= 0 || time > option_time_max)
@@ -146,11 +145,13 @@ Result<Client> Client::create(ClientOptions options) {
                               options.silence,    options.hedge_reads, random_bits(),
                               options.one_cluster};
   return Client(std::make_shared<Shared>(
-      options.timeout, std::move(options.zone),
+      options.timeout, std::move(options.zone), first.database,
       std::make_unique<Dispatcher>(routing, std::move(context), options.connect_timeout)));
 }
 
 const std::string& Client::zone() const { return shared_->zone; }
+
+uint32_t Client::database() const { return shared_->database; }
 
 Limit Client::with_deadline(Limit limit) const {
   if (!limit.deadline) limit.deadline = after(shared_->timeout);

@@ -37,8 +37,7 @@ struct Limit {
 };
 
 struct ClientOptions {
-  // Of some members. The TLS settings of the first hold for all, and so does its login unless a URL
-  // has its own.
+  // Of some members: see with_settings_of_first().
   std::vector<RedisUrl> urls;
   std::string zone = {};  // empty: no preference
   Duration timeout = seconds(15);
@@ -72,7 +71,8 @@ struct NodeReply {
 //   timed_out        its limit was reached, and nothing was executed
 //   outcome_unknown  its limit was reached, and a write may have been executed, or may be until the
 //                    client's next write
-//   refused          the login or the certificate is not accepted, or the server is not Coterie
+//   refused          the login, the database or the certificate is not accepted, or the server is not
+//                    Coterie
 //   invalid          the command is empty, or would change its connection, as SELECT does
 class Client {
  public:
@@ -100,7 +100,8 @@ class Client {
 
   // `limit` with its deadline filled in, for an operation that makes several calls.
   Limit with_deadline(Limit limit) const;
-  const std::string& zone() const;  // ClientOptions::zone
+  const std::string& zone() const;  // of the options, or else of the URL
+  uint32_t database() const;
 
  private:
   struct Shared;

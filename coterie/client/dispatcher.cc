@@ -13,9 +13,9 @@ namespace {
 
 constexpr Duration probe_tick = milliseconds(250), idle_time_max = seconds(60);
 constexpr Duration context_age_max = seconds(10);
-constexpr std::string_view survey_requests[] = {"*2\r\n$7\r\nCOTERIE\r\n$6\r\nSTATUS\r\n",
-                                                "*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n",
-                                                "*1\r\n$4\r\nPING\r\n"};
+constexpr std::string_view survey_requests[] = {
+    "*2\r\n$7\r\nCOTERIE\r\n$6\r\nSTATUS\r\n", "*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n",
+    "*2\r\n$7\r\nCLUSTER\r\n$6\r\nSHARDS\r\n", "*1\r\n$4\r\nPING\r\n"};
 
 }  // namespace
 
@@ -44,8 +44,9 @@ Result<bool> Dispatcher::Greeting::take(Connection& connection, const resp::Valu
   if (outcome_of(reply) == guard::Outcome::failed) return fail(Fault::io, readable(reply.text));
   if (is_error_with(reply, "NOAUTH") || is_error_with(reply, "DENIED"))
     return fail(Fault::refused, readable(reply.text, 500));
-  const Result<NodeView> view =
-      asked_ == Survey::status ? parse_view(reply.text) : parse_cluster_nodes(reply.text);
+  const Result<NodeView> view = asked_ == Survey::status          ? parse_view(reply.text)
+                                : asked_ == Survey::cluster_nodes ? parse_cluster_nodes(reply.text)
+                                                                  : parse_cluster_shards(reply);
   if (asked_ == Survey::status && !view && !is_error_with(reply, "NOPERM")) {
     return fail(
         Fault::refused,
@@ -53,7 +54,9 @@ Result<bool> Dispatcher::Greeting::take(Connection& connection, const resp::Valu
   }
   std::unique_lock lock(dispatcher_.mutex_);
   if (!view && asked_ != Survey::ping) {
-    dispatcher_.survey_ = asked_ == Survey::status ? Survey::cluster_nodes : Survey::ping;
+    dispatcher_.survey_ = asked_ == Survey::status          ? Survey::cluster_nodes
+                          : asked_ == Survey::cluster_nodes ? Survey::cluster_shards
+                                                            : Survey::ping;
     lock.unlock();
     return ask(connection);
   }

@@ -59,7 +59,7 @@ class Dispatcher {
     Instant since;
   };
   // How the user may ask a node for the members: each refusal is logged by the node, so it is remembered.
-  enum class Survey { status, cluster_nodes, ping };
+  enum class Survey { status, cluster_nodes, cluster_shards, ping };
 
   std::unique_ptr<Connection> connection_to(RouteId route);
   std::optional<tls::Context> fresh_context();

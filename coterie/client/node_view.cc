@@ -77,6 +77,16 @@ std::string address_of_cluster_node(std::string_view address) {
   return fmt::format("[{}]{}", address.substr(0, colon), address.substr(colon));
 }
 
+// The name of a node in the replies to CLUSTER.
+constexpr size_t id_digits = 8, cluster_digits = 32;
+
+resp::Value value_named(const resp::Value& pairs, std::string_view name) {
+  for (size_t i = 0; i + 1 < pairs.elements.size(); i += 2) {
+    if (pairs.elements[i].text == name) return pairs.elements[i + 1];
+  }
+  return {};
+}
+
 }  // namespace
 
 bool ClusterView::degraded() const {
@@ -109,7 +119,6 @@ Result<NodeView> parse_view(std::string_view bytes) {
 }
 
 Result<NodeView> parse_cluster_nodes(std::string_view lines) {
-  constexpr size_t id_digits = 8, cluster_digits = 32;
   NodeView view;
   while (!lines.empty()) {
     std::string_view line = take_field(lines, '\n');
@@ -128,6 +137,29 @@ Result<NodeView> parse_cluster_nodes(std::string_view lines) {
       view.cluster = name.substr(id_digits);
   }
   if (view.id == 0) return fail(Fault::corrupt, "the reply to CLUSTER NODES names no node");
+  view.alive = true;
+  view.ready = view.leader.has_value();
+  return view;
+}
+
+Result<NodeView> parse_cluster_shards(const resp::Value& reply) {
+  NodeView view;
+  const resp::Value nodes =
+      reply.elements.empty() ? resp::Value() : value_named(reply.elements[0], "nodes");
+  for (const resp::Value& node : nodes.elements) {
+    const std::string name = value_named(node, "id").text;
+    if (name.size() != id_digits + cluster_digits) continue;
+    NodeView& member = view.members.emplace_back();
+    std::from_chars(name.data(), name.data() + id_digits, member.id, 16);
+    member.resp = address_of_cluster_node(fmt::format("{}:{}", value_named(node, "endpoint").text,
+                                                      value_named(node, "port").integer));
+    member.connected = value_named(node, "health").text == "online";
+    if (member.connected && value_named(node, "role").text == "master") view.leader = member.id;
+    if (name.find_first_not_of('0', id_digits) != std::string::npos)
+      view.cluster = name.substr(id_digits);
+  }
+  if (view.members.empty())
+    return fail(Fault::corrupt, "the reply to CLUSTER SHARDS names no node");
   view.alive = true;
   view.ready = view.leader.has_value();
   return view;

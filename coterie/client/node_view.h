@@ -10,6 +10,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/client/redis_url.h"
+#include "coterie/server/resp/value.h"
 
 namespace coterie::client {
 
@@ -55,6 +56,8 @@ Result<NodeView> parse_view(std::string_view json);
 // addresses and the leader, and shows a drained member as not connected. An address without a host
 // gets 0.0.0.0. Fault::corrupt: the text is not from a node of Coterie.
 Result<NodeView> parse_cluster_nodes(std::string_view lines);
+// The same from the reply to CLUSTER SHARDS, which does not say who has sent it: the id is 0.
+Result<NodeView> parse_cluster_shards(const resp::Value& reply);
 
 // The leader that more than half of the nodes that count name.
 std::optional<uint64_t> agreed_leader(const std::vector<NodeView>& nodes);

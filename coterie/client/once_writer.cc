@@ -16,8 +16,15 @@ void append_once(std::string& bytes, std::string_view name, uint64_t number,
   append_request(bytes, prefix, command);
 }
 
-void append_use_up(std::string& bytes, std::string_view name, uint64_t number) {
-  append_once(bytes, name, number, Command{"FCALL", "coterie_no_such_function", "0"});
+// A command that only fails. There are two, because a user may be allowed just one of them.
+struct Spoiler {
+  Command command;
+  std::string_view error;
+};
+
+std::vector<Spoiler> spoilers() {
+  return {{{"FCALL", "coterie_no_such_function", "0"}, "ERR Function not found"},
+          {{"ONERROR", "ROLLBACK"}, "ERR ONERROR ROLLBACK must be the first command"}};
 }
 
 bool may_be_unstored(const resp::Value& reply) {
@@ -58,12 +65,18 @@ Result<void> AbandonedNumbers::use_up(Dispatcher& dispatcher, Instant deadline,
   const auto numbers = numbers_;
   lock.unlock();
   Request all{.rules = {.kind = CallKind::write, .deadline = deadline},
-              .replies = numbers.size(),
+              .replies = numbers.size() * spoilers().size(),
               .stop = stop};
-  for (const auto& [name, number] : numbers) append_use_up(all.bytes, name, number);
-  // A number that has expired is used up, and a full table of names must not hold up other writes.
+  for (const Spoiler& spoiler : spoilers()) {
+    for (const auto& [name, number] : numbers)
+      append_once(all.bytes, name, number, spoiler.command);
+  }
+  // A number that has expired is used up. Neither a full table of names nor a cluster that lacks
+  // ONERROR may hold up other writes.
   all.judge = [](const resp::Value& reply) {
-    return is_error_with(reply, "ONCE") ? guard::Outcome::done : outcome_of(reply);
+    return is_error_with(reply, "ONCE") || is_error_with(reply, "TRYAGAIN 'onerror'")
+               ? guard::Outcome::done
+               : outcome_of(reply);
   };
   if (const Result<Answer> answer = dispatcher.run(all); !answer) {
     if (answer.error().fault != Fault::outcome_unknown) return tl::unexpected(answer.error());
@@ -107,14 +120,23 @@ Request OnceWriter::request_of_many(std::span<const Command> commands, uint64_t 
 
 Result<std::optional<resp::Value>> OnceWriter::use_up(uint64_t number) {
   has_written_ = true;
-  Request last = request();
-  append_use_up(last.bytes, name_.text, number);
-  last.judge = [](const resp::Value& reply) {
-    return may_be_unstored(reply) ? guard::Outcome::failed : outcome_of(reply);
-  };
-  COTERIE_TRY(answer, dispatcher_.run(last));
-  if (is_error_with(answer.replies[0], "ERR Function not found")) return std::nullopt;
-  return std::move(answer.replies[0]);
+  const std::vector<Spoiler> all = spoilers();
+  resp::Value stored;
+  for (const Spoiler& spoiler : all) {
+    Request last = request();
+    append_once(last.bytes, name_.text, number, spoiler.command);
+    last.judge = [&](const resp::Value& reply) {
+      if (&spoiler != &all.back() && is_error_with(reply, "NOPERM "))
+        return guard::Outcome::refused;
+      return may_be_unstored(reply) ? guard::Outcome::failed : outcome_of(reply);
+    };
+    COTERIE_TRY(answer, dispatcher_.run(last));
+    stored = std::move(answer.replies[0]);
+    if (!may_be_unstored(stored)) break;
+  }
+  const auto has_used_it = [&](const Spoiler& one) { return is_error_with(stored, one.error); };
+  if (std::ranges::any_of(all, has_used_it)) return std::nullopt;
+  return stored;
 }
 
 Result<resp::Value> OnceWriter::confirm(resp::Value reply, uint64_t number, bool in_doubt) {

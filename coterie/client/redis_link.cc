@@ -31,6 +31,7 @@ Result<RedisLink> RedisLink::connect(const RedisUrl& url, LinkTimeouts timeouts)
   }
   if (!login.refusal().empty()) return failure(Fault::refused, login.refusal());
   link.user_was_ignored_ = login.user_was_ignored();
+  link.password_was_ignored_ = login.password_was_ignored();
   return link;
 }
 

@@ -25,9 +25,8 @@ struct LinkTimeouts {
 
 class RedisLink {
  public:
-  // Connects, with TLS if the url says so, and logs in when it has a user or a password. Errors as
-  // Stream::connect; Fault::refused also when the node does not accept the login. A server that has
-  // no users is given the password alone, whatever name the url has.
+  // Connects, with TLS if the url says so, logs in and selects the database (login.h). Errors as
+  // Stream::connect; Fault::refused also when the node does not accept the login or the database.
   static Result<RedisLink> connect(const RedisUrl& url, LinkTimeouts timeouts = {});
 
   // The reply; an error that the node answered with is a value (Value::is_error), for it is an
@@ -52,6 +51,8 @@ class RedisLink {
   bool broken() const { return !stream_.is_open(); }
   // The url names a user, but the server has none, and the link is logged in without the name.
   bool user_was_ignored() const { return user_was_ignored_; }
+  // The url has a password, but the server asks for none.
+  bool password_was_ignored() const { return password_was_ignored_; }
 
  private:
   RedisLink(Stream stream, LinkTimeouts timeouts)
@@ -60,7 +61,7 @@ class RedisLink {
   Stream stream_;
   LinkTimeouts timeouts_;
   resp::ReplyParser parser_;
-  bool user_was_ignored_ = false;
+  bool user_was_ignored_ = false, password_was_ignored_ = false;
 };
 
 }  // namespace coterie::client

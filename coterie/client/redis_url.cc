@@ -1,34 +1,19 @@
-// See redis_url.h.
+// See redis_url.h. The text of URLs is in redis_url_text.cc.
 #include "coterie/client/redis_url.h"
 
-#include <charconv>
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <tuple>
 
 #include <fmt/format.h>
 
-#include "coterie/base/host.h"
-#include "coterie/base/written_text.h"
+#include "coterie/base/readable.h"
+#include "coterie/client/warning.h"
 
 namespace coterie::client {
 
 namespace {
-
-std::string percent_decoded(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        std::from_chars(text.data() + i + 1, text.data() + i + 3, byte, 16).ptr ==
-            text.data() + i + 3) {
-      decoded += static_cast<char>(byte);
-      i += 2;
-    } else {
-      decoded += text[i];
-    }
-  }
-  return decoded;
-}
 
 // Empty: there is none. A pipe has been read already, and would block.
 std::string password_in_file(const std::string& path) {
@@ -39,6 +24,33 @@ std::string password_in_file(const std::string& path) {
   }
   if (line.ends_with('\r')) line.pop_back();
   return line;
+}
+
+Result<void> check_against_first(const RedisUrl& url, const RedisUrl& first) {
+  if (url.use_tls && !first.use_tls) {
+    return fail(Fault::invalid, fmt::format("{} uses TLS, but {} does not: write rediss:// for all",
+                                            url.address(), first.address()));
+  }
+  if (url.database != first.database && (url.written.database || url.database != 0)) {
+    return fail(
+        Fault::invalid,
+        fmt::format("the URLs of {} and {} name different databases: write the same number in all",
+                    first.address(), url.address()));
+  }
+  if (url.written.scheme && url.use_tls != first.use_tls)
+    warn(url.address() + " is reached with TLS, like the first URL: write rediss:// for all");
+  if (!first.use_tls && !(url.ca_file + url.cert_file + url.key_file).empty())
+    warn("the files for TLS have no effect: write rediss://" + url.address());
+  const auto differs = [&](auto... fields) {
+    return ((url.*fields != RedisUrl().*fields && url.*fields != first.*fields) || ...);
+  };
+  if (differs(&RedisUrl::ca_file, &RedisUrl::cert_file, &RedisUrl::key_file, &RedisUrl::zone,
+              &RedisUrl::timeout, &RedisUrl::discover)) {
+    warn(fmt::format(
+        "the options in the URL of {} have no effect: those of the first URL hold for all nodes",
+        url.address()));
+  }
+  return {};
 }
 
 }  // namespace
@@ -63,81 +75,27 @@ std::vector<std::string> RedisUrl::login() const {
   return {};
 }
 
-Result<std::vector<RedisUrl>> parse_redis_urls(std::string_view text) {
+Result<std::vector<RedisUrl>> with_settings_of_first(const std::vector<RedisUrl>& given) {
+  if (given.empty()) return fail(Fault::invalid, "give the URL of at least one node");
   std::vector<RedisUrl> urls;
-  for (size_t comma = text.find(',');;) {
-    if (comma != std::string_view::npos && text.find('@', comma) < text.find("://", comma)) {
-      comma = text.find(',', comma + 1);
-      continue;
+  for (const RedisUrl& one : given) {
+    COTERIE_CHECK(check_against_first(one, given[0]));
+    RedisUrl url = (urls.empty() ? one : urls[0]).at(one);
+    if (!(one.user + one.password + one.password_file).empty()) {
+      std::tie(url.user, url.password, url.password_file) =
+          std::tie(one.user, one.password, one.password_file);
     }
-    COTERIE_TRY(url, parse_redis_url(text.substr(0, comma)));
-    urls.push_back(std::move(url));
-    if (comma == std::string_view::npos) return urls;
-    text.remove_prefix(std::min(text.find_first_not_of(' ', comma + 1), text.size()));
-    comma = text.find(',');
-  }
-}
-
-std::string without_password(std::string_view text) {
-  const size_t end = text.rfind('@');
-  if (end == std::string_view::npos) return std::string(text);
-  const size_t colon = text.find(':');
-  size_t begin = colon < end && text.substr(colon).starts_with("://") ? colon + 3 : 0;
-  if (const size_t behind_user = text.find(':', begin); behind_user < text.find('@', begin))
-    begin = behind_user + 1;
-  return fmt::format("{}***{}", text.substr(0, begin), text.substr(end));
-}
-
-Result<RedisUrl> parse_redis_url(std::string_view text) {
-  const auto wrong = [&](std::string_view why) {
-    return fail(Fault::invalid,
-                fmt::format("'{}' is not the address of a node: {} (write redis://HOST:PORT)",
-                            without_password(text), why));
-  };
-  RedisUrl url;
-  std::string_view rest = without_blanks(text);
-  url.use_tls = rest.starts_with("rediss://");
-  if (url.use_tls || rest.starts_with("redis://")) {
-    rest.remove_prefix(rest.find("://") + 3);
-  } else if (rest.find("://") != std::string_view::npos) {
-    return wrong("only redis:// and rediss:// are known");
-  }
-  const size_t slash = rest.find('/');
-  if (slash != std::string_view::npos && rest.find('@', slash) != std::string_view::npos)
-    return wrong("in a password a slash is written %2F");
-  rest = rest.substr(0, slash);
-  if (const size_t at = rest.rfind('@'); at != std::string_view::npos) {
-    const std::string_view user = rest.substr(0, at);
-    const size_t colon = user.find(':');
-    if (colon == std::string_view::npos)
-      return wrong("a password follows a colon, as in redis://:PASSWORD@HOST");
-    url.user = percent_decoded(user.substr(0, colon));
-    if (url.user == "default") url.user.clear();  // servers without users know only AUTH password
-    url.password = percent_decoded(user.substr(colon + 1));
-    rest.remove_prefix(at + 1);
-  }
-  std::string_view host = rest, port;
-  if (rest.starts_with('[')) {
-    const size_t close = rest.find(']');
-    if (close == std::string_view::npos) return wrong("the closing bracket is missing");
-    host = rest.substr(1, close - 1);
-    port = rest.substr(close + 1);
-    if (!port.empty() && port.front() != ':') return wrong("a colon is missing behind the bracket");
-  } else if (const size_t colon = rest.rfind(':'); colon != std::string_view::npos) {
-    host = rest.substr(0, colon);
-    port = rest.substr(colon);
-    if (host.find(':') != std::string_view::npos) return wrong("an IPv6 address needs brackets");
-  }
-  if (const std::string why = why_no_host(host); !why.empty()) return wrong(why);
-  url.host = std::string(host);
-  if (!port.empty()) {
-    port.remove_prefix(1);
-    const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), url.port);
-    if (error != std::errc{} || end != port.data() + port.size() || url.port == 0) {
-      return wrong("the port is not a number from 1 to 65535");
+    if (one.written.password_file && url.password.empty()) {
+      url.password = password_in_file(url.password_file);
+      if (url.password.empty()) {
+        return fail(Fault::invalid,
+                    fmt::format("the password file '{}' cannot be read, or its first line is empty",
+                                readable(url.password_file)));
+      }
     }
+    if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
   }
-  return url;
+  return urls;
 }
 
 }  // namespace coterie::client

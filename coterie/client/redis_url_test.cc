@@ -44,7 +44,7 @@ TEST(RedisUrl, WhatIsWrongIsSaid) {
   for (const char* text :
        {"", "redis://", "redis://:7379", "http://a:1", "redis://a:0", "redis://a:65536",
         "redis://a:x", "redis://a:", "redis://pass@a", "::1:7379", "[::1", "[::1]7379",
-        "redis://a b:1", "redis://a?db=1", "redis://:a/b@db"}) {
+        "redis://a b:1", "redis://a?db=one", "redis://:a/b@db"}) {
     const Result<RedisUrl> url = parse_redis_url(text);
     ASSERT_FALSE(url) << text;
     EXPECT_EQ(url.error().fault, Fault::invalid);

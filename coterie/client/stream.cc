@@ -36,6 +36,8 @@ bool wait_for(int socket, int16_t events, Instant deadline) {
 }  // namespace
 
 Result<tls::Context> tls_context_for(const RedisUrl& url) {
+  if (url.cert_file.empty() && !url.key_file.empty())
+    return fail(Fault::invalid, "a private key is of use only together with its certificate");
   const tls::Files files{.certificate = url.cert_file,
                          .key = url.key_file.empty() ? url.cert_file : url.key_file,
                          .authorities = url.ca_file};

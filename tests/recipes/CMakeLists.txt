@@ -24,5 +24,6 @@ if(cpp_tests)
 endif()
 
 add_subdirectory(faults)
+add_subdirectory(scenarios)
 add_subdirectory(simulated)
 coterie_allow_for_sanitizers()

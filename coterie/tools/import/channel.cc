@@ -10,6 +10,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/client/command.h"
+#include "coterie/client/login.h"
 
 namespace coterie::importer {
 
@@ -44,15 +45,17 @@ Result<Channel> Channel::open(const client::RedisUrl& url, Duration patience) {
                 fmt::format("{}: {}", url.address(), stream.error().message));
   }
   Channel channel(*std::move(stream), url.address(), patience);
-  const std::vector<std::string> login = url.login();
-  if (login.empty()) return channel;
-  Requests request;
-  request.add(std::vector<std::string_view>(login.begin(), login.end()));
-  COTERIE_CHECK(channel.send(request.bytes));
-  COTERIE_TRY(answer, channel.line());
-  if (answer.starts_with('+')) return channel;
-  return fail(is_temporary(answer.substr(1)) ? Fault::io : Fault::refused,
-              fmt::format("{}: {}", url.address(), readable(answer.substr(1))));
+  client::Login login(url);
+  while (!login.command().empty()) {
+    Requests request;
+    request.add(std::vector<std::string_view>(login.command().begin(), login.command().end()));
+    COTERIE_CHECK(channel.send(request.bytes));
+    COTERIE_TRY(answer, channel.reply());
+    login.take(answer);
+  }
+  if (login.refusal().empty()) return channel;
+  return fail(is_temporary(login.refusal()) ? Fault::io : Fault::refused,
+              fmt::format("{}: {}", url.address(), readable(login.refusal())));
 }
 
 Result<void> Channel::send(std::string_view bytes) {

@@ -10,6 +10,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/client/redis_url.h"
 #include "coterie/tools/load/mixture.h"
 
 namespace coterie::load {
@@ -42,9 +43,9 @@ class Codec {
   virtual std::vector<Pending> pending() const = 0;
 };
 
-// RESP2. The commands of a request are sent together. It greets with `login`, or with PING
-// if that is empty.
-std::unique_ptr<Codec> make_redis_codec(const Command& login, OnAnswer on_answer);
+// RESP2. The commands of a request are sent together. It greets with the login of `url`, or else with
+// PING, and selects its database.
+std::unique_ptr<Codec> make_redis_codec(const client::RedisUrl& url, OnAnswer on_answer);
 
 // gRPC. The commands of a request are sent one after the other, until one fails. `authority` is
 // HOST:PORT. REQUIRES: etcd_knows() every command

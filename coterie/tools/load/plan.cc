@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/base/written_text.h"
+#include "coterie/client/warning.h"
 #include "coterie/tools/load/codec.h"
 
 namespace coterie::load {
@@ -47,22 +49,23 @@ Result<void> check_mixture(const Mixture& mixture, Target::Protocol protocol) {
 
 }  // namespace
 
-Result<Target> parse_target(std::string_view text) {
+Result<Target> parse_target(std::string_view text, const client::UrlContext& context) {
   constexpr std::string_view etcd_scheme = "etcd://";
   if (text.starts_with(etcd_scheme)) {
     text.remove_prefix(etcd_scheme.size());
-    Result<client::RedisUrl> url = client::parse_redis_url(text);
-    if (!url || !url->login().empty())
-      return fail(Fault::invalid, "write etcd://HOST:PORT, without a password");
-    const size_t last = text.find_last_of(":]");
-    if (last == std::string_view::npos || text[last] != ':') url->port = etcd_port;
+    Result<client::RedisUrl> url = client::parse_redis_url(text, {.port = etcd_port});
+    if (!url || *url != client::RedisUrl().at(*url))
+      return fail(Fault::invalid,
+                  "write etcd://HOST:PORT, without a password, a database or options");
     return Target{Target::Protocol::etcd, *url};
   }
-  if (!text.starts_with("redis://") && !text.starts_with("rediss://") &&
-      text.find("://") != std::string_view::npos)
+  const std::string scheme = in_lower_case(without_blanks(text.substr(0, text.find("://"))));
+  if (scheme != "redis" && scheme != "rediss" && text.find("://") != std::string_view::npos)
     return fail(Fault::invalid, "only redis://, rediss:// and etcd:// are known");
-  COTERIE_TRY(url, client::parse_redis_url(text));
-  return Target{Target::Protocol::redis, url};
+  COTERIE_TRY(urls, client::parse_redis_urls(text, context));
+  if (urls.size() > 1)
+    client::warn("the load goes to the first URL, and the others have no effect");
+  return Target{Target::Protocol::redis, urls.front()};
 }
 
 Result<void> check_plan(const Plan& plan) {

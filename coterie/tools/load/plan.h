@@ -19,7 +19,7 @@ struct Target {
 };
 
 // What client::parse_redis_url takes, or etcd://HOST[:PORT]. Fault::invalid says what is wrong.
-Result<Target> parse_target(std::string_view text);
+Result<Target> parse_target(std::string_view text, const client::UrlContext& context = {});
 
 struct Plan {
   Target target;

@@ -33,11 +33,14 @@ void append_command(std::string& out, const Command& command) {
 
 class RedisCodec final : public Codec {
  public:
-  RedisCodec(const Command& login, OnAnswer on_answer) : on_answer_(std::move(on_answer)) {
+  RedisCodec(const client::RedisUrl& url, OnAnswer on_answer)
+      : on_answer_(std::move(on_answer)), selected_(url.database == 0) {
+    const Command login = url.login();
     append_command(output_, login.empty() ? Command{"PING"} : login);
+    if (!selected_) append_command(output_, {"SELECT", std::to_string(url.database)});
   }
 
-  bool is_ready() const override { return greeted_; }
+  bool is_ready() const override { return greeted_ && selected_; }
 
   void add(const Request& request, Instant due) override {
     for (const Command& command : request.commands) append_command(output_, command);
@@ -80,6 +83,11 @@ class RedisCodec final : public Codec {
       greeted_ = true;
       return {};
     }
+    if (!selected_) {
+      if (!error.empty()) return fail(Fault::refused, "the URL's database: " + readable(error));
+      selected_ = true;
+      return {};
+    }
     if (calls_.empty()) return fail(Fault::corrupt, "the server sends more replies than commands");
     if (!error.empty() && error_.empty()) error_ = error;
     if (--calls_.front().replies_left > 0) return {};
@@ -90,7 +98,7 @@ class RedisCodec final : public Codec {
   }
 
   OnAnswer on_answer_;
-  bool greeted_ = false;
+  bool greeted_ = false, selected_;
   std::string output_;
   ReplyScanner scanner_;
   std::deque<Call> calls_;
@@ -99,8 +107,8 @@ class RedisCodec final : public Codec {
 
 }  // namespace
 
-std::unique_ptr<Codec> make_redis_codec(const Command& login, OnAnswer on_answer) {
-  return std::make_unique<RedisCodec>(login, std::move(on_answer));
+std::unique_ptr<Codec> make_redis_codec(const client::RedisUrl& url, OnAnswer on_answer) {
+  return std::make_unique<RedisCodec>(url, std::move(on_answer));
 }
 
 }  // namespace coterie::load

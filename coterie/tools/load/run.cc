@@ -66,9 +66,11 @@ Result<Tally> run_at(const Endpoint& endpoint, const Plan& plan, const std::atom
 // cannot be reached, the workers say so.
 Plan with_accepted_login(Plan plan) {
   client::RedisUrl& url = plan.target.url;
-  if (url.user.empty()) return plan;
-  if (const auto link = client::RedisLink::connect(url); link && link->user_was_ignored())
-    url.user.clear();
+  if (url.login().empty()) return plan;
+  const auto link =
+      client::RedisLink::connect(url, {.connect = plan.patience, .reply = plan.patience});
+  if (link && link->user_was_ignored()) url.user.clear();
+  if (link && link->password_was_ignored()) url.password = url.password_file = "";
   return plan;
 }
 

@@ -100,7 +100,7 @@ void Worker::open(size_t index) {
   const Target& target = plan_.target;
   std::unique_ptr<Codec> codec = target.protocol == Target::Protocol::etcd
                                      ? make_etcd_codec(target.url.address(), answered)
-                                     : make_redis_codec(target.url.login(), answered);
+                                     : make_redis_codec(target.url, answered);
   Connection& connection = clients_[index].connection.emplace(poller_, index, std::move(codec));
   if (const Result<void> opened = connection.open(endpoint_); !opened) close(index, opened.error());
 }

@@ -21,10 +21,11 @@ constexpr Duration answer_patience = seconds(5);
 Result<void> prepare_redis(const client::RedisUrl& url, bool flush) {
   COTERIE_TRY(link, client::RedisLink::connect(url));
   if (flush) {
-    COTERIE_TRY(flushed, link.command({"FLUSHALL"}));
+    const std::string_view command = url.written.database ? "FLUSHDB" : "FLUSHALL";
+    COTERIE_TRY(flushed, link.command({command}));
     // A replica takes no writes; it follows its primary.
     if (flushed.is_error() && !flushed.text.starts_with("READONLY"))
-      return fail(Fault::refused, fmt::format("{}: FLUSHALL: {}", url.address(), flushed.text));
+      return fail(Fault::refused, fmt::format("{}: {}: {}", url.address(), command, flushed.text));
   }
   COTERIE_TRY(size, link.command({"DBSIZE"}));
   if (size.is_error())
@@ -73,16 +74,19 @@ Result<Target> parse_target(std::string_view text) {
   do {
     const std::string_view one = without_blanks(text.substr(0, text.find(',')));
     text.remove_prefix(std::min(text.size() - 1, text.find(',')) + 1);
-    const auto parsed =
-        client::parse_redis_url(fmt::format("{}://{}", scheme == "rediss" ? scheme : "redis", one));
+    const auto parsed = client::parse_redis_url(
+        one.find("://") != std::string_view::npos
+            ? std::string(one)
+            : fmt::format("{}://{}", scheme == "rediss" ? scheme : "redis", one));
     // This may be the front of a password, which no message must show.
     if ((!parsed || !is_loopback_host(parsed->host)) && one.find('@') == std::string_view::npos &&
         text.find('@') != std::string_view::npos)
       return fail(Fault::invalid,
                   "an address is wrong, or a password has a comma: write it as %2C");
     COTERIE_TRY(url, parsed);
-    if (!target.nodes.empty() && one.find('@') == std::string_view::npos)
-      url = target.nodes.front().at(url);
+    if (scheme == "etcd" && url != client::RedisUrl().at(url))
+      return fail(Fault::invalid,
+                  "write etcd://HOST:PORT, without a password, a database or options");
     if (!is_loopback_host(url.host)) {
       return fail(
           Fault::invalid,

@@ -23,8 +23,10 @@ TEST(Target, IsReadFromItsAddress) {
 }
 
 TEST(Target, NodesShareTlsAndTheLoginThatNoErrorShows) {
-  EXPECT_EQ(parse_target("rediss://app:secret@127.0.0.1:1,localhost:2").value().nodes[1],
-            client::parse_redis_url("rediss://app:secret@localhost:2").value());
+  EXPECT_EQ(client::with_settings_of_first(
+                parse_target("rediss://app:secret@127.0.0.1:1/3,localhost:2").value().nodes)
+                .value()[1],
+            client::parse_redis_url("rediss://app:secret@localhost:2/3").value());
   for (const char* text : {"redis://:secret,secret@127.0.0.1:1", "redis://secret:1,2@127.0.0.1:1",
                            "http://:secret@127.0.0.1:1", "rediss://:secret@127.0.0.1:0"})
     EXPECT_THAT(parse_target(text).error().message, ::testing::Not(HasSubstr("secret"))) << text;
