@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from ._connection import Address, Connection
+from ._connection import Address, Connection, lacks_descriptors
 from ._resp import pack
 from ._settings import Settings
 from .errors import Refused, ReplyError
@@ -18,6 +18,7 @@ from .steps import NEVER, Event, Steps, Wait, now
 
 _REFRESH_INTERVAL = 1.0
 _STRIKES_MAX = 3
+_SPARE_KEPT, _SPARE_AFTER = 2, 2.0  # further connections to a node are spare when they have been idle for that many seconds
 # A linearizable read, which only a node with a majority answers. An error such as NOPERM will do too.
 _HEALTH_CHECK = b"*1\r\n$6\r\nDBSIZE\r\n"
 # The ways to learn the members, best first. The first needs a permission in @dangerous, and the second tells no zones.
@@ -105,6 +106,10 @@ class Node:
             return connection
         return Connection(self.address)
 
+    def take_for_long(self) -> Connection:
+        """Leaves the last idle connection to renewals, since the process may be unable to open another."""
+        return self.take() if len(self.idle) > 1 else Connection(self.address)
+
     def close_idle(self) -> None:
         with contextlib.suppress(IndexError):
             while True:
@@ -115,9 +120,9 @@ class Attempt:
     """One request to one node, on a connection that nothing else uses meanwhile."""
 
     def __init__(self, cluster: Cluster, node: Node, request: bytes, count: int, on_send: Callable[[], None] | None = None,
-                 needs_multi: bool = False) -> None:
+                 needs_multi: bool = False, blocks: bool = False) -> None:
         self.node = node
-        self.connection = node.take()
+        self.connection = node.take_for_long() if blocks else node.take()
         self.connection.active_at = now()
         self.wait = Wait()
         self.is_struck = False
@@ -157,6 +162,7 @@ class Cluster:
         self._refresh_at = 0.0
         self._next_check_at = NEVER
         self._is_closed = False
+        self.reserved_until = 0.0  # a renewal lacks a descriptor, so other calls leave the idle connections to it
         self.takes_transactions = False  # the user was allowed MULTI and EXEC the last time
         self.ranked = list(self._nodes.values())  # the best first
 
@@ -171,8 +177,8 @@ class Cluster:
     def ask(self, node: Node, connection: Connection, request: bytes, count: int, on_send: Callable[[], None] | None, needs_multi: bool) -> Steps[list[Any]]:
         try:
             if not connection.is_open:
-                yield from self._greet(node, connection)
-            refusal = (yield from self._try_transaction(connection)) if needs_multi and not self.takes_transactions else None
+                yield from self.greet(node, connection)
+            refusal = (yield from self.try_transaction(connection)) if needs_multi and not self.takes_transactions else None
             if refusal is None:
                 if on_send:
                     on_send()
@@ -180,13 +186,23 @@ class Cluster:
         except BaseException:
             connection.close()
             raise
-        if self._is_closed or not connection.is_open or len(node.idle) >= self._settings.max_calls:
-            connection.close()
-        else:
-            node.idle.append(connection)
+        self.put_back(node, connection)
         if refusal is not None:
             raise refusal
         return replies
+
+    def put_back(self, node: Node, connection: Connection) -> None:
+        if self._is_closed or not connection.is_open or len(node.idle) >= self._settings.max_calls + _SPARE_KEPT:
+            connection.close()
+        else:
+            node.idle.append(connection)
+
+    def close_spare(self) -> None:
+        """Closes what a burst of calls has left behind."""
+        for node in self.ranked:
+            with contextlib.suppress(IndexError):
+                while len(node.idle) > _SPARE_KEPT and node.idle[0].active_at < now() - _SPARE_AFTER:
+                    node.idle.pop(0).close()
 
     def _ask_and_refresh(self, node: Node, connection: Connection, request: bytes, count: int) -> Steps[list[Any]]:
         """A question about the members travels with a request now and then, so the client needs no thread of its own."""
@@ -197,7 +213,7 @@ class Cluster:
         self._learn(node, query[0], answer)
         return replies
 
-    def _try_transaction(self, connection: Connection) -> Steps[ReplyError | None]:
+    def try_transaction(self, connection: Connection) -> Steps[ReplyError | None]:
         """Behind a MULTI that is refused, commands would be executed one by one. Returns the refusal."""
         replies = yield from connection.ask(_EMPTY_TRANSACTION, 2)
         if problem := unavailable(replies):
@@ -206,7 +222,7 @@ class Cluster:
         self.takes_transactions = refusal is None
         return refusal
 
-    def _greet(self, node: Node, connection: Connection) -> Steps[None]:
+    def greet(self, node: Node, connection: Connection) -> Steps[None]:
         yield from connection.open(self._settings.tls.context() if self._settings.tls else None)
         if self._greeting:
             for reply in (yield from connection.ask(self._greeting, len(self._settings.greeting))):
@@ -288,6 +304,10 @@ class Cluster:
         if node.strikes:
             node.strikes = node.failed_checks = 0
             self._rank()
+
+    def failed(self, node: Node, error: Exception) -> None:
+        if not lacks_descriptors(error):
+            self.strike(node)
 
     def strike(self, node: Node, is_severe: bool = True) -> None:
         """A failure or silence opens the breaker at once, and slowness does the third time in a row."""

@@ -13,8 +13,9 @@ from typing import Any, NamedTuple
 
 from ._resp import Parser
 from .errors import Refused, ReplyError
-from .steps import NEVER, Event, Steps, Wait, now, sleep_until
+from .steps import NEVER, Event, Steps, T, Wait, now, sleep_until
 
+NO_DESCRIPTORS = "this process has too many open files to connect: close some, or raise the limit with ulimit -n"
 _CHUNK = 1 << 16
 # The ways in which TLS reports that a connection has merely ended.
 _TLS_ENDED = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
@@ -26,6 +27,11 @@ class Address(NamedTuple):
 
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+def lacks_descriptors(error: BaseException) -> bool:
+    """Whether this process or its machine can open no more files. That says nothing about a node."""
+    return isinstance(error, OSError) and error.errno in (errno.EMFILE, errno.ENFILE)
 
 
 def _resolve(address: Address) -> Steps[list[Any]]:
@@ -42,6 +48,7 @@ def _resolve(address: Address) -> Steps[list[Any]]:
     threading.Thread(target=look_up, name="coterie-lookup", daemon=True).start()
     yield from sleep_until(NEVER, done)
     if not found:
+        socket.socket().close()  # raises if the reason is a lack of descriptors, which the resolver does not tell
         raise OSError("the host name was not found")
     return found
 
@@ -157,6 +164,30 @@ class Connection:
                 self.active_at = now()
         except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
             pass
+
+    def unless_silent(self, steps: Steps[T], patience: float) -> Steps[T]:
+        """Runs steps of this connection. They fail when no bytes have passed for that long."""
+        with contextlib.closing(steps):
+            while True:
+                looked_at = now()
+                try:
+                    wait = next(steps)
+                except StopIteration as end:
+                    result: T = end.value
+                    return result
+                if looked_at >= self.active_at + patience:
+                    raise ConnectionError("the node is silent")
+                yield wait.or_else(Wait(self.active_at + patience))
+
+    @property
+    def descriptor(self) -> int:
+        return self._socket.fileno()
+
+    def take_pushes(self) -> list[list[Any]]:
+        """What the node has sent unasked in RESP3. No reply may be outstanding."""
+        self._receive([], 1)
+        pushes, self._parser.pushes = self._parser.pushes, []
+        return pushes
 
     def is_idle(self) -> bool:
         """False if the node has closed it, or has sent something unasked."""

@@ -8,10 +8,10 @@ from collections.abc import Collection
 from typing import Any
 
 from ._cluster import NOT_EXECUTED, Attempt, Cluster, Node, backoff, unavailable
-from ._connection import Address
+from ._connection import NO_DESCRIPTORS, Address, lacks_descriptors
 from ._settings import Settings
 from .errors import Refused, Timeout
-from .steps import NEVER, Steps, Wait, now
+from .steps import NEVER, RENEWAL, Steps, Wait, now, urgency
 
 _FIRST_BACKOFF = 0.02
 _LONGEST_BACKOFF = 0.5
@@ -94,6 +94,9 @@ class Exchange:
             self._attempts.clear()
 
     def _start(self, node: Node) -> None:
+        if self._cluster.reserved_until and now() < self._cluster.reserved_until and urgency.get() != RENEWAL:
+            self._not_before = self._cluster.reserved_until
+            return
         self._tries[node] = self._tries.get(node, 0) + 1
         self._attempts.append(Attempt(self._cluster, node, self._request, self._count, self._count_copy, self._needs_multi))
 
@@ -146,6 +149,8 @@ class Exchange:
     def _fail(self, attempt: Attempt, problem: Exception) -> None:
         self._attempts.remove(attempt)
         self._problems[attempt.node] = problem
+        if lacks_descriptors(problem):
+            return self._await_descriptor(attempt.node)
         self._cluster.strike(attempt.node)
         if any(node not in self._tries for node in self._nodes):
             return  # moving on to another node costs neither time nor budget
@@ -156,6 +161,15 @@ class Exchange:
             raise refusals[0]
         self._not_before = now() + backoff(self._failures if self._budget.spend() else 20, _FIRST_BACKOFF, _LONGEST_BACKOFF)
         self._failures += 1
+
+    def _await_descriptor(self, node: Node) -> None:
+        """The next attempt may find a connection that another call has finished with."""
+        self._problems[node] = OSError(NO_DESCRIPTORS)
+        if not any(other.idle for other in self._nodes):
+            self._tries[node] -= 1
+        self._not_before = now() + backoff(0, _FIRST_BACKOFF, _FIRST_BACKOFF)
+        if urgency.get() == RENEWAL and not self._attempts:
+            self._cluster.reserved_until = self._not_before + _FIRST_BACKOFF
 
     def _describe_problems(self) -> str:
         problems: dict[Node, object] = {**self._problems, **{attempt.node: "no reply" for attempt in self._attempts}}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -11,7 +10,7 @@ from .client import BaseClient
 from .errors import OutcomeUnknown, ReplyError, Timeout
 from .lease import Lease, lease_end
 from .objects import Name, Object, library, new_owner, object_key, to_bytes
-from .steps import Event, Steps, clean_up, deadline_in, now, sleep_until
+from .steps import FOLLOW_UP, RENEWAL, Duration, Event, Steps, ahead, clean_up, deadline_in, now, seconds, sleep_until, timed
 
 _PAUSE = 0.02  # after a failure, so that the next attempt is not made in a tight loop
 
@@ -46,29 +45,17 @@ class Grant(NamedTuple):
     lease: Lease
 
 
-def next_entry(client: BaseClient, stream: bytes, after: bytes, wait: float, deadline: float) -> Steps[list[bytes]]:
-    """The fields and values of the stream's next entry. Empty if none has come in time, or the node has failed."""
-    wait = min(wait, deadline - now())
-    if wait <= 0:
-        return []
-    try:
-        reply = yield from client.calls.block(("XREAD", "BLOCK", math.ceil(wait * 1000), "STREAMS", stream, after), wait, deadline)
-    except (OutcomeUnknown, Timeout):
-        yield from sleep_until(min(now() + _PAUSE, deadline))
-        return []
-    return list(reply[0][1][-1][1]) if reply else []
-
-
 class Line:
-    def __init__(self, client: BaseClient, recipe: str, name: Name, ttl: float, options: tuple[Argument, ...] = ()) -> None:
+    def __init__(self, client: BaseClient, recipe: str, name: Name, ttl: Duration, options: tuple[Argument, ...] = ()) -> None:
+        ttl = seconds(ttl)
         if not 0.1 <= ttl <= 86400:
             raise ValueError(f"ttl must be from 0.1 to 86400 seconds, not {ttl!r}")
         self.object = Object(client, library(recipe), object_key(recipe, name))
         self.ttl_ms = round(ttl * 1000)
         self.options = options
 
-    def acquire(self, value: Name, timeout: float | None) -> Steps[Grant]:
-        grant = yield from (self.try_acquire(value) if timeout == 0 else _Request(self, value, True, deadline_in(timeout)).run())
+    def acquire(self, value: Name, timeout: Duration | None) -> Steps[Grant]:
+        grant = yield from (self.try_acquire(value) if seconds(timeout) == 0 else _Request(self, value, True, deadline_in(timeout)).run())
         if grant is None:
             raise Timeout(f"TAKEN others held {self.object.key.decode(errors='backslashreplace')!r} until the wait timed out")
         return grant
@@ -127,16 +114,20 @@ class _Request:
         self._in_line = self._waits or self._token > 0
 
     def _ask(self, verb: str, *arguments: Argument) -> Steps[None]:
-        sent_at = now()
-        self._token, self._permit, wait_ms, *_ = yield from self._object.call(verb, self._owner, *arguments, deadline=self._deadline)
-        self._sent_at, self._wait = sent_at, wait_ms / 1000
+        reply, self._sent_at = yield from timed(self._object.call(verb, self._owner, *arguments, deadline=self._deadline))
+        self._token, self._permit, self._wait = reply[0], reply[1], reply[2] / 1000
+
+    def _still_waits(self, reply: list[int], sent_at: float) -> float:
+        self._sent_at = sent_at
+        return 0 if reply[0] else reply[2] / 1000
 
     def _step(self) -> Steps[bool]:
         """False: it gives up."""
         if not self._in_line and not self._waits and self._wait > 0:
             return False
         if self._in_line and not self._token:
-            news = yield from next_entry(self._object.client, self._object.key + b":wake:" + to_bytes(self._owner), b"0", self._wait, self._deadline)
+            again = self._object.again("renew", self._owner, 0, still_waits=self._still_waits)
+            news = yield from self._object.next_entry(self._object.key + b":wake:" + to_bytes(self._owner), b"0", self._wait, self._deadline, again)
             self._token, self._permit = (int(news[1]), int(news[3])) if news else (0, 0)
             # If half of its lease is gone, it renews first, so that it starts with time to work.
             if self._token and now() < self._sent_at + self._ttl / 2:
@@ -145,7 +136,7 @@ class _Request:
             return False
         self._token, self._wait = 0, 0.0
         try:
-            yield from (self._ask("renew", 0) if self._in_line else self._join())
+            yield from (ahead(self._ask("renew", 0), FOLLOW_UP) if self._in_line else self._join())
         except ReplyError as error:
             if error.code != "LOST":
                 raise
@@ -182,6 +173,7 @@ class BaseHeld:
         self._object, self._lease = grant.line.object, grant.lease
         self.resource = self._object.key + (b":%d" % self.permit if "PERMITS" in grant.line.options else b"")
         self._held_to_the_end: bool | None = None  # None: not released yet
+        self._at_release: Callable[[], object] = lambda: None
 
     def valid(self) -> bool:
         """By the local clock and without I/O. Once False, it stays False."""
@@ -195,16 +187,17 @@ class BaseHeld:
     def on_lost(self, callback: Callable[[], object]) -> None:
         self._lease.on_lost(callback)
 
-    def _fenced(self, command: tuple[Argument, ...], timeout: float | None) -> Steps[Any]:
+    def _fenced(self, command: tuple[Argument, ...], timeout: Duration | None) -> Steps[Any]:
         return self._object.client.calls.write(("FENCE", self.resource, self.token, *command), deadline_in(timeout))
 
-    def _release(self, timeout: float | None) -> Steps[bool]:
+    def _release(self, timeout: Duration | None) -> Steps[bool]:
         if self._lease.is_inherited:  # the parent still relies on it
             return False
         if self._held_to_the_end is None:
             self._held_to_the_end = self._lease.valid()
             self._lease.stop()
-            if not (yield from self._object.call("release", self.owner, self.token, deadline=deadline_in(timeout))):
+            self._at_release()
+            if not (yield from ahead(self._object.call("release", self.owner, self.token, deadline=deadline_in(timeout)), RENEWAL)):
                 self._held_to_the_end = False
         return self._held_to_the_end
 

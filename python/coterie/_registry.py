@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import math
 import threading
@@ -14,7 +13,7 @@ from .lease import lease_end
 from .objects import Name, Object, new_owner
 from .registry_checks import CheckRun, HealthCheck
 from .registry_picker import Instance, NoInstance, Picked, Picker
-from .steps import NEVER, Event, Steps, clean_up, now, sleep_until
+from .steps import FOLLOW_UP, NEVER, RENEWAL, Event, Steps, ahead, clean_up, now, sleep_until
 
 _log = logging.getLogger("coterie")
 _RETRY_PAUSE = 0.25
@@ -113,9 +112,8 @@ class Watch:
         version, wait_ms = (yield from _watch(self._service, min(deadline, calls.deadline())))[:2]
         if version == self.version:
             self.problem = ""
-            wait = max(min(wait_ms / 1000, deadline - now()), 0.001)
-            with contextlib.suppress(OutcomeUnknown):  # its node has failed
-                yield from calls.block(("XREAD", "BLOCK", math.ceil(wait * 1000), "STREAMS", self._service.key + b":changes", version), wait, deadline)
+            again = self._service.again("watch", still_waits=lambda reply, _: reply[1] / 1000 if reply[0] == version else 0)
+            yield from self._service.next_entry(self._service.key + b":changes", version, wait_ms / 1000, deadline, again)
             return False
         version, reports = yield from _read(self._service, min(deadline, calls.deadline()))
         instances = offered(reports, self.instances)
@@ -221,7 +219,7 @@ class Keeper:
         deadline = self._service.client.calls.deadline(deadline)
         yield from sleep_until(deadline, self._ended)  # or a renewal that is under way would register again
         self.valid_until = -math.inf
-        yield from self._service.call("leave", self._owner, self._instance.address, deadline=deadline)
+        yield from ahead(self._service.call("leave", self._owner, self._instance.address, deadline=deadline), FOLLOW_UP)
 
     def _register(self, state: str, deadline: float) -> Steps[None]:
         instance = self._instance
@@ -266,7 +264,7 @@ class Keeper:
         while True:
             changed = self._changes.next
             if self._state() != self._sent or now() >= self._renew_at:
-                self._note((yield from self._send(now() + max(self._ttl / 3, 3.0))))
+                self._note((yield from ahead(self._send(now() + max(self._ttl / 3, 3.0)), RENEWAL)))
             else:
                 yield from sleep_until(self._renew_at, changed)
 

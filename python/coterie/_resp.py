@@ -1,4 +1,7 @@
-"""RESP2 without I/O. redis-py's parsers read from the socket themselves, and so cannot wait for several nodes at once."""
+"""RESP2, and as much of RESP3 as invalidations need, without I/O.
+
+redis-py's parsers read from the socket themselves, and so cannot wait for several nodes at once.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +23,8 @@ class Parser:
     """Strings become bytes, and errors become ReplyError objects."""
 
     def __init__(self) -> None:
+        self.pushes: list[Any] = []
+        self._is_push = False
         self._buffer = bytearray()
         self._open_arrays: list[tuple[list[Any], int]] = []
 
@@ -36,8 +41,10 @@ class Parser:
                 value = bytes(line)
             elif kind == b"-":
                 value = reply_error(line.decode(errors="backslashreplace"))
-            elif kind not in (b"$", b"*"):
-                raise ValueError(f"unexpected reply {bytes(buffer[at:at + 40])!r}")
+            elif kind not in (b"$", b"*", b"%", b">"):
+                if kind != b"_":
+                    raise ValueError(f"unexpected reply {bytes(buffer[at:at + 40])!r}")
+                value = None
             elif (size := int(line)) < 0:
                 value = None
             elif kind == b"$":
@@ -47,7 +54,8 @@ class Parser:
             elif size == 0:
                 value = []
             else:
-                self._open_arrays.append(([], size))
+                self._open_arrays.append(([], 2 * size if kind == b"%" else size))
+                self._is_push |= kind == b">"
                 at = after
                 continue
             at = after
@@ -61,4 +69,5 @@ class Parser:
             if len(array) < size:
                 return
             value = self._open_arrays.pop()[0]
-        replies.append(value)
+        (self.pushes if self._is_push else replies).append(value)
+        self._is_push = False

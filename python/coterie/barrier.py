@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Callable
-from typing import Generic, NamedTuple, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from ._resp import Argument
-from .client import AsyncClient, BaseClient, Client
+from .client import AsyncClient, BaseClient, Client, check_kind
 from .errors import Error, OutcomeUnknown, ReplyError, Timeout
 from .lease import Lease
 from .objects import Name, Object, library, new_owner, object_key, to_bytes
-from .steps import Event, Steps, clean_up, deadline_in, now
+from .steps import FOLLOW_UP, Duration, Event, Steps, ahead, clean_up, deadline_in, now, seconds, timed
 
 # For arriving and departing, whatever the caller's timeout.
 _REQUEST_TIME = 5.0
@@ -74,17 +73,17 @@ class _Member:
         self._owner = new_owner()
 
     def ask(self, verb: str, *arguments: Argument, deadline: float) -> Steps[_Standing]:
-        sent_at = now()
         try:
-            state, token, rank, reason, wait_ms, stream, after, *_ = yield from self.barrier.call(verb, self._owner, *arguments, deadline=deadline)
+            reply, sent_at = yield from timed(self.barrier.call(verb, self._owner, *arguments, deadline=deadline))
         except ReplyError as error:
             if error.code == "LOST":
                 raise BarrierBroken(str(error)) from None
             raise
+        state, token, rank, reason, wait_ms, stream, after, *_ = reply
         return _Standing(state, token, rank, reason, wait_ms, stream, after, sent_at)
 
     def depart(self) -> Steps[_Standing]:
-        return self.ask("depart", deadline=now() + _REQUEST_TIME)
+        return ahead(self.ask("depart", deadline=now() + _REQUEST_TIME), FOLLOW_UP)
 
     def reach(self, goal: bytes, deadline: float, verb: str, *arguments: Argument) -> Steps[_Standing]:
         """Calls `verb`, and waits for the state `goal`. Unless that is "inside" and reached, the member departs."""
@@ -108,7 +107,8 @@ class _Member:
         until = max(deadline, now() + _REQUEST_TIME)
         while True:
             try:
-                standing = yield from self.ask(verb, *arguments, deadline=until)
+                asking = self.ask(verb, *arguments, deadline=until)
+                standing = yield from (asking if verb == "arrive" else ahead(asking, FOLLOW_UP))
             except (Timeout, OutcomeUnknown):
                 if verb == "arrive":
                     raise
@@ -122,11 +122,11 @@ class _Member:
             verb, arguments, until = "finish" if verb == "finish" else "renew", (), deadline
 
     def _sleep(self, standing: _Standing, deadline: float) -> Steps[None]:
-        seconds = min(standing.wait_ms / 1000, deadline - now())
-        if seconds > 0:
-            command = ("XREAD", "BLOCK", int(seconds * 1000) + 1, "STREAMS", standing.stream, standing.after)
-            with contextlib.suppress(OutcomeUnknown, Timeout):
-                yield from self.barrier.client.calls.block(command, seconds, deadline)
+        def still_waits(reply: list[Any], _: float) -> float:
+            return float(reply[4]) / 1000 if reply[0] == standing.state else 0
+
+        again = self.barrier.again("renew", self._owner, still_waits=still_waits)
+        yield from self.barrier.next_entry(standing.stream, standing.after, standing.wait_ms / 1000, deadline, again)
 
     def _give_up(self) -> Steps[_Standing]:
         """The cluster decides between the last arrival and this departure, for all members alike."""
@@ -144,7 +144,7 @@ class _Member:
 class _BaseInside(Generic[_C]):
     """A member inside a double barrier. It renews its lease until it leaves."""
 
-    def __init__(self, client: _C, member: _Member, standing: _Standing, ttl: float, timeout: float | None) -> None:
+    def __init__(self, client: _C, member: _Member, standing: _Standing, ttl: float, timeout: Duration | None) -> None:
         self.token = standing.token
         self.rank = standing.rank
         self._client = client
@@ -169,7 +169,7 @@ class _BaseInside(Generic[_C]):
         except BarrierBroken as error:
             raise ReplyError("LOST " + str(error).removeprefix("LOST ")) from None
 
-    def _leave(self, timeout: float | None) -> Steps[None]:
+    def _leave(self, timeout: Duration | None) -> Steps[None]:
         deadline = deadline_in(timeout)
         if self._has_left:
             raise RuntimeError("this member has already left the barrier")
@@ -193,7 +193,7 @@ class _BaseInside(Generic[_C]):
 class Inside(_BaseInside[Client]):
     """As a context manager it leaves at the end, with the timeout of enter(). An exception breaks the barrier instead."""
 
-    def leave(self, timeout: float | None = None, stop: Event | None = None) -> None:
+    def leave(self, timeout: Duration | None = None, stop: Event | None = None) -> None:
         """Waits until all members have called it. It raises what Barrier.wait() raises."""
         self._client.run(self._leave(timeout), stop)
 
@@ -209,7 +209,7 @@ class Inside(_BaseInside[Client]):
 
 
 class AsyncInside(_BaseInside[AsyncClient]):
-    async def leave(self, timeout: float | None = None, stop: Event | None = None) -> None:
+    async def leave(self, timeout: Duration | None = None, stop: Event | None = None) -> None:
         await self._client.run(self._leave(timeout), stop)
 
     async def abort(self) -> None:
@@ -223,7 +223,11 @@ class AsyncInside(_BaseInside[AsyncClient]):
 
 
 class _BaseBarrier(Generic[_C]):
-    def __init__(self, client: _C, name: Name, count: int, *, ttl: float = 15.0) -> None:
+    _kind: type[_C]
+
+    def __init__(self, client: _C, name: Name, count: int, *, ttl: Duration = 15.0) -> None:
+        check_kind(self, client, self._kind)
+        ttl = seconds(ttl)
         if not isinstance(count, int) or not 1 <= count <= 10_000:
             raise ValueError(f"count must be a whole number from 1 to 10,000, not {count!r}")
         if not 0.1 <= ttl <= 86_400:
@@ -233,11 +237,11 @@ class _BaseBarrier(Generic[_C]):
         self._count = count
         self._ttl = ttl
 
-    def _wait(self, timeout: float | None) -> Steps[Passage]:
+    def _wait(self, timeout: Duration | None) -> Steps[Passage]:
         standing = yield from _Member(self._object).reach(b"passed", deadline_in(timeout), "arrive", self._count, round(self._ttl * 1000))
         return Passage(standing.token, standing.rank)
 
-    def _enter(self, member: _Member, timeout: float | None) -> Steps[_Standing]:
+    def _enter(self, member: _Member, timeout: Duration | None) -> Steps[_Standing]:
         return member.reach(b"inside", deadline_in(timeout), "arrive", self._count, round(self._ttl * 1000), "DOUBLE")
 
     def _inspect(self) -> Steps[list[Generation]]:
@@ -251,7 +255,9 @@ class _BaseBarrier(Generic[_C]):
 class Barrier(_BaseBarrier[Client]):
     """Nobody passes until `count` members have arrived. Each call of wait() or enter() is a member of its own, whose death is noticed after `ttl` seconds."""
 
-    def wait(self, timeout: float | None = None, stop: Event | None = None) -> Passage:
+    _kind = Client
+
+    def wait(self, timeout: Duration | None = None, stop: Event | None = None) -> Passage:
         """Waits until all have arrived. Giving up breaks the barrier for the others.
 
         Raises Timeout, Cancelled, BarrierBroken, OutcomeUnknown if the cluster has stopped answering, and a ReplyError with the code MISMATCH if those who
@@ -259,7 +265,7 @@ class Barrier(_BaseBarrier[Client]):
         """
         return self._client.run(self._wait(timeout), stop)
 
-    def enter(self, timeout: float | None = None, stop: Event | None = None) -> Inside:
+    def enter(self, timeout: Duration | None = None, stop: Event | None = None) -> Inside:
         """The same for a double barrier, whose members also wait for each other before they leave."""
         member = _Member(self._object)
         return Inside(self._client, member, self._client.run(self._enter(member, timeout), stop), self._ttl, timeout)
@@ -272,10 +278,12 @@ class Barrier(_BaseBarrier[Client]):
 class AsyncBarrier(_BaseBarrier[AsyncClient]):
     """The same as Barrier, with methods that are awaited."""
 
-    async def wait(self, timeout: float | None = None, stop: Event | None = None) -> Passage:
+    _kind = AsyncClient
+
+    async def wait(self, timeout: Duration | None = None, stop: Event | None = None) -> Passage:
         return await self._client.run(self._wait(timeout), stop)
 
-    async def enter(self, timeout: float | None = None, stop: Event | None = None) -> AsyncInside:
+    async def enter(self, timeout: Duration | None = None, stop: Event | None = None) -> AsyncInside:
         member = _Member(self._object)
         return AsyncInside(self._client, member, await self._client.run(self._enter(member, timeout), stop), self._ttl, timeout)
 

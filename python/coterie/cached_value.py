@@ -10,11 +10,11 @@ import math
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 
-from .client import AsyncClient, BaseClient, Client
+from .client import AsyncClient, BaseClient, Client, check_kind
 from .errors import Error, OutcomeUnknown, ReplyError, Timeout
 from .lease import Lease
 from .objects import Name, Object, library, new_owner, object_key, to_bytes
-from .steps import Event, Steps, clean_up, deadline_in, now
+from .steps import Duration, Event, Steps, clean_up, deadline_in, seconds, timed
 
 _log = logging.getLogger("coterie")
 
@@ -30,10 +30,11 @@ class CacheState(NamedTuple):
 
 
 class _CachedValue:
-    def __init__(self, client: BaseClient, name: Name, ttl: float, stale: float, lease: float) -> None:
-        for what, seconds, least in ("ttl", ttl, 0.001), ("stale", stale, 0), ("lease", lease, 0.1):
-            if not least <= seconds < math.inf:
-                raise ValueError(f"{what} is a number of seconds, at least {least}, not {seconds!r}")
+    def __init__(self, client: BaseClient, name: Name, ttl: Duration, stale: Duration, lease: Duration) -> None:
+        ttl, stale, lease = seconds(ttl), seconds(stale), seconds(lease)
+        for what, value, least in ("ttl", ttl, 0.001), ("stale", stale, 0), ("lease", lease, 0.1):
+            if not least <= value < math.inf:
+                raise ValueError(f"{what} is a number of seconds, at least {least}, not {value!r}")
         self.object = Object(client, library("cache"), object_key("cache", name))
         self.times = (round(ttl * 1000), "STALE", round(stale * 1000))
         self.lease_ms = round(lease * 1000)
@@ -57,7 +58,7 @@ class _Lookup:
         self._owner = ""  # set while the cluster may count this call as a waiter or as the loader
         self._lease: Lease | None = None
 
-    def find(self, timeout: float | None) -> Steps[bytes | None]:
+    def find(self, timeout: Duration | None) -> Steps[bytes | None]:
         """None: it is this caller's turn to load."""
         shared, lease_ms, deadline = self._cache.object, self._cache.lease_ms, deadline_in(timeout)
         request_deadline = deadline if timeout else None
@@ -65,16 +66,16 @@ class _Lookup:
         if reply[0] == b"miss":
             owner = self._owner = new_owner()
         while reply[0] not in (b"fresh", b"stale"):
-            sent_at = now()
             try:
-                reply = yield from shared.call("claim", owner, lease_ms, deadline=request_deadline)
+                reply, sent_at = yield from timed(shared.call("claim", owner, lease_ms, deadline=request_deadline))
             except OutcomeUnknown as error:  # end() undoes it
                 raise Timeout(f"the cluster did not answer in time: {error}") from None
             if reply[0] == b"load":
                 self._lease = Lease(shared.client, lambda until: shared.call("renew", owner, lease_ms, deadline=until), lease_ms / 1000, sent_at)
                 return None
             if reply[0] == b"wait":
-                yield from shared.wait(shared.key + b":wake:" + to_bytes(owner), reply[1] / 1000, deadline)
+                again = shared.again("claim", owner, lease_ms, still_waits=lambda answer, _: answer[1] / 1000 if answer[0] == b"wait" else 0)
+                yield from shared.wait(shared.key + b":wake:" + to_bytes(owner), reply[1] / 1000, deadline, again)
         self._owner = ""
         return bytes(reply[1])
 
@@ -103,10 +104,11 @@ class CachedValue:
     A loader that dies keeps the others waiting for `lease` seconds at most.
     """
 
-    def __init__(self, client: Client, name: Name, ttl: float, *, stale: float = 0.0, lease: float = 10.0) -> None:
+    def __init__(self, client: Client, name: Name, ttl: Duration, *, stale: Duration = 0.0, lease: Duration = 10.0) -> None:
+        check_kind(self, client, Client)
         self._client, self._logic = client, _CachedValue(client, name, ttl, stale, lease)
 
-    def get(self, load: Callable[[], bytes | str], *, timeout: float | None = None, stop: Event | None = None) -> bytes:
+    def get(self, load: Callable[[], bytes | str], *, timeout: Duration | None = None, stop: Event | None = None) -> bytes:
         """The cached value, or else that of `load`. If `load` raises, so does this call, and a waiting caller takes over.
 
         `timeout` and `stop` end the wait for another loader, but do not interrupt `load`.
@@ -133,10 +135,11 @@ class CachedValue:
 class AsyncCachedValue:
     """The same as coterie.CachedValue, for asyncio."""
 
-    def __init__(self, client: AsyncClient, name: Name, ttl: float, *, stale: float = 0.0, lease: float = 10.0) -> None:
+    def __init__(self, client: AsyncClient, name: Name, ttl: Duration, *, stale: Duration = 0.0, lease: Duration = 10.0) -> None:
+        check_kind(self, client, AsyncClient)
         self._client, self._logic = client, _CachedValue(client, name, ttl, stale, lease)
 
-    async def get(self, load: Callable[[], Awaitable[bytes | str]], *, timeout: float | None = None, stop: Event | None = None) -> bytes:
+    async def get(self, load: Callable[[], Awaitable[bytes | str]], *, timeout: Duration | None = None, stop: Event | None = None) -> bytes:
         lookup = _Lookup(self._logic)
         try:
             found = await self._client.run(lookup.find(timeout), stop)

@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import itertools
 import os
-import threading
+import weakref
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from ._cluster import NOT_EXECUTED, Attempt, Cluster, Node, backoff, unavailable
-from ._connection import Address
+from ._connection import NO_DESCRIPTORS, Address, lacks_descriptors
 from ._exchange import Exchange, RetryBudget
+from ._lanes import Lane, Lanes, Ticket
 from ._resp import Command, pack
 from ._settings import Settings
+from ._waiting import Waiting
 from .errors import Cancelled, OutcomeUnknown, Refused, ReplyError, Timeout, Unsupported, ViewLost, reply_error
-from .steps import NEVER, Event, Steps, T, Wait, now, sleep_until
+from .steps import FOLLOW_UP, NEVER, Event, Steps, T, Wait, ahead, now, sleep_until
 
-_REPLIES_PER_NAME = 128  # what the cluster stores
 _PIPELINE_BATCH = 512
 _SEALS_MAX = 2 * _PIPELINE_BATCH
 # A number is sealed by using it for a command that fails. A late copy of the write then gets that error instead of being executed.
@@ -35,63 +35,18 @@ _ADVICE = {
     **dict.fromkeys(["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR", "CLIENT", "READONLY", "READWRITE", "RESET", "QUIT", "WAIT"], _OWN_CONNECTION),
 }
 
-Ticket = tuple[bytes, bytes, bytes]  # ONCE name number
-
-
-class _Lane:
-    """A name for ONCE. One call at a time uses it, so no reply is dropped while a retry may need it."""
-
-    def __init__(self) -> None:
-        self._name = b"py-" + os.urandom(12).hex().encode()
-        self._number = 0
-
-    def tickets(self, count: int) -> list[Ticket]:
-        first, self._number = self._number + 1, self._number + count
-        return [(b"ONCE", b"%b.%d" % (self._name, i // _REPLIES_PER_NAME), b"%d" % (first + i)) for i in range(count)]
-
 
 class _Process:
     """All that a forked child must not share with its parent."""
 
-    def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
+    def __init__(self, calls: Calls, settings: Settings, encode: Callable[[Any], Any]) -> None:
         self.pid = os.getpid()
         self.closed = Event()
         self.cluster = Cluster(settings, encode)
         self.budget = RetryBudget()
         self.unsealed: dict[Ticket, None] = {}  # of writes that were given up
-        self.lock = threading.RLock()
-        self._free: list[_Lane] = []
-        self._unmade = settings.max_calls
-        self._line: collections.OrderedDict[Event, list[_Lane]] = collections.OrderedDict()
-
-    def take_lane(self, deadline: float) -> Steps[_Lane]:
-        """First come, first served."""
-        with self.lock:
-            if self._free:
-                return self._free.pop()
-            if self._unmade:
-                self._unmade -= 1
-                return _Lane()
-            turn = Event()
-            handed = self._line.setdefault(turn, [])
-        try:
-            if not (yield from sleep_until(deadline, turn)):
-                raise Timeout("the call was not sent in time, because max_calls others were under way")
-        except BaseException:
-            with self.lock:
-                self._line.pop(turn, None)
-            if handed:
-                self.give_lane(handed[0])
-            raise
-        return handed[0]
-
-    def give_lane(self, lane: _Lane) -> None:
-        with self.lock:
-            if not self._line:
-                return self._free.append(lane)
-            turn, handed = self._line.popitem(last=False)
-            handed.append(lane)
-        turn.set()
+        self.lanes = Lanes(settings.max_calls)
+        self.waiting = Waiting(weakref.proxy(calls), self.cluster, self.closed, settings.silence, encode)  # a dropped client closes its sockets
 
 
 def _checked(reply: Any) -> Any:
@@ -118,7 +73,7 @@ def checked_command(command: Command) -> Command:
 class _Write:
     """The requests of one call that writes."""
 
-    def __init__(self, calls: Calls, process: _Process, lane: _Lane, deadline: float) -> None:
+    def __init__(self, calls: Calls, process: _Process, lane: Lane, deadline: float) -> None:
         self.may_be_executed = False
         self.pending: list[Ticket] = []
         self._in_doubt = False  # a copy of the pending commands is unanswered
@@ -230,13 +185,17 @@ class Calls:
     def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
         self._settings = settings
         self._encode = encode
-        self._state = _Process(settings, encode)
+        self._state = _Process(self, settings, encode)
 
     @property
     def closed(self) -> Event:
         if self._state.pid != os.getpid() and not self._state.closed.is_set():
-            self._state = _Process(self._settings, self._encode)
+            self._state = _Process(self, self._settings, self._encode)
         return self._state.closed
+
+    @property
+    def waiting(self) -> Waiting:
+        return self._process().waiting
 
     def close(self) -> None:
         self.closed.set()
@@ -253,6 +212,12 @@ class Calls:
         process = self._process()
         return (yield from self._hedged(process, self._exchange(process, [checked_command(command) for command in commands]), self.deadline(deadline)))
 
+    def repeatable(self, requests: list[bytes], deadline: float) -> Steps[list[Any]]:
+        """Packed writes that may be executed any number of times. They are no transaction, so each may go to another shard. Errors are among the replies."""
+        process = self._process()
+        exchange = Exchange(process.cluster, process.budget, self._settings, b"".join(requests), len(requests), False)
+        return (yield from self._hedged(process, exchange, deadline, may_be_slow=True))
+
     def read_view(self, command: Command, lacking: set[Address]) -> Steps[Any]:
         """A read that only a node with a copy of a view can answer. `lacking` collects the other nodes, so that later reads pass them by."""
         process, deadline = self._process(), self.deadline()
@@ -267,11 +232,11 @@ class Calls:
                 raise ViewLost(f"{reply} (no node has a copy: {', '.join(sorted(map(str, list(lacking))))} were asked. Open a new view and start again)")
 
     def _hedged(self, process: _Process, exchange: Exchange, deadline: float, may_be_slow: bool = False) -> Steps[list[Any]]:
-        lane = yield from process.take_lane(deadline)
+        lane = yield from process.lanes.take(deadline)
         try:
             return (yield from exchange.run(deadline, NEVER if may_be_slow else self._settings.hedge_after))
         finally:
-            process.give_lane(lane)
+            process.lanes.give(lane)
 
     def write(self, command: Command, deadline: float | None = None) -> Steps[Any]:
         return self._writing(lambda write: write.single(checked_command(command)), deadline)
@@ -291,17 +256,16 @@ class Calls:
         """Raises Timeout if no node can be reached, and OutcomeUnknown if the command was sent and its reply did not come."""
         process, request = self._process(), pack(checked_command(command), self._encode)
         end = now() + blocks_for
-        best = process.cluster.ranked[0]
-        if best.is_broken or not best.idle:
-            search = self._exchange(process, [(b"DBSIZE",)])  # for a node that can be reached and has a majority
-            yield from self._hedged(process, search, min(deadline, self.deadline()))
-            best = search.answered_by or best
+        best = yield from ahead(self._serving_node(process, deadline), FOLLOW_UP)  # a waiter must be back in time to renew its place
         sent = Event()
-        attempt = Attempt(process.cluster, best, request, 1, sent.set)
+        attempt = Attempt(process.cluster, best, request, 1, sent.set, blocks=True)
         try:
             # The node's own timeout goes through the log, so its reply may be late.
             reply, = yield from self._await_blocked(process.cluster, attempt, min(end + 10 * self._settings.silence, deadline))
         except (OSError, Refused, Timeout) as error:
+            if lacks_descriptors(error):
+                yield from sleep_until(min(now() + 0.1, end, deadline))
+                raise Timeout(f"a blocking command needs a connection of its own, but {NO_DESCRIPTORS}") from None
             if not isinstance(error, Timeout):
                 process.cluster.strike(attempt.node)
             if not sent.is_set():
@@ -318,6 +282,15 @@ class Calls:
             process.cluster.strike(attempt.node)
             return None
         return _checked(reply)
+
+    def _serving_node(self, process: _Process, deadline: float) -> Steps[Node]:
+        """A node that can be reached and has a majority."""
+        best = process.cluster.ranked[0]
+        if best.idle and not best.is_broken:
+            return best
+        search = self._exchange(process, [(b"DBSIZE",)])
+        yield from self._hedged(process, search, min(deadline, self.deadline()))
+        return search.answered_by or best
 
     def _await_blocked(self, cluster: Cluster, attempt: Attempt, deadline: float) -> Steps[list[Any]]:
         """Silence is normal here, so one of the calls that are blocked at a node checks for all of them that it is alive."""
@@ -370,7 +343,7 @@ class Calls:
 
     def _writing(self, steps: Callable[[_Write], Steps[T]], deadline: float | None) -> Steps[T]:
         process, deadline = self._process(), self.deadline(deadline)
-        lane = yield from process.take_lane(deadline)
+        lane = yield from process.lanes.take(deadline)
         write = _Write(self, process, lane, deadline)
         try:
             result = yield from steps(write)
@@ -380,6 +353,6 @@ class Calls:
                 raise OutcomeUnknown(f"the write may have been executed: {error}") from None
             raise
         finally:
-            process.give_lane(lane)
+            process.lanes.give(lane)
         _checked(result)
         return result

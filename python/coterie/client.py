@@ -10,6 +10,7 @@ import asyncio
 import logging
 import math
 import ssl
+import sys
 import threading
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, NoReturn, TypeVar, overload
@@ -22,7 +23,7 @@ from ._commands import Commands, Request
 from ._resp import Argument, Command
 from .calls import Calls
 from .errors import Cancelled, Unsupported
-from .steps import Event, Steps, T, deadline_in, interruptible, run, run_async
+from .steps import Duration, Event, Steps, T, deadline_in, interruptible, run, run_async, seconds
 
 _log = logging.getLogger("coterie")
 _Self = TypeVar("_Self")
@@ -41,11 +42,12 @@ class BaseClient:
     discover     False: use only the given addresses, as behind a proxy
     """
 
-    def __init__(self, urls: str | Iterable[str] | None = None, *, zone: str | None = None, timeout: float = 15.0,
+    def __init__(self, urls: str | Iterable[str] | None = None, *, zone: str | None = None, timeout: Duration = 15.0,
                  username: str | None = None, password: str | None = None,
                  ca_file: _settings.File = None, cert_file: _settings.File = None, key_file: _settings.File = None, ssl_context: ssl.SSLContext | None = None,
                  decode_responses: bool = False, encoding: str = "utf-8", encoding_errors: str = "strict",
                  silence: float = 0.5, hedge_after: float | None = 0.05, max_calls: int = 64, discover: bool = True) -> None:
+        timeout = seconds(timeout)
         hedge_after = silence if hedge_after is None else hedge_after
         for name, value in ("timeout", timeout), ("silence", silence), ("hedge_after", hedge_after), ("max_calls", max_calls):
             if not isinstance(value, int if name == "max_calls" else (int, float)) or not 0 < value < math.inf:
@@ -84,7 +86,7 @@ class BaseClient:
         raise Unsupported("use coterie.Lock(client, name), which renews itself and has a fencing token")
 
 
-def _deadline(timeout: float | None) -> float | None:
+def _deadline(timeout: Duration | None) -> float | None:
     return None if timeout is None else deadline_in(timeout)
 
 
@@ -107,20 +109,20 @@ class Client(BaseClient, CoreCommands):  # type: ignore[type-arg]
 
         threading.Thread(target=work, name="coterie", daemon=True).start()
 
-    def read(self, *command: Argument, timeout: float | None = None, stop: Event | None = None) -> Any:
+    def read(self, *command: Argument, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         """A command that changes nothing, and may therefore be sent several times."""
         return self.run(self.calls.read(command, _deadline(timeout)), stop)
 
-    def write(self, *command: Argument, timeout: float | None = None, stop: Event | None = None) -> Any:
+    def write(self, *command: Argument, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         """Any command that reads or writes data and does not block. It is executed at most once."""
         return self.run(self.calls.write(command, _deadline(timeout)), stop)
 
     @overload
     def pipeline(self, *, transaction: bool = True) -> Pipeline: ...
     @overload
-    def pipeline(self, commands: Iterable[Command], *, timeout: float | None = None, stop: Event | None = None) -> list[Any]: ...
+    def pipeline(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]: ...
 
-    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: float | None = None, stop: Event | None = None) -> Any:
+    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         """Such commands, sent together. Each is executed at most once, and in this order. Errors are among the replies.
 
         Without `commands` it returns a pipeline like redis-py's.
@@ -129,7 +131,7 @@ class Client(BaseClient, CoreCommands):  # type: ignore[type-arg]
             return Pipeline(self._commands, transaction)
         return self.run(self.calls.pipeline(commands, _deadline(timeout)), stop)
 
-    def transaction(self, commands: Iterable[Command], *, timeout: float | None = None, stop: Event | None = None) -> list[Any]:
+    def transaction(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]:
         """Such commands as one transaction. If one fails, all are undone, and a ReplyError with the code EXECABORT is raised."""
         return self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
 
@@ -168,23 +170,23 @@ class AsyncClient(BaseClient, AsyncCoreCommands):  # type: ignore[type-arg]
         if at_end:
             task.add_done_callback(lambda _: at_end and at_end())
 
-    async def read(self, *command: Argument, timeout: float | None = None, stop: Event | None = None) -> Any:
+    async def read(self, *command: Argument, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         return await self.run(self.calls.read(command, _deadline(timeout)), stop)
 
-    async def write(self, *command: Argument, timeout: float | None = None, stop: Event | None = None) -> Any:
+    async def write(self, *command: Argument, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         return await self.run(self.calls.write(command, _deadline(timeout)), stop)
 
     @overload
     def pipeline(self, *, transaction: bool = True) -> AsyncPipeline: ...
     @overload
-    def pipeline(self, commands: Iterable[Command], *, timeout: float | None = None, stop: Event | None = None) -> Awaitable[list[Any]]: ...
+    def pipeline(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> Awaitable[list[Any]]: ...
 
-    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: float | None = None, stop: Event | None = None) -> Any:
+    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         if commands is None:
             return AsyncPipeline(self._commands, transaction)
         return self.run(self.calls.pipeline(commands, _deadline(timeout)), stop)
 
-    async def transaction(self, commands: Iterable[Command], *, timeout: float | None = None, stop: Event | None = None) -> list[Any]:
+    async def transaction(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]:
         return await self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
 
     async def block(self, *command: Argument, blocks_for: float, stop: Event | None = None) -> Any:
@@ -203,6 +205,17 @@ class AsyncClient(BaseClient, AsyncCoreCommands):  # type: ignore[type-arg]
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+
+def check_kind(recipe: object, client: object, kind: type[BaseClient]) -> None:
+    """Both modules use the same names, and with the wrong client a recipe would take a coroutine for an answer."""
+    if not isinstance(client, kind):
+        name = type(recipe).__name__.removeprefix("Async")
+        own, other = ("coterie.asyncio", "coterie") if kind is AsyncClient else ("coterie", "coterie.asyncio")
+        if not isinstance(client, BaseClient):
+            raise TypeError(f"{own}.{name} needs a {own}.Client as its first argument, not a {type(client).__module__}.{type(client).__name__}")
+        advice = f"use {other}.{name} with that client" if hasattr(sys.modules.get(other), name) else "create one for it"
+        raise TypeError(f"{own}.{name} needs a {own}.Client, not a {other}.Client: {advice}")
 
 
 class _BasePipeline(CoreCommands):  # type: ignore[type-arg]

@@ -6,12 +6,12 @@ import contextlib
 from collections.abc import AsyncIterator, Iterator
 from typing import NamedTuple
 
-from ._line import Line, LockState, next_entry
-from .client import AsyncClient, Client
+from ._line import Line, LockState
+from .client import AsyncClient, Client, check_kind
 from .errors import OutcomeUnknown, Timeout
 from .lock import AsyncHeld, Held
 from .objects import Name
-from .steps import Event, Steps, deadline_in, now
+from .steps import Duration, Event, Steps, deadline_in, now, seconds
 
 
 class Leader(NamedTuple):
@@ -41,16 +41,17 @@ def _leader(line: Line) -> Steps[Leader | None]:
     return Leader(holders[0].token, holders[0].owner, holders[0].value) if holders else None
 
 
-def _observe(line: Line, known: int | None, timeout: float | None, has_answered: bool = False) -> Steps[Leader | None]:
+def _observe(line: Line, known: int | None, timeout: Duration | None, has_answered: bool = False) -> Steps[Leader | None]:
     """With `known` None it does not wait. Once the cluster has answered, an outage is waited out."""
     deadline = deadline_in(timeout)
     while True:
         with contextlib.suppress(*((OutcomeUnknown, Timeout) if has_answered else ())):
-            token, owner, value, wait_ms, change, *_ = yield from line.object.call("observe", deadline=None if timeout == 0 else deadline)
+            token, owner, value, wait_ms, change, *_ = yield from line.object.call("observe", deadline=None if seconds(timeout) == 0 else deadline)
             if token != known:
                 return Leader(token, owner.decode(errors="surrogateescape"), value) if token else None
             has_answered = True
-            yield from next_entry(line.object.client, line.object.key + b":changes", change, wait_ms / 1000, deadline)
+            again = line.object.again("observe", still_waits=lambda reply, _: reply[3] / 1000 if reply[0] == known else 0)
+            yield from line.object.next_entry(line.object.key + b":changes", change, wait_ms / 1000, deadline, again)
         if now() >= deadline:
             raise Timeout("no change of leader was seen before the wait ended")
 
@@ -58,10 +59,11 @@ def _observe(line: Line, known: int | None, timeout: float | None, has_answered:
 class Election:
     """A dead leader is replaced after `ttl` seconds. Any number of threads may use an Election."""
 
-    def __init__(self, client: Client, name: Name, *, ttl: float = 15.0) -> None:
+    def __init__(self, client: Client, name: Name, *, ttl: Duration = 15.0) -> None:
+        check_kind(self, client, Client)
         self._client, self._line = client, Line(client, "election", name, ttl)
 
-    def campaign(self, value: Name = b"", timeout: float | None = None, stop: Event | None = None) -> Term:
+    def campaign(self, value: Name = b"", timeout: Duration | None = None, stop: Event | None = None) -> Term:
         """Waits until it leads, as Lock.acquire() does. Observers see `value` (at most 4 KiB), such as the leader's address."""
         return Term(self._client, self._client.run(self._line.acquire(value, timeout), stop))
 
@@ -72,7 +74,7 @@ class Election:
     def leader(self) -> Leader | None:
         return self._client.run(_leader(self._line))
 
-    def observe(self, known: int = 0, timeout: float | None = None, stop: Event | None = None) -> Leader | None:
+    def observe(self, known: int = 0, timeout: Duration | None = None, stop: Event | None = None) -> Leader | None:
         """Waits until the leader is another than the one with the token `known` (0: nobody), and returns it. Terms that have ended meanwhile are skipped."""
         return self._client.run(_observe(self._line, known, timeout), stop)
 
@@ -90,10 +92,11 @@ class Election:
 
 
 class AsyncElection:
-    def __init__(self, client: AsyncClient, name: Name, *, ttl: float = 15.0) -> None:
+    def __init__(self, client: AsyncClient, name: Name, *, ttl: Duration = 15.0) -> None:
+        check_kind(self, client, AsyncClient)
         self._client, self._line = client, Line(client, "election", name, ttl)
 
-    async def campaign(self, value: Name = b"", timeout: float | None = None, stop: Event | None = None) -> AsyncTerm:
+    async def campaign(self, value: Name = b"", timeout: Duration | None = None, stop: Event | None = None) -> AsyncTerm:
         return AsyncTerm(self._client, await self._client.run(self._line.acquire(value, timeout), stop))
 
     async def try_campaign(self, value: Name = b"") -> AsyncTerm | None:
@@ -103,7 +106,7 @@ class AsyncElection:
     async def leader(self) -> Leader | None:
         return await self._client.run(_leader(self._line))
 
-    async def observe(self, known: int = 0, timeout: float | None = None, stop: Event | None = None) -> Leader | None:
+    async def observe(self, known: int = 0, timeout: Duration | None = None, stop: Event | None = None) -> Leader | None:
         return await self._client.run(_observe(self._line, known, timeout), stop)
 
     async def changes(self, stop: Event | None = None) -> AsyncIterator[Leader | None]:

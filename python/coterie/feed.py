@@ -7,11 +7,11 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Any, NamedTuple
 
 from ._resp import Argument
-from .client import AsyncClient, BaseClient, Client
-from .errors import Cancelled, OutcomeUnknown
+from .client import AsyncClient, BaseClient, Client, check_kind
+from .errors import Cancelled, OutcomeUnknown, Timeout
 from .objects import Name, to_bytes
 from .records import Change, Prefixes, change_of, pairs, prefix_words
-from .steps import Event, Steps, deadline_in, now
+from .steps import Duration, Event, Steps, deadline_in, now
 
 _LONGEST_BLOCK = 10.0
 
@@ -60,15 +60,24 @@ class _Feed:
         return FeedInfo([self._decode(prefix) for prefix in info[b"prefixes"]], info[b"max-bytes"], info[b"whole-bytes"], info[b"bytes"], info[b"length"],
                         info[b"first-position"].decode(), info[b"position"].decode())
 
-    def read(self, position: str, count: int, until: str | None, wait: float | None) -> Steps[Batch]:
+    def read(self, position: str, count: int, until: str | None, wait: Duration | None) -> Steps[Batch]:
         deadline = deadline_in(wait)
         batch = yield from self._page(position, count, until)
-        while not batch.changes and until is None and (seconds := min(deadline - now(), _LONGEST_BLOCK)) > 0:
-            with contextlib.suppress(OutcomeUnknown):  # its node has failed
-                if reply := (yield from self._calls.block((*self._command(position, count, None), "BLOCK", int(seconds * 1000) + 1), seconds)):
-                    batch = self._batch(reply)
-                    continue
-            batch = yield from self._page(position, count, None)
+
+        def block() -> Steps[bool]:
+            nonlocal batch
+            while not batch.changes and (seconds := min(deadline - now(), _LONGEST_BLOCK)) > 0:
+                reply = None
+                with contextlib.suppress(OutcomeUnknown, Timeout):  # its node has failed, or it has got no connection
+                    reply = yield from self._calls.block((*self._command(position, count, None), "BLOCK", int(seconds * 1000) + 1), seconds)
+                batch = self._batch(reply) if reply else (yield from self._page(position, count, None))
+            return bool(batch.changes)
+
+        while not batch.changes and until is None and now() < deadline:
+            before = batch
+            yield from self._calls.waiting.one_for_all((self.name, batch.position), block(), deadline)
+            if batch is before:
+                batch = yield from self._page(position, count, None)
         return (yield from self._completed(batch, until))
 
     def _completed(self, batch: Batch, until: str | None) -> Steps[Batch]:
@@ -102,6 +111,7 @@ class Feed:
     """A feed by its name. Creating this object sends nothing, and it remembers no position: store that together with your results."""
 
     def __init__(self, client: Client, name: Name) -> None:
+        check_kind(self, client, Client)
         self.client, self._logic = client, _Feed(client, name)
         self.name = self._logic.name
 
@@ -115,7 +125,7 @@ class Feed:
     def info(self) -> FeedInfo:
         return self.client.run(self._logic.info())
 
-    def read(self, position: str, *, count: int = 1000, until: str | None = None, wait: float | None = 0, stop: Event | None = None) -> Batch:
+    def read(self, position: str, *, count: int = 1000, until: str | None = None, wait: Duration | None = 0, stop: Event | None = None) -> Batch:
         """At most `count` changes after the position, and the rest of the last one's transaction. Raises Overtaken if some of them are gone.
 
         It waits `wait` seconds for the first change (None: without limit), and then returns an empty batch. With `until` it does not wait.
@@ -134,6 +144,7 @@ class AsyncFeed:
     """The same as Feed, for asyncio."""
 
     def __init__(self, client: AsyncClient, name: Name) -> None:
+        check_kind(self, client, AsyncClient)
         self.client, self._logic = client, _Feed(client, name)
         self.name = self._logic.name
 
@@ -146,7 +157,7 @@ class AsyncFeed:
     async def info(self) -> FeedInfo:
         return await self.client.run(self._logic.info())
 
-    async def read(self, position: str, *, count: int = 1000, until: str | None = None, wait: float | None = 0, stop: Event | None = None) -> Batch:
+    async def read(self, position: str, *, count: int = 1000, until: str | None = None, wait: Duration | None = 0, stop: Event | None = None) -> Batch:
         return await self.client.run(self._logic.read(position, count, until, wait), stop)
 
     async def follow(self, position: str, *, count: int = 1000, until: str | None = None, stop: Event | None = None) -> AsyncIterator[Batch]:

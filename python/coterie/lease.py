@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextvars
 import logging
 import os
 import threading
 from collections.abc import Callable
 
-from .client import BaseClient
+from .client import AsyncClient, BaseClient
 from .errors import Cancelled, Error, ReplyError
-from .steps import NEVER, Event, Steps, interruptible, now, sleep_until
+from .steps import NEVER, RENEWAL, Event, Steps, ahead, interruptible, now, sleep_until
 
 _log = logging.getLogger("coterie")
 
 # What the holder gives up of a lease. docs/recipes/functions.md says why.
 _MARGIN_SHARE, _MARGIN_SECONDS = 0.02, 0.002
+_YOUTH = 0.1
+_ABANDONED = "the renewals have ended with the client or its event loop"
 
 
 def lease_end(sent_at: float, ttl: float) -> float:
@@ -22,10 +26,51 @@ def lease_end(sent_at: float, ttl: float) -> float:
     return sent_at + ttl * (1 - _MARGIN_SHARE) - _MARGIN_SECONDS
 
 
-class Lease:
-    """A lease that renews itself, in a thread or a task of the client, after each third of its time to live.
+class _YoungLeases:
+    """Most leases end within moments. Only those that are still held after up to _YOUTH seconds get a thread or a task."""
 
-    `sent_at` is now() from just before the request that granted it. `renew(deadline)` extends the lease. If the lease is gone, it returns False or raises
+    def __init__(self) -> None:
+        self._reset()
+        os.register_at_fork(after_in_child=self._reset)
+
+    def _reset(self) -> None:
+        self._lock = threading.RLock()
+        self._leases: dict[Lease, tuple[asyncio.AbstractEventLoop | None, contextvars.Context]] = {}
+        self._has_timer = False
+
+    def add(self, lease: Lease, loop: asyncio.AbstractEventLoop | None) -> None:
+        with self._lock:
+            if not self._has_timer:
+                timer = threading.Timer(_YOUTH, self._start_all)
+                timer.name, timer.daemon = "coterie", True
+                timer.start()
+                self._has_timer = True
+            self._leases[lease] = loop, contextvars.copy_context()
+
+    def discard(self, lease: Lease) -> None:
+        with self._lock:
+            self._leases.pop(lease, None)
+
+    def _start_all(self) -> None:
+        with self._lock:
+            leases, self._leases, self._has_timer = self._leases, {}, False
+        for lease, (loop, context) in leases.items():
+            try:
+                if loop is None:
+                    lease._start()
+                else:
+                    loop.call_soon_threadsafe(lease._start, context=context)
+            except RuntimeError as error:  # the loop is closed, or the process can start no thread
+                lease.lose(f"{_ABANDONED}: {error}")
+
+
+_young = _YoungLeases()
+
+
+class Lease:
+    """A lease that renews itself, in a thread or a task of the client, after each third of its time to live, and ahead of other calls.
+
+    `sent_at` is what timed() says of the request that granted it. `renew(deadline)` extends the lease. If the lease is gone, it returns False or raises
     a ReplyError with the code LOST. After any other error it is called again, for as long as the lease is valid.
     """
 
@@ -40,7 +85,15 @@ class Lease:
         self._lock = threading.RLock()
         self._callbacks: list[Callable[[], object]] = []
         self._stop = Event()
-        client.spawn(self._keep(), self._stop, at_end=lambda: self.lose("the renewals have ended with the client or its event loop"))
+        self._client = client
+        if sent_at + ttl / 3 < now() + 5 * _YOUTH:
+            self._start()
+        else:
+            _young.add(self, asyncio.get_running_loop() if isinstance(client, AsyncClient) else None)
+
+    def _start(self) -> None:
+        if not self._stop.is_set():
+            self._client.spawn(self._keep(), self._stop, at_end=lambda: self.lose(_ABANDONED))
 
     @property
     def valid_until(self) -> float:
@@ -72,6 +125,7 @@ class Lease:
         with self._lock:
             self._ended_at = min(self._ended_at, now())
         self._stop.set()
+        _young.discard(self)
 
     def lose(self, reason: str) -> None:
         """Ends the lease as lost. It is for a holder that has learnt of the loss from another reply."""
@@ -98,7 +152,7 @@ class Lease:
             if sent_at >= deadline:
                 return f"the lease was not renewed in time: {problem}"
             try:
-                if (yield from interruptible(self._renew(deadline), deadline=deadline)) is False:
+                if (yield from ahead(interruptible(self._renew(deadline), deadline=deadline), RENEWAL)) is False:
                     return "the cluster no longer knows the lease"
             except Cancelled:
                 raise

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib.resources
 import os
@@ -12,12 +11,14 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, Union
 
 from ._resp import Argument, Command
+from ._waiting import Again
 from .client import BaseClient
 from .errors import OutcomeUnknown, ReplyError, Timeout, reply_error
-from .steps import NEVER, Steps, now
+from .steps import FOLLOW_UP, NEVER, Steps, ahead, now, urgency
 
 Name = Union[str, bytes]
 
+_LONGEST_BLOCK = 3600.0
 _INCLUDE = re.compile(rb"\n--#include ([a-z_]+\.lua)\n")
 _ABORTED = re.compile(r"^EXECABORT Transaction (rolled back because command \d+ failed|discarded because of): ")
 _PLACE_IN_SCRIPT = re.compile(r" script: \w+, on @user_function:\d+\.$")
@@ -85,16 +86,25 @@ class Object:
         commands = [self._command("FCALL", verb, arguments), *writes]
         return (yield from self._with_library(lambda until: self.client.calls.transaction(commands, until), deadline))[0]
 
-    def wait(self, wake_list: bytes, at_most: float, deadline: float = NEVER) -> Steps[bytes | None]:
+    def again(self, verb: str, *arguments: Argument, still_waits: Callable[[Any, float], float]) -> Again:
+        """For the two waits below. They may make this call in place of returning after `at_most`."""
+        return Again(self._command("FCALL", verb, arguments), still_waits)
+
+    def next_entry(self, stream: bytes, after: bytes, at_most: float, deadline: float = NEVER, again: Again | None = None) -> Steps[list[bytes]]:
+        """Waits for entries after that id, and returns the fields and values of the newest. Empty if none has come in time, or the node has failed."""
+        if min(at_most, deadline - now()) <= 0:
+            return []
+        return (yield from self.client.calls.waiting.entry(stream, after, min(at_most, _LONGEST_BLOCK), deadline, again))
+
+    def wait(self, wake_list: bytes, at_most: float, deadline: float = NEVER, again: Again | None = None) -> Steps[bytes | None]:
         """Blocks on a wake-up list for at most that long, and returns the element. After None the caller asks again too, because a wake-up may have been lost.
 
-        Raises Timeout if the deadline passes without a wake-up.
+        Raises Timeout if the deadline passes without a wake-up. Of many callers who wait for the same list, only some return after `at_most`.
         """
-        seconds = min(at_most, deadline - now(), 3600.0)
-        if seconds > 0:
-            with contextlib.suppress(OutcomeUnknown, Timeout):
-                if reply := (yield from self.client.calls.block(("BLPOP", wake_list, f"{seconds + 0.001:.3f}"), seconds, deadline)):
-                    return bytes(reply[1])
+        if min(at_most, deadline - now()) > 0:
+            element = yield from self.client.calls.waiting.element(wake_list, min(at_most, _LONGEST_BLOCK), deadline, again)
+            if element is not None:
+                return element
         if now() >= deadline:
             raise Timeout(f"the wait for {self.key.decode(errors='backslashreplace')!r} has timed out")
         return None
@@ -114,7 +124,8 @@ class Object:
                 raise reply_error(text)
             loads_left -= 1
             try:
-                yield from self.client.calls.write(("FUNCTION", "LOAD", "REPLACE", self._library.source), deadline)
+                # Behind a burst of calls, each of them would find the library missing and load it.
+                yield from ahead(self.client.calls.write(("FUNCTION", "LOAD", "REPLACE", self._library.source), deadline), min(urgency.get(), FOLLOW_UP))
             except OutcomeUnknown as error:
                 raise Timeout(f"the library {self._library.name} could not be loaded in time") from error
             except ReplyError as error:

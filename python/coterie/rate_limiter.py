@@ -6,10 +6,10 @@ import dataclasses
 import math
 from typing import NamedTuple
 
-from .client import AsyncClient, BaseClient, Client
+from .client import AsyncClient, BaseClient, Client, check_kind
 from .errors import Timeout
 from .objects import Name, Object, library, object_key
-from .steps import Event, Steps, clean_up, deadline_in, now, sleep_until
+from .steps import Duration, Event, Steps, clean_up, deadline_in, now, seconds, sleep_until
 
 _LONGEST_WAIT = 100 * 366 * 86400
 
@@ -35,7 +35,8 @@ class LimiterState(NamedTuple):
 
 
 class _RateLimiter:
-    def __init__(self, client: BaseClient, name: Name, rate: int, per: float, burst: int | None) -> None:
+    def __init__(self, client: BaseClient, name: Name, rate: int, per: Duration, burst: int | None) -> None:
+        per = seconds(per)
         if not (0 < per < math.inf and math.isclose(per * 1000, round(per * 1000))):
             raise ValueError(f"per is a number of seconds in whole milliseconds, not {per!r}")
         self._object = Object(client, library("limiter"), object_key("limiter", name))
@@ -45,9 +46,9 @@ class _RateLimiter:
         taken, wait_ms, available, *_ = yield from self._object.call("take", *self._rate, "COST", cost)
         return Admission(taken == 1, wait_ms / 1000, available)
 
-    def acquire(self, cost: int, timeout: float | None) -> Steps[None]:
+    def acquire(self, cost: int, timeout: Duration | None) -> Steps[None]:
         deadline = deadline_in(timeout)
-        patience_ms = int(min(_LONGEST_WAIT if timeout is None else timeout, _LONGEST_WAIT) * 1000)
+        patience_ms = int(min(_LONGEST_WAIT if timeout is None else seconds(timeout), _LONGEST_WAIT) * 1000)
         taken, wait_ms, _, ticket, *_ = yield from self._object.call("take", *self._rate, "COST", cost, "WAIT", patience_ms,
                                                                      deadline=deadline if timeout else None)
         if not taken:
@@ -66,14 +67,15 @@ class _RateLimiter:
 class RateLimiter:
     """Allows a cost of `rate` in each `per` seconds, and after a rest up to `burst` at once (by default, `rate`)."""
 
-    def __init__(self, client: Client, name: Name, rate: int, per: float = 1.0, *, burst: int | None = None) -> None:
+    def __init__(self, client: Client, name: Name, rate: int, per: Duration = 1.0, *, burst: int | None = None) -> None:
+        check_kind(self, client, Client)
         self._client, self._logic = client, _RateLimiter(client, name, rate, per, burst)
 
     def try_acquire(self, cost: int = 1) -> Admission:
         """Does not wait, and uses nothing up if it is not allowed."""
         return self._client.run(self._logic.try_acquire(cost))
 
-    def acquire(self, cost: int = 1, *, timeout: float | None = None, stop: Event | None = None) -> None:
+    def acquire(self, cost: int = 1, *, timeout: Duration | None = None, stop: Event | None = None) -> None:
         """Reserves the next turn, and sleeps until then. Raises Timeout at once if the turn would come too late."""
         self._client.run(self._logic.acquire(cost, timeout), stop)
 
@@ -85,13 +87,14 @@ class RateLimiter:
 class AsyncRateLimiter:
     """The same as coterie.RateLimiter, for asyncio."""
 
-    def __init__(self, client: AsyncClient, name: Name, rate: int, per: float = 1.0, *, burst: int | None = None) -> None:
+    def __init__(self, client: AsyncClient, name: Name, rate: int, per: Duration = 1.0, *, burst: int | None = None) -> None:
+        check_kind(self, client, AsyncClient)
         self._client, self._logic = client, _RateLimiter(client, name, rate, per, burst)
 
     async def try_acquire(self, cost: int = 1) -> Admission:
         return await self._client.run(self._logic.try_acquire(cost))
 
-    async def acquire(self, cost: int = 1, *, timeout: float | None = None, stop: Event | None = None) -> None:
+    async def acquire(self, cost: int = 1, *, timeout: Duration | None = None, stop: Event | None = None) -> None:
         await self._client.run(self._logic.acquire(cost, timeout), stop)
 
     async def inspect(self) -> LimiterState | None:

@@ -6,17 +6,17 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator, Mapping
 
 from ._registry import Balance, CheckOptions, InstanceReport, Keeper, Watch, inspect, offered
-from .client import AsyncClient, Client
+from .client import AsyncClient, Client, check_kind
 from .objects import Name, Object, library, object_key
 from .registry_checks import HealthCheck, command_check, http_check, tcp_check
 from .registry_picker import Instance, NoInstance, Picked, Picker, Policy
-from .steps import Event, clean_up, deadline_in, now
+from .steps import Duration, Event, clean_up, deadline_in, now, seconds
 
 __all__ = ["Service", "Registration", "Watcher", "Balancer", "AsyncService", "AsyncRegistration", "AsyncWatcher", "AsyncBalancer"]
 __all__ += ["HealthCheck", "Instance", "InstanceReport", "NoInstance", "Picked", "Picker", "Policy", "command_check", "http_check", "tcp_check"]
 
 
-def _deadline(timeout: float | None) -> float | None:
+def _deadline(timeout: Duration | None) -> float | None:
     return None if timeout is None else deadline_in(timeout)
 
 
@@ -44,11 +44,11 @@ class Registration(_Registration):
         super().__init__(keeper)
         self._client = client
 
-    def wait_up(self, timeout: float | None = None, stop: Event | None = None) -> None:
+    def wait_up(self, timeout: Duration | None = None, stop: Event | None = None) -> None:
         """Waits until the cluster offers the instance. Raises Timeout with the reason why it does not."""
         self._client.run(self._keeper.wait_up(deadline_in(timeout)), stop)
 
-    def leave(self, timeout: float | None = None) -> None:
+    def leave(self, timeout: Duration | None = None) -> None:
         """Removes the instance. After an error its lease ends by itself. A second call does nothing."""
         self._client.run(self._keeper.leave(_deadline(timeout)))
 
@@ -70,7 +70,7 @@ class Watcher:
         """The last list."""
         return list(self._watch.instances)
 
-    def next(self, timeout: float | None = None, stop: Event | None = None) -> list[Instance]:
+    def next(self, timeout: Duration | None = None, stop: Event | None = None) -> list[Instance]:
         """Raises Timeout if the list has not changed in time."""
         return self._client.run(self._watch.next(deadline_in(timeout)), stop)
 
@@ -85,7 +85,7 @@ class Balancer:
     def __init__(self, client: Client, balance: Balance) -> None:
         self._client, self._balance = client, balance
 
-    def pick(self, key: Name = b"", timeout: float | None = 5.0, stop: Event | None = None) -> Picked:
+    def pick(self, key: Name = b"", timeout: Duration | None = 5.0, stop: Event | None = None) -> Picked:
         """Does no I/O, but waits while there is no instance. Raises NoInstance, or another error if no list could be read yet."""
         return self._client.run(self._balance.pick(key, deadline_in(timeout)), stop)
 
@@ -103,33 +103,35 @@ class Service:
     """Any number of threads may use a service. Times are seconds, and lists are in the order of the addresses."""
 
     def __init__(self, client: Client, name: Name) -> None:
+        check_kind(self, client, Client)
         self._client, self._object = client, Object(client, library("registry"), object_key("service", name))
 
-    def register(self, address: str, *, weight: int = 1, zone: str | None = None, metadata: Mapping[str, str] | None = None, ttl: float = 10.0,
-                 check: HealthCheck | None = None, check_interval: float = 2.0, check_timeout: float = 1.0, rise: int = 2, fall: int = 3,
-                 timeout: float = 3.0, stop: Event | None = None) -> Registration:
+    def register(self, address: str, *, weight: int = 1, zone: str | None = None, metadata: Mapping[str, str] | None = None, ttl: Duration = 10.0,
+                 check: HealthCheck | None = None, check_interval: Duration = 2.0, check_timeout: Duration = 1.0, rise: int = 2, fall: int = 3,
+                 timeout: Duration = 3.0, stop: Event | None = None) -> Registration:
         """The instance is offered after `rise` good checks in a row, and until `fall` bad ones. Its zone is by default the client's.
 
         Raises if the cluster refuses. If the cluster does not answer within `timeout`, the registration goes on trying, and valid() is False meanwhile.
         """
         instance = Instance(address, weight, _zone(self._object, zone), dict(metadata or {}))
-        keeper = Keeper(self._object, instance, ttl, CheckOptions(check, check_interval, check_timeout, rise, fall), None)
+        checks = CheckOptions(check, seconds(check_interval), seconds(check_timeout), rise, fall)
+        keeper = Keeper(self._object, instance, seconds(ttl), checks, None)
         return Registration(self._client, self._client.run(keeper.start(deadline_in(timeout)), stop))
 
-    def instances(self, timeout: float | None = None) -> list[Instance]:
+    def instances(self, timeout: Duration | None = None) -> list[Instance]:
         """The instances that are offered now."""
         return offered(self.inspect(timeout), [])
 
-    def inspect(self, timeout: float | None = None) -> list[InstanceReport]:
+    def inspect(self, timeout: Duration | None = None) -> list[InstanceReport]:
         """All instances, whatever their state."""
         return self._client.run(inspect(self._object, _deadline(timeout)))
 
     def watch(self) -> Watcher:
         return Watcher(self._client, self._object)
 
-    def balancer(self, policy: Policy = "weighted", *, zone: str | None = None, slow_start: float = 0.0) -> Balancer:
+    def balancer(self, policy: Policy = "weighted", *, zone: str | None = None, slow_start: Duration = 0.0) -> Balancer:
         """See Picker. The zone is by default the client's."""
-        return Balancer(self._client, Balance(self._object, Picker(policy, zone=_zone(self._object, zone), slow_start=slow_start)))
+        return Balancer(self._client, Balance(self._object, Picker(policy, zone=_zone(self._object, zone), slow_start=seconds(slow_start))))
 
 
 class AsyncRegistration(_Registration):
@@ -137,10 +139,10 @@ class AsyncRegistration(_Registration):
         super().__init__(keeper)
         self._client = client
 
-    async def wait_up(self, timeout: float | None = None, stop: Event | None = None) -> None:
+    async def wait_up(self, timeout: Duration | None = None, stop: Event | None = None) -> None:
         await self._client.run(self._keeper.wait_up(deadline_in(timeout)), stop)
 
-    async def leave(self, timeout: float | None = None) -> None:
+    async def leave(self, timeout: Duration | None = None) -> None:
         await self._client.run(self._keeper.leave(_deadline(timeout)))
 
     async def __aenter__(self) -> AsyncRegistration:
@@ -158,7 +160,7 @@ class AsyncWatcher:
     def instances(self) -> list[Instance]:
         return list(self._watch.instances)
 
-    async def next(self, timeout: float | None = None, stop: Event | None = None) -> list[Instance]:
+    async def next(self, timeout: Duration | None = None, stop: Event | None = None) -> list[Instance]:
         return await self._client.run(self._watch.next(deadline_in(timeout)), stop)
 
     async def __aiter__(self) -> AsyncIterator[list[Instance]]:
@@ -170,7 +172,7 @@ class AsyncBalancer:
     def __init__(self, client: AsyncClient, balance: Balance) -> None:
         self._client, self._balance = client, balance
 
-    async def pick(self, key: Name = b"", timeout: float | None = 5.0, stop: Event | None = None) -> Picked:
+    async def pick(self, key: Name = b"", timeout: Duration | None = 5.0, stop: Event | None = None) -> Picked:
         return await self._client.run(self._balance.pick(key, deadline_in(timeout)), stop)
 
     def close(self) -> None:
@@ -187,23 +189,25 @@ class AsyncService:
     """The same as Service, for asyncio."""
 
     def __init__(self, client: AsyncClient, name: Name) -> None:
+        check_kind(self, client, AsyncClient)
         self._client, self._object = client, Object(client, library("registry"), object_key("service", name))
 
-    async def register(self, address: str, *, weight: int = 1, zone: str | None = None, metadata: Mapping[str, str] | None = None, ttl: float = 10.0,
-                       check: HealthCheck | None = None, check_interval: float = 2.0, check_timeout: float = 1.0, rise: int = 2, fall: int = 3,
-                       timeout: float = 3.0, stop: Event | None = None) -> AsyncRegistration:
+    async def register(self, address: str, *, weight: int = 1, zone: str | None = None, metadata: Mapping[str, str] | None = None, ttl: Duration = 10.0,
+                       check: HealthCheck | None = None, check_interval: Duration = 2.0, check_timeout: Duration = 1.0, rise: int = 2, fall: int = 3,
+                       timeout: Duration = 3.0, stop: Event | None = None) -> AsyncRegistration:
         instance = Instance(address, weight, _zone(self._object, zone), dict(metadata or {}))
-        keeper = Keeper(self._object, instance, ttl, CheckOptions(check, check_interval, check_timeout, rise, fall), asyncio.get_running_loop())
+        checks = CheckOptions(check, seconds(check_interval), seconds(check_timeout), rise, fall)
+        keeper = Keeper(self._object, instance, seconds(ttl), checks, asyncio.get_running_loop())
         return AsyncRegistration(self._client, await self._client.run(keeper.start(deadline_in(timeout)), stop))
 
-    async def instances(self, timeout: float | None = None) -> list[Instance]:
+    async def instances(self, timeout: Duration | None = None) -> list[Instance]:
         return offered(await self.inspect(timeout), [])
 
-    async def inspect(self, timeout: float | None = None) -> list[InstanceReport]:
+    async def inspect(self, timeout: Duration | None = None) -> list[InstanceReport]:
         return await self._client.run(inspect(self._object, _deadline(timeout)))
 
     def watch(self) -> AsyncWatcher:
         return AsyncWatcher(self._client, self._object)
 
-    def balancer(self, policy: Policy = "weighted", *, zone: str | None = None, slow_start: float = 0.0) -> AsyncBalancer:
-        return AsyncBalancer(self._client, Balance(self._object, Picker(policy, zone=_zone(self._object, zone), slow_start=slow_start)))
+    def balancer(self, policy: Policy = "weighted", *, zone: str | None = None, slow_start: Duration = 0.0) -> AsyncBalancer:
+        return AsyncBalancer(self._client, Balance(self._object, Picker(policy, zone=_zone(self._object, zone), slow_start=seconds(slow_start))))

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from ._postgres import IDENTITY, Branch, Connection, checked_name, finish_prepared, first_line, gid_of, query, sqlstate
-from .client import Client
+from .client import Client, check_kind
 from .errors import Error
-from .steps import Event, now
+from .steps import Duration, Event, now, seconds
 from .two_phase_commit import Decisions, PendingTransaction
 
 _log = logging.getLogger("coterie")
@@ -130,12 +130,13 @@ class Resolver:
     """
 
     def __init__(self, client: Client, name: str, servers: Mapping[str, Callable[[], Connection]]) -> None:
+        check_kind(self, client, Client)
         self._decisions = Decisions(client, name)
         self._servers = {checked_name(server, "the name of a server"): connect for server, connect in servers.items()}
         self._visits: dict[str, threading.Thread] = {}
         self._results: list[Resolution] = []
 
-    def resolve(self, timeout: float = 10.0) -> list[Resolution]:
+    def resolve(self, timeout: Duration = 10.0) -> list[Resolution]:
         """One round over all servers, each in a thread, so that a silent one delays the others by `timeout` at most. Failures are among the results."""
         try:
             pending = self._decisions.all()
@@ -144,7 +145,7 @@ class Resolver:
         for server in self._servers.keys() - self._visits.keys():
             self._visits[server] = threading.Thread(target=self._visit, args=(server, pending), name="coterie", daemon=True)
             self._visits[server].start()
-        deadline = now() + timeout
+        deadline = now() + seconds(timeout)
         for visit in self._visits.values():
             visit.join(max(0.0, deadline - now()))
         self._visits = {server: visit for server, visit in self._visits.items() if visit.is_alive()}

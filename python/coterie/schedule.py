@@ -12,14 +12,15 @@ import importlib.resources
 import pathlib
 import re
 import zoneinfo
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, Union
 
 from ._resp import Argument
-from .client import AsyncClient, BaseClient, Client
+from .client import AsyncClient, BaseClient, Client, check_kind
 from .objects import Name, Object, library, object_key, to_bytes
-from .steps import Steps
+from .steps import Duration, Steps, seconds
 
 Missed = Literal["skip", "once", "all"]
+Zone = Union[str, datetime.tzinfo]
 
 _ZONE_NAME = re.compile(r"[\w+-]+(/[\w+-]+)*", re.ASCII)  # without dots, it cannot lead out of the folder of zones
 _JOB_ID = re.compile(rb"(.+)@(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)Z", re.DOTALL)
@@ -67,8 +68,11 @@ def _time(ms: int, offset: int = 0) -> datetime.datetime:
     return datetime.datetime.fromtimestamp(ms // 1000, datetime.timezone(datetime.timedelta(seconds=offset)))
 
 
-def _zone_words(name: str) -> tuple[Argument, ...]:
+def _zone_words(zone: Zone) -> tuple[Argument, ...]:
     """Looks where zoneinfo does."""
+    name = zone.key if isinstance(zone, zoneinfo.ZoneInfo) else "UTC" if zone == datetime.timezone.utc else zone
+    if not isinstance(name, str):
+        raise ValueError(f"a time zone is a name such as 'Europe/Berlin', or a ZoneInfo that was made from one, not {zone!r}")
     if name == "UTC":
         return ()
     folders: list[Any] = [pathlib.Path(folder) for folder in zoneinfo.TZPATH]
@@ -93,10 +97,10 @@ class _Schedules:
     def __init__(self, client: BaseClient, queue: Name) -> None:
         self._object = Object(client, library("schedule"), object_key("queue", queue))
 
-    def add(self, name: Name, expression: str, payload: bytes | str, time_zone: str, missed: Missed, grace: float,
-            priority: int | None, attempts: int | None, job_timeout: float | None) -> Steps[AddedSchedule]:
-        job = {"PRIORITY": priority, "ATTEMPTS": attempts, "TIMEOUT": None if job_timeout is None else round(job_timeout * 1000)}
-        words: list[Argument] = ["PAYLOAD", to_bytes(payload), "MISSED", missed, "GRACE", round(grace * 1000), *_zone_words(time_zone)]
+    def add(self, name: Name, expression: str, payload: bytes | str, time_zone: Zone, missed: Missed, grace: Duration,
+            priority: int | None, attempts: int | None, job_timeout: Duration | None) -> Steps[AddedSchedule]:
+        job = {"PRIORITY": priority, "ATTEMPTS": attempts, "TIMEOUT": None if job_timeout is None else round(seconds(job_timeout) * 1000)}
+        words: list[Argument] = ["PAYLOAD", to_bytes(payload), "MISSED", missed, "GRACE", round(seconds(grace) * 1000), *_zone_words(time_zone)]
         for option, value in job.items():
             if value is not None:
                 words += [option, value]
@@ -112,7 +116,7 @@ class _Schedules:
             found += map(_schedule, page)
         return found
 
-    def runs(self, verb: str, subject: Name, count: int, time_zone: str = "UTC") -> Steps[list[datetime.datetime]]:
+    def runs(self, verb: str, subject: Name, count: int, time_zone: Zone = "UTC") -> Steps[list[datetime.datetime]]:
         rows = yield from self._object.look(verb, to_bytes(subject), "COUNT", count, *_zone_words(time_zone))
         return [_time(row[0], row[1]) for row in rows]
 
@@ -121,10 +125,11 @@ class Schedules:
     """The schedules of the queue with this name."""
 
     def __init__(self, client: Client, queue: Name) -> None:
+        check_kind(self, client, Client)
         self._client, self._logic = client, _Schedules(client, queue)
 
-    def add(self, name: Name, expression: str, payload: bytes | str = b"", *, time_zone: str = "UTC", missed: Missed = "once", grace: float = 60.0,
-            priority: int | None = None, attempts: int | None = None, job_timeout: float | None = None) -> AddedSchedule:
+    def add(self, name: Name, expression: str, payload: bytes | str = b"", *, time_zone: Zone = "UTC", missed: Missed = "once", grace: Duration = 60.0,
+            priority: int | None = None, attempts: int | None = None, job_timeout: Duration | None = None) -> AddedSchedule:
         """Adds or replaces a schedule. Repeating the call only updates the time zone's rules.
 
         `missed` is for runs that no worker has enqueued within `grace` seconds. The last three arguments are options of the jobs.
@@ -144,7 +149,7 @@ class Schedules:
         """The runs from now on, with the offsets of the schedule's zone. Raises a ReplyError with the code NOTFOUND if there is no such schedule."""
         return self._client.run(self._logic.runs("next", name, count))
 
-    def preview(self, expression: str, count: int = 5, *, time_zone: str = "UTC") -> builtins.list[datetime.datetime]:
+    def preview(self, expression: str, count: int = 5, *, time_zone: Zone = "UTC") -> builtins.list[datetime.datetime]:
         """The same for an expression that was not added."""
         return self._client.run(self._logic.runs("preview", expression, count, time_zone))
 
@@ -153,10 +158,11 @@ class AsyncSchedules:
     """The same as coterie.Schedules, for asyncio."""
 
     def __init__(self, client: AsyncClient, queue: Name) -> None:
+        check_kind(self, client, AsyncClient)
         self._client, self._logic = client, _Schedules(client, queue)
 
-    async def add(self, name: Name, expression: str, payload: bytes | str = b"", *, time_zone: str = "UTC", missed: Missed = "once", grace: float = 60.0,
-                  priority: int | None = None, attempts: int | None = None, job_timeout: float | None = None) -> AddedSchedule:
+    async def add(self, name: Name, expression: str, payload: bytes | str = b"", *, time_zone: Zone = "UTC", missed: Missed = "once",
+                  grace: Duration = 60.0, priority: int | None = None, attempts: int | None = None, job_timeout: Duration | None = None) -> AddedSchedule:
         return await self._client.run(self._logic.add(name, expression, payload, time_zone, missed, grace, priority, attempts, job_timeout))
 
     async def remove(self, name: Name) -> bool:
@@ -168,5 +174,5 @@ class AsyncSchedules:
     async def next(self, name: Name, count: int = 5) -> builtins.list[datetime.datetime]:
         return await self._client.run(self._logic.runs("next", name, count))
 
-    async def preview(self, expression: str, count: int = 5, *, time_zone: str = "UTC") -> builtins.list[datetime.datetime]:
+    async def preview(self, expression: str, count: int = 5, *, time_zone: Zone = "UTC") -> builtins.list[datetime.datetime]:
         return await self._client.run(self._logic.runs("preview", expression, count, time_zone))

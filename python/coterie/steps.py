@@ -18,6 +18,7 @@ to its end: the plain client blocks the thread, and the asyncio client returns a
 
     class Latch:
         def __init__(self, client: Client, name: Name) -> None:
+            check_kind(self, client, Client)
             self._client, self._logic = client, _Latch(client, name)
 
         def wait(self, timeout: float | None = None, stop: Event | None = None) -> None:
@@ -38,6 +39,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
+import datetime
 import functools
 import math
 import queue
@@ -47,21 +50,40 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Generator
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar, Union, overload
 
 from .errors import Cancelled, Error, Timeout
 
 T = TypeVar("T")
+Duration = Union[float, datetime.timedelta]
 NEVER = math.inf
 # The system's timers stand still while the machine is suspended, so no single wait is longer than this.
 _LONGEST_WAIT = 10.0
+_LONGEST_WATCHED_WAIT = 86400.0
 
 # The clock of deadlines and leases. On Linux it counts the time during which the machine is suspended.
 now: Callable[[], float] = functools.partial(time.clock_gettime, getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
+# How urgent a call is: it keeps a holder's lease; it continues or ends what an earlier call has begun; or neither.
+RENEWAL, FOLLOW_UP, ORDINARY = range(3)
+urgency = contextvars.ContextVar("coterie.urgency", default=ORDINARY)
+# When a call of this thread or task last left the line for a connection.
+admitted_at = contextvars.ContextVar("coterie.admitted_at", default=-NEVER)
 
-def deadline_in(timeout: float | None) -> float:
+
+@overload
+def seconds(duration: Duration) -> float: ...
+@overload
+def seconds(duration: None) -> None: ...
+
+
+def seconds(duration: Duration | None) -> float | None:
+    return duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
+
+
+def deadline_in(timeout: Duration | None) -> float:
     """The deadline of a wait. None means no limit."""
+    timeout = seconds(timeout)
     if timeout is not None and not timeout >= 0:
         raise ValueError(f"a timeout is a number of seconds that is not negative, not {timeout!r}")
     return NEVER if timeout is None else now() + timeout
@@ -73,7 +95,7 @@ class Event:
     def __init__(self) -> None:
         self._is_set = False
         self._lock = threading.RLock()
-        self._listeners: list[Callable[[], object]] = []
+        self._listeners: dict[Callable[[], object], None] = {}
 
     def is_set(self) -> bool:
         return self._is_set
@@ -82,24 +104,24 @@ class Event:
         with self._lock:
             self._is_set = True
             while self._listeners:
-                self._listeners.pop()()
+                self._listeners.popitem()[0]()
 
-    def wait(self, timeout: float | None = None) -> bool:
+    def wait(self, timeout: Duration | None = None) -> bool:
         """Blocks the thread. False: the timeout came first."""
         return run(sleep_until(deadline_in(timeout), self))
 
-    async def wait_async(self, timeout: float | None = None) -> bool:
+    async def wait_async(self, timeout: Duration | None = None) -> bool:
         return await run_async(sleep_until(deadline_in(timeout), self))
 
     def _listen(self, wake: Callable[[], object]) -> None:
         with self._lock:
-            self._listeners.append(wake)
+            self._listeners[wake] = None
             if self._is_set:
                 self.set()
 
     def _forget(self, wake: Callable[[], object]) -> None:
-        with self._lock, contextlib.suppress(ValueError):
-            self._listeners.remove(wake)
+        with self._lock:
+            self._listeners.pop(wake, None)
 
 
 class Wait(NamedTuple):
@@ -109,9 +131,11 @@ class Wait(NamedTuple):
     readable: tuple[int, ...] = ()
     writable: tuple[int, ...] = ()
     events: tuple[Event, ...] = ()
+    is_watched: bool = False  # another thread sets one of the events if `until` passes while the machine is suspended
 
     def or_else(self, other: Wait) -> Wait:
-        return Wait(min(self.until, other.until), self.readable + other.readable, self.writable + other.writable, self.events + other.events)
+        return Wait(min(self.until, other.until), self.readable + other.readable, self.writable + other.writable, self.events + other.events,
+                    self.is_watched or other.is_watched)
 
 
 Steps = Generator[Wait, None, T]
@@ -149,16 +173,35 @@ def interruptible(steps: Steps[T], *stops: Event, deadline: float = NEVER) -> St
             thrown, limit = interruption, None
 
 
+def ahead(steps: Steps[T], rank: int) -> Steps[T]:
+    """The calls of these steps overtake less urgent ones that wait for a connection. `rank` is RENEWAL or FOLLOW_UP."""
+    before = urgency.set(rank)
+    try:
+        return (yield from steps)
+    finally:
+        try:
+            urgency.reset(before)
+        except ValueError:
+            pass  # the generator is being destroyed outside its task
+
+
+def timed(call: Steps[T]) -> Steps[tuple[T, float]]:
+    """The reply of one call, and the time from which a lease that it grants counts: before it was sent, but after it has waited for a connection."""
+    began = now()
+    reply = yield from call
+    return reply, max(began, admitted_at.get())
+
+
 def clean_up(steps: Steps[Any], patience: float = 3.0) -> Steps[None]:
     """Runs steps whose failure must not hide the error that is being handled. What they leave behind must expire by itself."""
     if isinstance(sys.exc_info()[1], GeneratorExit):
         return  # nothing drives the caller any more
     with contextlib.suppress(Error):
-        yield from interruptible(steps, deadline=now() + patience)
+        yield from ahead(interruptible(steps, deadline=now() + patience), FOLLOW_UP)
 
 
 def _time_left(wait: Wait) -> float:
-    return min(max(wait.until - now(), 0.0), _LONGEST_WAIT)
+    return min(max(wait.until - now(), 0.0), _LONGEST_WATCHED_WAIT if wait.is_watched else _LONGEST_WAIT)
 
 
 def _poll(wait: Wait, *more_readable: int) -> None:
@@ -175,7 +218,10 @@ def _block_with_events(wait: Wait) -> None:
         wake: Callable[[], object]
         block: Callable[[], object]
         if wait.readable or wait.writable:
-            ours, theirs = (stack.enter_context(end) for end in socket.socketpair())
+            try:
+                ours, theirs = (stack.enter_context(end) for end in socket.socketpair())
+            except OSError:  # the process has no descriptors left, so the events are polled
+                return _poll(wait.or_else(Wait(now() + 0.02)))
             wake, block = lambda: theirs.send(b"!"), lambda: _poll(wait, ours.fileno())
         else:
             gate: queue.SimpleQueue[None] = queue.SimpleQueue()  # unlike threading.Event, it may be used in a signal handler

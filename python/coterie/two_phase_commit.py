@@ -13,9 +13,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from ._postgres import IDENTITY, Branch, Connection, checked_name, finish_prepared, first_line, gid_of, query
-from .client import Client
+from .client import Client, check_kind
 from .errors import Error, OutcomeUnknown, Timeout
 from .objects import Object, library, object_key
+from .steps import Duration, seconds
 
 _log = logging.getLogger("coterie")
 
@@ -265,10 +266,12 @@ class TwoPhaseCommit:
     lock_timeout  how long a statement waits for a lock, since no server sees a deadlock that spans several. None: the connection's own setting
     """
 
-    def __init__(self, client: Client, name: str, *, timeout: float = 10.0, lock_timeout: float | None = 30.0) -> None:
-        for what, seconds in ("timeout", timeout), ("lock_timeout", 1 if lock_timeout is None else lock_timeout):
-            if not 0.001 <= seconds <= 86400:
-                raise ValueError(f"{what} is a number of seconds from 0.001 to 86400, not {seconds!r}")
+    def __init__(self, client: Client, name: str, *, timeout: Duration = 10.0, lock_timeout: Duration | None = 30.0) -> None:
+        check_kind(self, client, Client)
+        timeout, lock_timeout = seconds(timeout), seconds(lock_timeout)
+        for what, value in ("timeout", timeout), ("lock_timeout", 1 if lock_timeout is None else lock_timeout):
+            if not 0.001 <= value <= 86400:
+                raise ValueError(f"{what} is a number of seconds from 0.001 to 86400, not {value!r}")
         self._decisions, self._timeout, self._lock_timeout = Decisions(client, name), timeout, lock_timeout
 
     def transaction(self, connections: Mapping[str, Connection]) -> Transaction:

@@ -8,12 +8,12 @@ from typing import Any, TypeVar
 
 from ._connection import Address
 from ._resp import Argument, Command
-from .client import AsyncClient, BaseClient, Client
+from .client import AsyncClient, BaseClient, Client, check_kind
 from .errors import ReplyError, ViewLost
 from .lease import Lease
 from .objects import Name, to_bytes
 from .records import Fields, Prefixes, Record, pairs, prefix_words
-from .steps import Steps, clean_up, now
+from .steps import Duration, Steps, clean_up, seconds, timed
 
 _Self = TypeVar("_Self", bound="_View")
 
@@ -40,7 +40,8 @@ class _Scan:
 
 
 class _View:
-    def __init__(self, client: BaseClient, prefixes: Prefixes, feed: Name | None, ttl: float) -> None:
+    def __init__(self, client: BaseClient, prefixes: Prefixes, feed: Name | None, ttl: Duration) -> None:
+        ttl = seconds(ttl)
         if not isinstance(ttl, (int, float)) or not 0 < ttl < math.inf:
             raise ValueError(f"ttl must be a positive number of seconds, not {ttl!r}")
         self._options: list[Argument] = [*prefix_words(prefixes), "TTL", math.ceil(ttl * 1000)]
@@ -89,8 +90,8 @@ class _View:
     def _open(self: _Self) -> Steps[_Self]:
         if self._id is not None:
             raise ValueError("a view is opened only once: create another one")
-        sent_at = now()
-        self._info = dict(pairs((yield from self._base_client.calls.write(("VIEW", "OPEN", *self._options)))))
+        reply, sent_at = yield from timed(self._base_client.calls.write(("VIEW", "OPEN", *self._options)))
+        self._info = dict(pairs(reply))
         self._id = self._info[b"id"].decode()
         self._lease = Lease(self._base_client, self._renew, self._info[b"ttl"] / 1000, sent_at)
         return self
@@ -136,7 +137,8 @@ class View(_View):
     ends without an error is complete.
     """
 
-    def __init__(self, client: Client, prefixes: Prefixes = (), *, feed: Name | None = None, ttl: float = 60.0) -> None:
+    def __init__(self, client: Client, prefixes: Prefixes = (), *, feed: Name | None = None, ttl: Duration = 60.0) -> None:
+        check_kind(self, client, Client)
         super().__init__(client, prefixes, feed, ttl)
         self.client = client
 
@@ -173,7 +175,8 @@ class View(_View):
 class AsyncView(_View):
     """The same as View, for asyncio."""
 
-    def __init__(self, client: AsyncClient, prefixes: Prefixes = (), *, feed: Name | None = None, ttl: float = 60.0) -> None:
+    def __init__(self, client: AsyncClient, prefixes: Prefixes = (), *, feed: Name | None = None, ttl: Duration = 60.0) -> None:
+        check_kind(self, client, AsyncClient)
         super().__init__(client, prefixes, feed, ttl)
         self.client = client
 
