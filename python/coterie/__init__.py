@@ -2,11 +2,12 @@
 
 from .barrier import Barrier, BarrierBroken, BarrierMember, Generation, Inside, Passage
 from .cached_value import CachedValue, CacheState
-from .client import Client, Pipeline
+from .client import Client
 from .election import Election, Leader, Term
-from .errors import BadValue, Cancelled, Error, OutcomeUnknown, Overtaken, Refused, ReplyError, Timeout, Unsupported, ViewLost
+from .errors import BadValue, Cancelled, Error, OutcomeUnknown, Overtaken, Refused, ReplyError, Timeout, Unsupported, ViewLost, WatchError
 from .feed import Batch, Feed, FeedInfo
 from .lock import Contender, Held, Lock, LockState, ReadWriteLock, Semaphore
+from .pipeline import Pipeline
 from .queue import Job, JobFailed, NewJob, Queue, QueueEmpty, QueueFull, Reject
 from .rate_limiter import Admission, LimiterState, RateLimiter
 from .records import Change, Record
@@ -22,7 +23,7 @@ __all__ = ["Client", "Pipeline", "Event", "now"]
 __all__ += ["Barrier", "BarrierBroken", "BarrierMember", "Generation", "Inside", "Passage"]
 __all__ += ["Balancer", "Instance", "InstanceReport", "NoInstance", "Picked", "Picker", "Registration", "Service", "Watcher"]
 __all__ += ["command_check", "http_check", "tcp_check"]
-__all__ += ["Cancelled", "Error", "OutcomeUnknown", "Refused", "ReplyError", "Timeout", "Unsupported"]
+__all__ += ["Cancelled", "Error", "OutcomeUnknown", "Refused", "ReplyError", "Timeout", "Unsupported", "WatchError"]
 __all__ += ["Contender", "Election", "Held", "Leader", "Lock", "LockState", "ReadWriteLock", "Semaphore", "Term"]
 __all__ += ["AddedSchedule", "Schedule", "ScheduledRun", "Schedules", "scheduled_run"]
 __all__ += ["Admission", "LimiterState", "RateLimiter", "CachedValue", "CacheState"]

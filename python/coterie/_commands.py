@@ -10,7 +10,8 @@ from typing import Any, NamedTuple
 import redis
 from redis.client import EMPTY_RESPONSE, NEVER_DECODE
 
-from .calls import Calls, checked_command
+from ._watch import Watch
+from .calls import Calls, checked_command, keyword
 from .errors import ReplyError, Unsupported
 from .steps import NEVER, Steps, now
 
@@ -21,10 +22,11 @@ READS = frozenset("""
     LRANGE MGET PEXPIRETIME PFCOUNT PTTL RANDOMKEY SCAN SCARD SDIFF SINTER SINTERCARD SISMEMBER SMEMBERS SMISMEMBER SORT_RO SRANDMEMBER SSCAN STRLEN SUBSTR
     SUNION TOUCH TTL TYPE XLEN XPENDING XRANGE XREVRANGE ZCARD ZCOUNT ZDIFF ZINTER ZINTERCARD ZLEXCOUNT ZMSCORE ZRANDMEMBER ZRANGE ZRANGEBYLEX ZRANGEBYSCORE
     ZRANK ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION
+    JSON.ARRINDEX JSON.ARRLEN JSON.GET JSON.MGET JSON.OBJKEYS JSON.OBJLEN JSON.RESP JSON.STRLEN JSON.TYPE
 """.split())
 # These change nothing either, and any node may answer them.
 _QUESTIONS = frozenset(["PING", "ECHO", "INFO", "COMMAND", "OBJECT", "XINFO", "CONFIG GET", "COTERIE STATUS", "MEMORY USAGE", "ACL WHOAMI", "FUNCTION LIST",
-                        "FUNCTION DUMP", "SCRIPT EXISTS"])
+                        "FUNCTION DUMP", "SCRIPT EXISTS", "JSON.DEBUG"])
 _CONTAINERS = frozenset(name.split()[0] for name in _QUESTIONS if " " in name)
 # Where a blocking command has its timeout.
 _TIMEOUT_AT = {"BLPOP": -1, "BRPOP": -1, "BLMOVE": -1, "BRPOPLPUSH": -1, "BZPOPMIN": -1, "BZPOPMAX": -1, "BLMPOP": 1, "BZMPOP": 1}
@@ -44,11 +46,7 @@ class Request(NamedTuple):
 
     def is_read(self) -> bool:
         first = self.words[0]
-        return first in READS or first in _QUESTIONS or (len(self.words) > 1 and first in _CONTAINERS and f"{first} {_keyword(self.words[1])}" in _QUESTIONS)
-
-
-def _keyword(word: Any) -> str:
-    return (word.decode("latin-1") if isinstance(word, bytes) else str(word)).upper()
+        return first in READS or first in _QUESTIONS or (len(self.words) > 1 and first in _CONTAINERS and f"{first} {keyword(self.words[1])}" in _QUESTIONS)
 
 
 def _timeout_place(words: list[Any]) -> tuple[int, int] | None:
@@ -57,26 +55,26 @@ def _timeout_place(words: list[Any]) -> tuple[int, int] | None:
         return _TIMEOUT_AT[words[0]], 1
     if words[0] in ("XREAD", "XREADGROUP"):
         for at in range(1 if words[0] == "XREAD" else 4, len(words) - 1):
-            if _keyword(words[at]) in ("BLOCK", "STREAMS"):
-                return (at + 1, 1000) if _keyword(words[at]) == "BLOCK" else None
+            if keyword(words[at]) in ("BLOCK", "STREAMS"):
+                return (at + 1, 1000) if keyword(words[at]) == "BLOCK" else None
     return None
 
 
 class Commands:
     def __init__(self, calls: Calls, encoder: Any) -> None:
         self.scripts: weakref.WeakValueDictionary[str, Any] = weakref.WeakValueDictionary()  # from register_script(), by their hash
-        self._calls = calls
-        self._encoder = encoder
-        self._callbacks = dict(redis.Redis().response_callbacks)  # it opens no connection
+        self.calls = calls
+        self.encoder = encoder
+        self.callbacks = dict(redis.Redis().response_callbacks)  # it opens no connection
 
     def execute(self, request: Request) -> Steps[Any]:
         try:
             if request.is_read():
-                reply = yield from self._calls.read(request.words)
+                reply = yield from self.calls.read(request.words)
             elif place := _timeout_place(request.words):
                 reply = yield from self._block(request.words, *place)
             else:
-                reply = yield from self._calls.write(request.words)
+                reply = yield from self.calls.write(request.words)
         except ReplyError as error:
             if EMPTY_RESPONSE in request.options:
                 return request.options[EMPTY_RESPONSE]
@@ -85,15 +83,17 @@ class Commands:
             raise
         return self._converted(request, reply)
 
-    def execute_all(self, requests: list[Request], is_atomic: bool, raise_on_error: bool) -> Steps[list[Any]]:
+    def execute_all(self, requests: list[Request], is_atomic: bool, raise_on_error: bool, watch: Watch | None) -> Steps[list[Any]]:
         # redis-py answers a request such as MGET without keys itself.
         commands = [request.words for request in requests if EMPTY_RESPONSE not in request.options]
-        if is_atomic:
-            replies = yield from self._calls.transaction(commands)
+        if watch:
+            replies = yield from self.calls.watched_transaction(watch, commands)
+        elif is_atomic:
+            replies = yield from self.calls.transaction(commands)
         elif commands and all(request.is_read() for request in requests):
-            replies = yield from self._calls.reads(commands)
+            replies = yield from self.calls.reads(commands)
         else:
-            replies = yield from self._calls.pipeline(commands)
+            replies = yield from self.calls.pipeline(commands)
         for reply in replies:
             if raise_on_error and isinstance(reply, ReplyError):
                 raise reply
@@ -111,7 +111,7 @@ class Commands:
         with contextlib.suppress(TypeError, ValueError):  # the node says what is wrong with it
             seconds = max(float(words[place]) / per_second, 0.0)
         end = now() + seconds if seconds > 0 else NEVER
-        while (reply := (yield from self._calls.block(words, end - now()))) is None and (left := end - now()) > 0.01:
+        while (reply := (yield from self.calls.block(words, end - now()))) is None and (left := end - now()) > 0.01:
             if end != NEVER:
                 words[place] = round(left, 3) if per_second == 1 else round(left * per_second)
         return reply
@@ -120,12 +120,12 @@ class Commands:
         if isinstance(reply, ReplyError):
             return reply
         options = request.options
-        if self._encoder.decode_responses and NEVER_DECODE not in options:
+        if self.encoder.decode_responses and NEVER_DECODE not in options:
             reply = self._decoded(reply)
-        callback = self._callbacks.get(request.name)
+        callback = self.callbacks.get(request.name)
         if callback is None:
             return reply
         return callback(reply, **{key: value for key, value in options.items() if key not in ("keys", NEVER_DECODE)})
 
     def _decoded(self, reply: Any) -> Any:
-        return [self._decoded(element) for element in reply] if isinstance(reply, list) else self._encoder.decode(reply)
+        return [self._decoded(element) for element in reply] if isinstance(reply, list) else self.encoder.decode(reply)

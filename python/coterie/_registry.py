@@ -112,7 +112,7 @@ class Watch:
         version, wait_ms = (yield from _watch(self._service, min(deadline, calls.deadline())))[:2]
         if version == self.version:
             self.problem = ""
-            again = self._service.again("watch", still_waits=lambda reply, _: reply[1] / 1000 if reply[0] == version else 0)
+            again = self._service.again("watch", still_waits=lambda reply, _: int(reply[1]) / 1000 if reply[0] == version else 0)
             yield from self._service.next_entry(self._service.key + b":changes", version, wait_ms / 1000, deadline, again)
             return False
         version, reports = yield from _read(self._service, min(deadline, calls.deadline()))

@@ -74,7 +74,7 @@ class _Lookup:
                 self._lease = Lease(shared.client, lambda until: shared.call("renew", owner, lease_ms, deadline=until), lease_ms / 1000, sent_at)
                 return None
             if reply[0] == b"wait":
-                again = shared.again("claim", owner, lease_ms, still_waits=lambda answer, _: answer[1] / 1000 if answer[0] == b"wait" else 0)
+                again = shared.again("claim", owner, lease_ms, still_waits=lambda answer, _: int(answer[1]) / 1000 if answer[0] == b"wait" else 0)
                 yield from shared.wait(shared.key + b":wake:" + to_bytes(owner), reply[1] / 1000, deadline, again)
         self._owner = ""
         return bytes(reply[1])

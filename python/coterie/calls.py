@@ -16,13 +16,16 @@ from ._lanes import Lane, Lanes, Ticket
 from ._resp import Command, pack
 from ._settings import Settings
 from ._waiting import Waiting
-from .errors import Cancelled, OutcomeUnknown, Refused, ReplyError, Timeout, Unsupported, ViewLost, reply_error
+from ._watch import Watch
+from .errors import Cancelled, OutcomeUnknown, Refused, ReplyError, Timeout, Unsupported, ViewLost, WatchError, reply_error
 from .steps import FOLLOW_UP, NEVER, Event, Steps, T, Wait, ahead, now, sleep_until
 
 _PIPELINE_BATCH = 512
 _SEALS_MAX = 2 * _PIPELINE_BATCH
 # A number is sealed by using it for a command that fails. A late copy of the write then gets that error instead of being executed.
-_SEAL, _SEALED = (b"ONERROR", b"ROLLBACK"), "ERR ONERROR ROLLBACK must be the first command after MULTI"
+# A user may be allowed only one of the two.
+_SEALS: list[Command] = [(b"ONERROR", b"ROLLBACK"), (b"FCALL", b"coterie_no_such_function", b"0")]
+_SEALED = ("ERR ONERROR ROLLBACK must be the first command after MULTI", "ERR Function not found")
 # ONCE does not store these errors, so another copy of the write could still succeed.
 _NOT_STORED = ("OOM", "ONCEFULL", "DISKFULL", "NOPERM", "NOAUTH", "EXECABORT")
 _SENT_AWAY = ("UNBLOCKED this node", "UNBLOCKED the session")
@@ -30,9 +33,10 @@ _SENT_AWAY = ("UNBLOCKED this node", "UNBLOCKED the session")
 _OWN_CONNECTION = "it needs a connection of its own: use redis.Redis for it"
 _ADVICE = {
     **dict.fromkeys(["MULTI", "EXEC", "DISCARD", "ONERROR"], "use pipeline() or transaction()"),
-    **dict.fromkeys(["WATCH", "UNWATCH"], "a watch ends with its connection: use a script or a lock"),
+    **dict.fromkeys(["WATCH", "UNWATCH"], "use the methods watch() and unwatch() of a pipeline"),
     **dict.fromkeys(["AUTH", "HELLO", "SELECT"], "give the login and the database to the client when you create it"),
     **dict.fromkeys(["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR", "CLIENT", "READONLY", "READWRITE", "RESET", "QUIT", "WAIT"], _OWN_CONNECTION),
+    **dict.fromkeys(["UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC", "PSYNC", "COTERIE READONLY"], _OWN_CONNECTION),
 }
 
 
@@ -49,6 +53,10 @@ class _Process:
         self.waiting = Waiting(weakref.proxy(calls), self.cluster, self.closed, settings.silence, encode)  # a dropped client closes its sockets
 
 
+def _sealing(tickets: list[Ticket]) -> list[Command]:
+    return [(*ticket, *seal) for ticket in tickets for seal in _SEALS]
+
+
 def _checked(reply: Any) -> Any:
     if isinstance(reply, ReplyError):
         raise reply
@@ -61,10 +69,16 @@ def _unless_expired(reply: Any) -> Any:
     return reply
 
 
+def keyword(word: Any) -> str:
+    return (word.decode("latin-1") if isinstance(word, bytes) else str(word)).upper()
+
+
 def checked_command(command: Command) -> Command:
     if isinstance(command, (str, bytes)) or not command:
         raise TypeError("a command is a sequence of words, such as ('INCR', 'orders')")
-    name = (command[0].decode("latin-1") if isinstance(command[0], bytes) else str(command[0])).upper()
+    name = keyword(command[0])
+    if name == "COTERIE" and len(command) > 1:
+        name += " " + keyword(command[1])
     if name in _ADVICE:
         raise Unsupported(f"this client cannot send {name}, because it moves between nodes; {_ADVICE[name]}")
     return command
@@ -110,12 +124,12 @@ class _Write:
                 self.may_be_executed = True
         return replies
 
-    def transaction(self, commands: Sequence[Command]) -> Steps[Any]:
+    def transaction(self, commands: Sequence[Command], watch: Watch | None = None) -> Steps[Any]:
         self.pending = self._lane.tickets(len(commands))
         request = [(b"ONERROR", b"ROLLBACK"), *((*ticket, *command) for ticket, command in zip(self.pending, commands))]
         del self.pending[1:]  # sealing the first command aborts all
         for failures in itertools.count():
-            *queued, answer = yield from self._send_together(request)
+            *queued, answer = yield from (self._send_watched(watch, request) if watch and not failures else self._send_together(request))
             if not isinstance(answer, ReplyError):
                 break
             if "failed: ONCEEXPIRED" in str(answer):
@@ -125,7 +139,7 @@ class _Write:
             cause = next((reply for reply in queued if isinstance(reply, ReplyError)), None)
             error = answer if cause is None or cause.code == "EXECABORT" else reply_error(f"EXECABORT Transaction discarded because of: {cause}")
             # A rollback also forgets the numbers, so another copy could still succeed. If one has, its replies are stored.
-            if (yield from self._settle(self.pending[0], error)) is error:
+            if not self.pending or (yield from self._settle(self.pending[0], error)) is error:
                 return error
             yield from self._pause(failures)
         return answer[1:]
@@ -140,9 +154,12 @@ class _Write:
         while self._may_be_overturned(outcome):
             if failures:
                 yield from self._pause(failures)
-            outcome, = yield from self._send([(*ticket, *_SEAL)])
+            for seal in _SEALS:
+                outcome, = yield from self._send([(*ticket, *seal)])
+                if not (isinstance(outcome, ReplyError) and outcome.code == "NOPERM"):
+                    break
             failures += 1
-        return reply if isinstance(outcome, ReplyError) and str(outcome) == _SEALED else _unless_expired(outcome)
+        return reply if isinstance(outcome, ReplyError) and str(outcome) in _SEALED else _unless_expired(outcome)
 
     def _may_be_overturned(self, reply: Any) -> bool:
         return self._in_doubt and isinstance(reply, ReplyError) and reply.code in _NOT_STORED
@@ -161,10 +178,32 @@ class _Write:
             self.may_be_executed = True
         return replies
 
+    def _send_watched(self, watch: Watch, commands: Sequence[Command]) -> Steps[list[Any]]:
+        """Only the watch's connection may execute them. Without its reply, sealing tells whether it has, and then a second copy gets the stored replies."""
+        lost = WatchError("the connection that watched the keys has failed, so the transaction was not executed")
+        if watch.has_ended:
+            raise lost
+        seals = _sealing(list(self._process.unsealed))
+        sent: list[Command] = [*seals, (b"MULTI",), *commands, (b"EXEC",)]
+        request = self._calls._packed(sent)
+        self._in_doubt = self.may_be_executed = True
+        replies = yield from watch.ask(request, len(sent), self._calls._watch_patience, self._deadline)
+        if replies is None:
+            aborted = reply_error("EXECABORT")
+            if not self.pending or (yield from self._settle(self.pending[0], aborted)) is aborted:
+                raise lost
+            return (yield from self._send_together(commands))
+        self._in_doubt = False
+        if not isinstance(replies[-1], ReplyError):
+            watch.finish()
+        if replies[-1] is None:
+            raise WatchError("a watched key has changed, so the transaction was not executed")
+        return replies[len(seals):]
+
     def _send(self, commands: Sequence[Command], needs_multi: bool = False) -> Steps[list[Any]]:
         """The seals of abandoned writes go first, so that none of those is executed after this one."""
         seals = list(self._process.unsealed)
-        exchange = self._calls._exchange(self._process, [*((*ticket, *_SEAL) for ticket in seals), *commands] if seals else commands, needs_multi)
+        exchange = self._calls._exchange(self._process, [*_sealing(seals), *commands] if seals else commands, needs_multi)
         try:
             replies = yield from exchange.run(self._deadline)
         finally:
@@ -172,7 +211,7 @@ class _Write:
                 self._in_doubt = self.may_be_executed = True
         for ticket in seals:
             self._process.unsealed.pop(ticket, None)
-        return replies[len(seals):]
+        return replies[len(seals) * len(_SEALS):]
 
     def abandon(self) -> None:
         if self._in_doubt and len(self._process.unsealed) < _SEALS_MAX:
@@ -185,6 +224,7 @@ class Calls:
     def __init__(self, settings: Settings, encode: Callable[[Any], Any]) -> None:
         self._settings = settings
         self._encode = encode
+        self._watch_patience = settings.timeout / 3  # leaves time to learn the outcome from another node
         self._state = _Process(self, settings, encode)
 
     @property
@@ -247,10 +287,24 @@ class Calls:
         return (yield from self._writing(lambda write: write.pipeline(listed), deadline))
 
     def transaction(self, commands: Iterable[Command], deadline: float | None = None) -> Steps[list[Any]]:
-        if callable(commands):
-            raise Unsupported(f"transaction() takes a list of commands, because {_ADVICE['WATCH']}")
         listed = [checked_command(command) for command in commands]
         return list((yield from self._writing(lambda write: write.transaction(listed), deadline))) if listed else []
+
+    def watch(self, watch: Watch, keys: Command) -> Steps[bool]:
+        process, deadline = self._process(), self.deadline()
+        try:
+            if not watch.has_begun:
+                watch.begin(process.cluster, (yield from self._serving_node(process, deadline)))
+            if not watch.has_ended and (replies := (yield from watch.ask(self._packed([("WATCH", *keys)]), 1, self._watch_patience, deadline))):
+                _checked(replies[0])
+        except BaseException:
+            watch.close()
+            raise
+        return True
+
+    def watched_transaction(self, watch: Watch, commands: Sequence[Command]) -> Steps[list[Any]]:
+        with contextlib.closing(watch):
+            return list((yield from self._writing(lambda write: write.transaction(commands, watch), None)))
 
     def block(self, command: Command, blocks_for: float, deadline: float = NEVER) -> Steps[Any]:
         """Raises Timeout if no node can be reached, and OutcomeUnknown if the command was sent and its reply did not come."""
@@ -338,8 +392,10 @@ class Calls:
         return self._state
 
     def _exchange(self, process: _Process, commands: Sequence[Command], needs_multi: bool = False) -> Exchange:
-        request = b"".join([pack(command, self._encode) for command in commands])
-        return Exchange(process.cluster, process.budget, self._settings, request, len(commands), needs_multi)
+        return Exchange(process.cluster, process.budget, self._settings, self._packed(commands), len(commands), needs_multi)
+
+    def _packed(self, commands: Sequence[Command]) -> bytes:
+        return b"".join([pack(command, self._encode) for command in commands])
 
     def _writing(self, steps: Callable[[_Write], Steps[T]], deadline: float | None) -> Steps[T]:
         process, deadline = self._process(), self.deadline(deadline)

@@ -7,12 +7,14 @@ until they are answered, so the loss of a node shows neither as an error nor as 
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import math
 import ssl
 import sys
 import threading
-from collections.abc import Awaitable, Callable, Iterable
+import time
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any, NoReturn, TypeVar, overload
 
 from redis.commands.core import AsyncCoreCommands, CoreCommands
@@ -22,15 +24,15 @@ from . import _settings
 from ._commands import Commands, Request
 from ._resp import Argument, Command
 from .calls import Calls
-from .errors import Cancelled, Unsupported
-from .steps import Duration, Event, Steps, T, deadline_in, interruptible, run, run_async, seconds
+from .errors import Cancelled, Timeout, Unsupported, WatchError
+from .pipeline import AsyncPipeline as AsyncPipeline, Pipeline as Pipeline, RedisMethods
+from .steps import Duration, Event, Steps, T, deadline_in, interruptible, now, run, run_async, seconds
 
 _log = logging.getLogger("coterie")
-_Self = TypeVar("_Self")
-_SelfPipeline = TypeVar("_SelfPipeline", bound="_BasePipeline")
+_Self = TypeVar("_Self", bound="BaseClient")
 
 
-class BaseClient:
+class BaseClient(RedisMethods):
     """What both clients share. Creating one sends nothing. Any number of threads or tasks may use it, and so may a forked child.
 
     urls         of some members. The login, the database and the use of TLS of the first hold for all. None: $COTERIE_URL, or else 127.0.0.1:7379
@@ -72,12 +74,9 @@ class BaseClient:
         except Exception:
             _log.exception("a recipe's work in the background has failed")
 
-    def get_encoder(self) -> Any:
-        return self._encoder
-
-    def register_script(self, script: Any) -> Any:
-        registered = super().register_script(self._encoder.encode(script))  # type: ignore[misc]  # redis-py's, in both clients
-        return self._commands.scripts.setdefault(registered.sha, registered)
+    @classmethod
+    def from_url(cls: type[_Self], url: str, **options: Any) -> _Self:
+        return cls(url, **options)
 
     def pubsub(self, **_: Any) -> NoReturn:
         raise Unsupported("a subscription would miss messages when this client moves to another node: subscribe with redis.Redis")
@@ -88,6 +87,20 @@ class BaseClient:
 
 def _deadline(timeout: Duration | None) -> float | None:
     return None if timeout is None else deadline_in(timeout)
+
+
+def _refuse_watches(watches: Command) -> None:
+    if watches:
+        raise TypeError("to watch keys, give transaction() a function in place of a list of commands")
+
+
+def _attempts(timeout: Duration | None, stop: Event | None) -> Iterator[None]:
+    deadline = deadline_in(timeout)
+    while not (stop and stop.is_set()):
+        yield
+        if now() >= deadline:
+            raise Timeout("the watched keys kept changing, so the transaction was not executed")
+    raise Cancelled("the call was stopped")
 
 
 class Client(BaseClient, CoreCommands):  # type: ignore[type-arg]
@@ -118,22 +131,39 @@ class Client(BaseClient, CoreCommands):  # type: ignore[type-arg]
         return self.run(self.calls.write(command, _deadline(timeout)), stop)
 
     @overload
-    def pipeline(self, *, transaction: bool = True) -> Pipeline: ...
+    def pipeline(self, transaction: bool = True, shard_hint: object = None) -> Pipeline: ...
     @overload
     def pipeline(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]: ...
 
-    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
+    def pipeline(self, commands: Any = None, shard_hint: object = None, *,  # type: ignore[misc]  # the first argument has two meanings
+                 transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
         """Such commands, sent together. Each is executed at most once, and in this order. Errors are among the replies.
 
         Without `commands` it returns a pipeline like redis-py's.
         """
-        if commands is None:
-            return Pipeline(self._commands, transaction)
+        if commands is None or isinstance(commands, int):
+            return Pipeline(self._commands, transaction if commands is None else bool(commands))
         return self.run(self.calls.pipeline(commands, _deadline(timeout)), stop)
 
-    def transaction(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]:
-        """Such commands as one transaction. If one fails, all are undone, and a ReplyError with the code EXECABORT is raised."""
-        return self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
+    def transaction(self, commands: Iterable[Command] | Callable[[Pipeline], Any], *watches: Argument, value_from_callable: bool = False,
+                    watch_delay: float | None = None, shard_hint: object = None, timeout: Duration | None = None, stop: Event | None = None) -> Any:
+        """Such commands as one transaction. If one fails, all are undone, and a ReplyError with the code EXECABORT is raised.
+
+        Given a function and keys, it calls the function with a pipeline that watches them, until the transaction succeeds, as redis-py does.
+        """
+        if not callable(commands):
+            _refuse_watches(watches)
+            return self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
+        for _ in _attempts(timeout, stop):
+            try:
+                with self.pipeline() as pipeline:
+                    if watches:
+                        pipeline.watch(*watches)
+                    value = commands(pipeline)
+                    replies = pipeline.execute()
+                    return value if value_from_callable else replies
+            except WatchError:
+                time.sleep(watch_delay or 0)
 
     def block(self, *command: Argument, blocks_for: float, stop: Event | None = None) -> Any:
         """A command that blocks for at most that long. It is never repeated: if its node fails or is drained, it ends with OutcomeUnknown or None."""
@@ -177,17 +207,32 @@ class AsyncClient(BaseClient, AsyncCoreCommands):  # type: ignore[type-arg]
         return await self.run(self.calls.write(command, _deadline(timeout)), stop)
 
     @overload
-    def pipeline(self, *, transaction: bool = True) -> AsyncPipeline: ...
+    def pipeline(self, transaction: bool = True, shard_hint: object = None) -> AsyncPipeline: ...
     @overload
     def pipeline(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> Awaitable[list[Any]]: ...
 
-    def pipeline(self, commands: Iterable[Command] | None = None, *, transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
-        if commands is None:
-            return AsyncPipeline(self._commands, transaction)
+    def pipeline(self, commands: Any = None, shard_hint: object = None, *,  # type: ignore[misc]  # the first argument has two meanings
+                 transaction: bool = True, timeout: Duration | None = None, stop: Event | None = None) -> Any:
+        if commands is None or isinstance(commands, int):
+            return AsyncPipeline(self._commands, transaction if commands is None else bool(commands))
         return self.run(self.calls.pipeline(commands, _deadline(timeout)), stop)
 
-    async def transaction(self, commands: Iterable[Command], *, timeout: Duration | None = None, stop: Event | None = None) -> list[Any]:
-        return await self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
+    async def transaction(self, commands: Iterable[Command] | Callable[[AsyncPipeline], Any], *watches: Argument, value_from_callable: bool = False,
+                          watch_delay: float | None = None, shard_hint: object = None, timeout: Duration | None = None, stop: Event | None = None) -> Any:
+        if not callable(commands):
+            _refuse_watches(watches)
+            return await self.run(self.calls.transaction(commands, _deadline(timeout)), stop)
+        for _ in _attempts(timeout, stop):
+            try:
+                async with self.pipeline() as pipeline:
+                    if watches:
+                        await pipeline.watch(*watches)
+                    value = commands(pipeline)
+                    value = await value if inspect.isawaitable(value) else value
+                    replies = await pipeline.execute()
+                    return value if value_from_callable else replies
+            except WatchError:
+                await asyncio.sleep(watch_delay or 0)
 
     async def block(self, *command: Argument, blocks_for: float, stop: Event | None = None) -> Any:
         return await self.run(self.calls.block(command, blocks_for), stop)
@@ -206,6 +251,10 @@ class AsyncClient(BaseClient, AsyncCoreCommands):  # type: ignore[type-arg]
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
+    def __await__(self) -> Any:
+        """redis-py lets a program await a new client."""
+        return self.__aenter__().__await__()
+
 
 def check_kind(recipe: object, client: object, kind: type[BaseClient]) -> None:
     """Both modules use the same names, and with the wrong client a recipe would take a coroutine for an answer."""
@@ -216,55 +265,3 @@ def check_kind(recipe: object, client: object, kind: type[BaseClient]) -> None:
             raise TypeError(f"{own}.{name} needs a {own}.Client as its first argument, not a {type(client).__module__}.{type(client).__name__}")
         advice = f"use {other}.{name} with that client" if hasattr(sys.modules.get(other), name) else "create one for it"
         raise TypeError(f"{own}.{name} needs a {own}.Client, not a {other}.Client: {advice}")
-
-
-class _BasePipeline(CoreCommands):  # type: ignore[type-arg]
-    """Collects calls of redis-py's methods. As a transaction, it is undone if one of them fails."""
-
-    def __init__(self, commands: Commands, is_atomic: bool) -> None:
-        self._commands = commands
-        self._is_atomic = is_atomic
-        self._requests: list[Request] = []
-
-    def execute_command(self: _SelfPipeline, *arguments: Any, **options: Any) -> _SelfPipeline:
-        self._requests.append(self._commands.with_source(Request.of(arguments, options)))
-        return self
-
-    def __len__(self) -> int:
-        return len(self._requests)
-
-    def __bool__(self) -> bool:
-        return True
-
-    def watch(self, *names: Any) -> Any:
-        return self.execute_command("WATCH", *names)
-
-    def _steps(self, raise_on_error: bool) -> Steps[list[Any]]:
-        requests, self._requests = self._requests, []
-        return self._commands.execute_all(requests, self._is_atomic, raise_on_error)
-
-
-class Pipeline(_BasePipeline):
-    def execute(self, raise_on_error: bool = True) -> list[Any]:
-        return run(self._steps(raise_on_error))
-
-    def __enter__(self) -> Pipeline:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._requests.clear()
-
-
-class AsyncPipeline(_BasePipeline):
-    async def execute(self, raise_on_error: bool = True) -> list[Any]:
-        return await run_async(self._steps(raise_on_error))
-
-    async def __aenter__(self) -> AsyncPipeline:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        self._requests.clear()
-
-    def __await__(self) -> Any:
-        """redis-py lets a program await each queued command."""
-        return self.__aenter__().__await__()

@@ -50,7 +50,7 @@ def _observe(line: Line, known: int | None, timeout: Duration | None, has_answer
             if token != known:
                 return Leader(token, owner.decode(errors="surrogateescape"), value) if token else None
             has_answered = True
-            again = line.object.again("observe", still_waits=lambda reply, _: reply[3] / 1000 if reply[0] == known else 0)
+            again = line.object.again("observe", still_waits=lambda reply, _: int(reply[3]) / 1000 if reply[0] == known else 0)
             yield from line.object.next_entry(line.object.key + b":changes", change, wait_ms / 1000, deadline, again)
         if now() >= deadline:
             raise Timeout("no change of leader was seen before the wait ended")

@@ -49,6 +49,10 @@ class BadValue(Error, ValueError):
     """A stored value does not fit its column of a data frame, or a row cannot be stored. The message names the key."""
 
 
+class WatchError(Error, redis.exceptions.WatchError):
+    """A watched key has changed, or may have. The transaction was not executed."""
+
+
 class _NoScript(ReplyError, redis.exceptions.NoScriptError):
     pass
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, MutableMapping
 from typing import Any, NamedTuple
 
+from ._patches import patched
 from ._resp import Argument
 from .client import AsyncClient, BaseClient, Client, check_kind
-from .errors import Cancelled, OutcomeUnknown, Timeout
+from .errors import Cancelled, OutcomeUnknown, Overtaken, Timeout
 from .objects import Name, to_bytes
 from .records import Change, Prefixes, change_of, pairs, prefix_words
 from .steps import Duration, Event, Steps, deadline_in, now
@@ -42,7 +43,21 @@ class _Feed:
     def __init__(self, client: BaseClient, name: Name) -> None:
         self.name = to_bytes(name)
         self._calls = client.calls
-        self._decode = client.get_encoder().decode
+        self._encoder = client.get_encoder()
+        self._decode = self._encoder.decode
+
+    def apply(self, change: Change, copy: MutableMapping[Any, Any]) -> None:
+        if change.op == "put":
+            copy[change.key] = change.value
+        elif change.op == "delete":
+            copy.pop(change.key, None)
+        elif change.op == "flush":
+            copy.clear()
+        elif change.patch is not None and change.key in copy:
+            copy[change.key] = patched(copy[change.key], change.patch, self._encoder)
+        else:
+            problem = f"the copy lacks {change.key!r}, which a patch changes" if change.patch else f"the feed has a {change.op} in place of the changed data"
+            raise Overtaken(f"OVERTAKEN {problem}: start again from a view")
 
     def create(self, prefixes: Prefixes, max_bytes: int | None, whole_bytes: int | None) -> Steps[str]:
         command: list[Argument] = ["FEED", "CREATE", self.name, *prefix_words(prefixes)]
@@ -132,6 +147,10 @@ class Feed:
         """
         return self.client.run(self._logic.read(position, count, until, wait), stop)
 
+    def apply(self, change: Change, copy: MutableMapping[Any, Any]) -> None:
+        """Makes the change in a copy of the values by their keys, without I/O. Raises Overtaken if that takes more than the feed tells."""
+        self._logic.apply(change, copy)
+
     def follow(self, position: str, *, count: int = 1000, until: str | None = None, stop: Event | None = None) -> Iterator[Batch]:
         """Batches that are not empty, until the position `until` is reached or `stop` is set."""
         with _ended_by(stop):
@@ -159,6 +178,9 @@ class AsyncFeed:
 
     async def read(self, position: str, *, count: int = 1000, until: str | None = None, wait: Duration | None = 0, stop: Event | None = None) -> Batch:
         return await self.client.run(self._logic.read(position, count, until, wait), stop)
+
+    def apply(self, change: Change, copy: MutableMapping[Any, Any]) -> None:
+        self._logic.apply(change, copy)
 
     async def follow(self, position: str, *, count: int = 1000, until: str | None = None, stop: Event | None = None) -> AsyncIterator[Batch]:
         with _ended_by(stop):

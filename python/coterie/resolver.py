@@ -155,7 +155,7 @@ class Resolver:
         results += [Resolution("waiting", server, reason="transactions wait for this server, but the resolver has no address for it") for server in strangers]
         return sorted(results)
 
-    def run(self, stop: Event | None = None, *, every: float = 2.0, report: Callable[[Resolution], object] | None = None) -> None:
+    def run(self, stop: Event | None = None, *, every: Duration = 2.0, report: Callable[[Resolution], object] | None = None) -> None:
         """Rounds with a pause of `every` seconds, until `stop` is set. A problem is reported when it appears. Without `report`, results are logged."""
         stop = stop or Event()
         known: set[Resolution] = set()

@@ -97,8 +97,8 @@ class Commands(RecipeTest):
 
     def test_what_needs_one_connection_is_refused_with_advice(self):
         client = self.client()
-        for call in (client.pubsub, client.client_id, lambda: client.select(1), lambda: client.pipeline().watch("a"), lambda: client.lock("a"),
-                     lambda: client.config_set("maxmemory", 0), lambda: client.read(b"select", 1), lambda: client.transaction(print)):
+        for call in (client.pubsub, client.client_id, lambda: client.select(1), lambda: client.write("WATCH", "a"), lambda: client.lock("a"),
+                     lambda: client.config_set("maxmemory", 0), lambda: client.read(b"select", 1), lambda: client.read("coterie", "readonly")):
             self.assertRaises(coterie.Unsupported, call)
 
     def test_many_threads_and_tasks_share_a_few_connections(self):

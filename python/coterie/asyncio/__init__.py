@@ -2,10 +2,11 @@
 
 from ..barrier import AsyncBarrier as Barrier, AsyncInside as Inside
 from ..cached_value import AsyncCachedValue as CachedValue
-from ..client import AsyncClient as Client, AsyncPipeline as Pipeline
+from ..client import AsyncClient as Client
 from ..election import AsyncElection as Election, AsyncTerm as Term
 from ..feed import AsyncFeed as Feed
 from ..lock import AsyncHeld as Held, AsyncLock as Lock, AsyncReadWriteLock as ReadWriteLock, AsyncSemaphore as Semaphore
+from ..pipeline import AsyncPipeline as Pipeline
 from ..queue import AsyncJob as Job, AsyncQueue as Queue
 from ..rate_limiter import AsyncRateLimiter as RateLimiter
 from ..registry import AsyncBalancer as Balancer, AsyncRegistration as Registration, AsyncService as Service, AsyncWatcher as Watcher
