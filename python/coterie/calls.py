@@ -46,7 +46,7 @@ class _Process:
     def __init__(self, calls: Calls, settings: Settings, encode: Callable[[Any], Any]) -> None:
         self.pid = os.getpid()
         self.closed = Event()
-        self.cluster = Cluster(settings, encode)
+        self.cluster = Cluster(settings)
         self.budget = RetryBudget()
         self.unsealed: dict[Ticket, None] = {}  # of writes that were given up
         self.lanes = Lanes(settings.max_calls)
