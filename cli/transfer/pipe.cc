@@ -19,6 +19,7 @@
 #include "coterie/client/recipes/waiting.h"
 #include "coterie/tools/pipe/feed_source.h"
 #include "coterie/tools/pipe/read_ahead.h"
+#include "coterie/tools/pipe/restart.h"
 #include "coterie/tools/pipe/stream_source.h"
 
 namespace coterie::cli {
@@ -183,7 +184,8 @@ Result<void> list_rejected_of_pipe(pipe::Sink& sink, bool json) {
 // False: the cluster has no such feed.
 Result<bool> release_origin(const PipeSetting& setting, const pipe::Checkpoint& checkpoint,
                             bool drops_feed) {
-  if (checkpoint.origin.feed.empty()) return false;
+  if (checkpoint.origin.feed.empty() && !pipe::is_backfill_position(checkpoint.position))
+    return false;
   COTERIE_TRY(client, client_of_pipe(setting));
   pipe::abandon_position(client, checkpoint.position);
   if (!drops_feed || !checkpoint.origin.owns_feed) return false;
@@ -207,14 +209,52 @@ Result<void> remove_pipe(const PipeSetting& setting, pipe::Sink& sink,
   return {};
 }
 
+// A feed outlives a folder or a database that is deleted. The command that made it gives its name.
+Result<void> remove_feed_of_lost_pipe(const PipeSetting& setting) {
+  const PipeFlags& given = setting.given;
+  const std::string missing = fmt::format("the destination has no pipe '{}'", readable(given.name));
+  if (!given.remove) return fail(Fault::not_found, missing);
+  if (given.from != PipeFlags::From::keys)
+    return fail(Fault::not_found,
+                missing + ". To drop the feed of a deleted pipe, give its --from too");
+  COTERIE_TRY(has_dropped, release_origin(setting, {.origin = origin_of_pipe(given, {})}, true));
+  if (!has_dropped) return fail(Fault::not_found, missing);
+  fmt::print("{}\n", setting.cluster.json() ? R"({"state":"removed","feed_dropped":true})"
+                                            : "removed the feed; the rest of the pipe was gone");
+  return {};
+}
+
+// Several commands have the same default name, so the stored pipe may not be the one that is meant.
+Result<void> check_pipe_is_meant(const PipeSetting& setting, const pipe::Checkpoint& stored) {
+  const PipeFlags& given = setting.given;
+  const std::string source = origin_of_pipe(given, stored).description;
+  const bool is_its_source = given.from == PipeFlags::From::nothing ||
+                             stored.origin.description == source ||
+                             stored.origin.description.starts_with(source + " by the key ");
+  const bool is_its_destination = stored.destination.empty() ||
+                                  (given.to_prefix.empty() && given.to_stream.empty()) ||
+                                  stored.destination == destination_of_pipe(given);
+  if (is_its_source && is_its_destination) return {};
+  const std::string other =
+      fmt::format("the pipe '{}' copies {}, which is not what this command names",
+                  readable(given.name), pipe::route_of(stored.origin, stored.destination));
+  if (given.remove)
+    return fail(Fault::refused, other + ". Nothing was removed: check --name and --from");
+  setting.say(other);
+  return {};
+}
+
 int manage_pipe(const PipeSetting& setting, pipe::Sink& sink) {
   const Result<std::string> text = sink.load();
   if (!text) return pipe_failure(setting, text.error());
   if (text->empty()) {
-    return pipe_failure(setting, {Fault::not_found, fmt::format("the destination has no pipe '{}'",
-                                                                readable(setting.given.name))});
+    const Result<void> removed = remove_feed_of_lost_pipe(setting);
+    return removed ? exit_done : pipe_failure(setting, removed.error());
   }
   const Result<pipe::Checkpoint> checkpoint = pipe::decode_checkpoint(*text);
+  const Result<void> meant =
+      checkpoint ? check_pipe_is_meant(setting, *checkpoint) : Result<void>();
+  if (!meant) return pipe_failure(setting, meant.error());
   if (setting.given.status)
     return checkpoint ? show_pipe_status(setting, *checkpoint)
                       : pipe_failure(setting, checkpoint.error());
@@ -230,6 +270,7 @@ pipe::PipeOptions loop_options(const PipeSetting& setting, pipe::Origin origin,
   pipe::PipeOptions options{
       .origin = std::move(origin),
       .owner = fmt::format("{:016x}", client::random_bits()),
+      .destination = destination_of_pipe(given),
       .middle = {.passes_deletes = given.pass_deletes, .key_field = given.key},
       .restarts = given.restart,
       .is_strict = given.strict,
@@ -244,6 +285,11 @@ pipe::PipeOptions loop_options(const PipeSetting& setting, pipe::Origin origin,
                    Duration time) { recipes::waiting::pause({.stop = stop}, time); },
       .say = setting.say,
       .report = [&reporter](const pipe::PipeState& state) { reporter.report(state); }};
+  options.release = [&setting,
+                     feed = options.origin.feed](const pipe::Checkpoint& old) -> Result<void> {
+    COTERIE_CHECK(release_origin(setting, old, old.origin.feed != feed));
+    return {};
+  };
   if (!given.command.empty()) {
     const pipe::ProgramOptions program{given.command, given.timeout, setting.source_stop};
     options.middle.program = [program](std::string_view input, const pipe::LineTaker& take) {
@@ -253,19 +299,46 @@ pipe::PipeOptions loop_options(const PipeSetting& setting, pipe::Origin origin,
   return options;
 }
 
+Result<void> show_effects_of_restart(const PipeSetting& setting, pipe::Sink& sink) {
+  COTERIE_TRY(stored, pipe::load_checkpoint(sink));
+  COTERIE_TRY(effects, pipe::effects_of_restart(sink, stored.value_or(pipe::Checkpoint()),
+                                                origin_of_pipe(setting.given, stored)));
+  std::string json = R"({"state":"dry run","effects":)";
+  pipe::append_json_bytes(json, effects);
+  fmt::print("{}\n", setting.cluster.json() ? json + "}" : effects);
+  return {};
+}
+
 // Both ends must answer at the start, so that a wrong address is an error and no endless wait.
 Result<pipe::PipeState> run_given_pipe(const PipeSetting& setting, pipe::Sink& sink,
                                        PipeReporter& reporter) {
   COTERIE_TRY(stored, pipe::load_checkpoint(sink));
   const pipe::Origin origin = origin_of_pipe(setting.given, stored);
   COTERIE_TRY(source, make_pipe_source(setting, origin, sink.is_mirror()));
-  if (stored && (setting.given.restart || stored->position.empty())) {
-    COTERIE_CHECK(release_origin(setting, *stored, stored->origin.feed != origin.feed));
-    if (stored->records > 0 && !sink.is_mirror())
-      setting.say("the log keeps what it has, and gets everything again");
+  if (setting.given.to == PipeFlags::To::folder && origin.owns_feed &&
+      setting.given.name != "default" &&
+      origin.feed.find("{" + setting.given.name + "}") == std::string::npos)
+    setting.say("--name has no effect, because the folder already has a pipe of another name");
+  constexpr const char* kept =
+      "the snapshot is complete, and its checkpoint stays with the records that were set aside. "
+      "List them with --rejected, and then use --remove";
+  // Success would pass the earlier snapshot off as a new one.
+  if (origin.is_snapshot && !setting.given.restart && stored && stored->origin == origin &&
+      stored->rejected > 0 && !pipe::is_backfill_position(stored->position))
+    return fail(Fault::refused, fmt::format("{}, or --restart for a new snapshot", kept));
+  COTERIE_TRY(state, pipe::run_pipe(*pipe::with_read_ahead(std::move(source)), sink,
+                                    loop_options(setting, origin, reporter)));
+  if (!state.is_finished) return state;
+  if (origin.is_snapshot && state.committed.rejected == 0) {
+    COTERIE_CHECK(sink.remove());
+  } else if (origin.is_snapshot) {
+    setting.say(kept);
+  } else if (origin.owns_feed && (!stored || stored->origin != origin)) {
+    setting.say(
+        "a feed keeps recording changes for the next run, until you add --remove to this command. "
+        "For a single copy, use --snapshot");
   }
-  return pipe::run_pipe(*pipe::with_read_ahead(std::move(source)), sink,
-                        loop_options(setting, origin, reporter));
+  return state;
 }
 
 }  // namespace
@@ -300,11 +373,16 @@ int pipe_data(Arguments arguments) {
   const PipeSetting setting{given, cluster, stop, sink_stop.get_token(),
                             [&](const std::string& line) { reporter.say(line); }};
 
+  tell_of_idle_flags(setting, arguments);
   const Result<std::unique_ptr<pipe::Sink>> sink = make_pipe_sink(setting);
   if (!sink && sink.error().fault == Fault::invalid)
     return report_failure(pipe_name, sink.error(), cluster.json(), exit_usage);
   if (!sink) return pipe_failure(setting, sink.error());
   if (!given.runs()) return manage_pipe(setting, **sink);
+  if (given.dry_run) {
+    const Result<void> shown = show_effects_of_restart(setting, **sink);
+    return shown ? exit_done : pipe_failure(setting, shown.error());
+  }
   const Result<pipe::PipeState> state = run_given_pipe(setting, **sink, reporter);
   reporter.clear();
   if (!state) return pipe_failure(setting, state.error());

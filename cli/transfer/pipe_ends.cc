@@ -53,6 +53,7 @@ Result<std::unique_ptr<pipe::Sink>> coterie_sink_for(const PipeSetting& setting,
   COTERIE_TRY(target,
               given.destination.empty() ? client_of_pipe(setting) : client_of_to_flag(given));
   pipe::CoterieOptions coterie{given.to_stream, given.to_prefix, given.to_type == "json"};
+  coterie.say = setting.say;
   if (given.runs() && given.reads_coterie()) {
     COTERIE_TRY(origin, client_of_pipe(setting));
     COTERIE_TRY(is_same,
@@ -129,8 +130,15 @@ pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Ch
   std::string description = "the keys";
   for (const std::string& prefix : given.prefixes)
     description += " " + readable(prefix, SIZE_MAX) + "*";
-  if (stored && stored->origin.description == description) return stored->origin;
+  if (given.snapshot) return {.description = description, .is_snapshot = true};
+  if (stored && stored->origin.description == description && stored->origin.owns_feed)
+    return stored->origin;
   return {.description = description, .feed = feed_name_for(given, description), .owns_feed = true};
+}
+
+std::string destination_of_pipe(const PipeFlags& given) {
+  if (given.to == To::stream) return "the stream " + readable(given.to_stream, SIZE_MAX);
+  return given.to == To::keys ? "the keys " + readable(given.to_prefix, SIZE_MAX) + "*" : "";
 }
 
 Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& setting,

@@ -63,7 +63,9 @@ PipeFlags::PipeFlags(Flags& flags) : flags_(flags) {
   flags.text("--timeout", "TIME", timeout_text, "how long the program may neither read nor write");
   flags.number("--batch", "RECORDS", batch,
                "the most that one run of the program gets from Coterie");
-  flags.on("--once", once, "end after what is there now, instead of following");
+  flags.on("--once", once, "end after what is there now; the next run continues from there");
+  flags.on("--snapshot", snapshot,
+           "copy the keys of one moment, and leave no feed or checkpoint behind");
   flags.text("--interval", "TIME", interval_text,
              "between commits while following: 100ms, and 5s for a folder");
   flags.text("--patience", "TIME", patience_text,
@@ -71,7 +73,9 @@ PipeFlags::PipeFlags(Flags& flags) : flags_(flags) {
   flags.on("--strict", strict, "end with an error instead of setting a record aside");
   flags.on("--accept-gaps", accept_gaps,
            "go on when a log or a stream's reader has missed changes");
-  flags.on("--restart", restart, "read the source from its beginning again");
+  flags.on("--restart", restart,
+           "read the source from its beginning again; a mirror loses what the source lacks");
+  flags.on("--dry-run", dry_run, "with --restart: only say what it would remove");
   flags.on("--status", status, "show the pipe's position, counts and lag");
   flags.on("--rejected", rejected, "list the records that were set aside");
   flags.on("--remove", remove, "remove the pipe and the feed that it has made; its data stays");
@@ -123,6 +127,7 @@ Result<void> PipeFlags::finish(std::vector<std::string> words) {
   if (flags_.given("--through") && without_blanks(through).empty())
     return pipe_mistake("--through is empty");
   command = through.empty() ? std::move(words) : pipe::shell_command(through);
+  once |= snapshot;
   COTERIE_CHECK(choose_source());
   COTERIE_CHECK(choose_sink());
   COTERIE_CHECK(check_combinations());
@@ -213,9 +218,13 @@ Result<void> PipeFlags::check_combinations() const {
                       "--to redis://..."));
   COTERIE_CHECK(needs({"--to-cacert", "--to-cert", "--to-key"},
                       destination.starts_with("rediss://"), "--to rediss://..."));
+  COTERIE_CHECK(needs({"--to-key"}, to_key_file.empty() || !to_cert_file.empty(), "--to-cert"));
   if (int{status} + int{rejected} + int{remove} + int{restart} > 1)
     return pipe_mistake("--status, --rejected, --remove and --restart exclude each other");
+  COTERIE_CHECK(needs({"--dry-run"}, restart, "--restart"));
   if (!runs()) return {};
+  COTERIE_CHECK(needs({"--snapshot"}, from == From::keys, "keys as the source: --from 'PREFIX*'"));
+  COTERIE_CHECK(needs({"--feed-size"}, !snapshot, "a feed, and --snapshot makes none"));
   COTERIE_CHECK(tables.check(flags_, from == From::files, to == To::postgres));
   COTERIE_CHECK(needs({"--key-field"}, !reads_changes() && has_keys,
                       "files or a stream as the source, and a table or keys as the destination"));

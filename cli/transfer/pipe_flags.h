@@ -40,7 +40,7 @@ struct PipeFlags {
   std::string name, key, through, timeout_text = "60s", interval_text, patience_text;
   uint64_t batch = pipe::batch_records_max, feed_mebibytes = 0, part_kibibytes = 4'096;
   bool once = false, restart = false, accept_gaps = false, pass_deletes = false, strict = false;
-  bool keep_formulas = false;
+  bool snapshot = false, dry_run = false, keep_formulas = false;
   bool status = false, rejected = false, remove = false;
   PipeTableFlags tables;
 
@@ -71,6 +71,10 @@ struct PipeSetting {
   std::function<void(const std::string&)> say;
 };
 
+// Names the flags among `arguments` that have no effect. They are no mistake, so that a script can add
+// --status to the command that runs the pipe, or pass the same login to all its pipes.
+void tell_of_idle_flags(const PipeSetting& setting, Arguments arguments);
+
 // For the cluster of --url. Errors as ClusterFlags::client().
 Result<client::Client> client_of_pipe(const PipeSetting& setting);
 
@@ -79,6 +83,9 @@ Result<std::unique_ptr<pipe::Sink>> make_pipe_sink(const PipeSetting& setting);
 
 // A pipe that has made a feed keeps it, even if its destination is then written in another way.
 pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Checkpoint>& stored);
+
+// See Checkpoint::destination.
+std::string destination_of_pipe(const PipeFlags& given);
 
 Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& setting,
                                                        const pipe::Origin& origin, bool for_mirror);

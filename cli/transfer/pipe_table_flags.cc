@@ -138,6 +138,17 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
     options.format = own.format == "csv" ? pipe::FileFormat::csv : pipe::FileFormat::json_lines;
   COTERIE_TRY(opened, pipe::open_file_source(options));
   for (const std::string& note : opened.notes) setting.say(note);
+  for (const auto& [flag, is_given] :
+       {std::pair("--separator", !own.separator.empty()),
+        std::pair("--decimal", !own.decimal.empty()),
+        std::pair("--dates", !own.dates.empty() && given.to != PipeFlags::To::postgres),
+        std::pair("--header-line", own.header_line > 0),
+        std::pair("--data-line", own.data_line > 0), std::pair("--header", !own.header.empty()),
+        std::pair("--text", !own.text_columns.empty()),
+        std::pair("--short-rows", own.short_rows)}) {
+    if (is_given && !opened.shape.is_csv)
+      setting.say(fmt::format("{} has no effect on JSON lines", flag));
+  }
   // A program may write any fields.
   if (given.command.empty()) {
     COTERIE_CHECK(check_key_is_column(given.key, opened.shape));

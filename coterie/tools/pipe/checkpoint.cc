@@ -14,6 +14,9 @@ std::string encode_checkpoint(const Checkpoint& checkpoint) {
   append_json_bytes(json += R"(,"feed":)", checkpoint.origin.feed);
   json += checkpoint.origin.owns_feed ? R"(,"owns_feed":true)" : R"(,"owns_feed":false)";
   append_json_bytes(json += R"(,"stream":)", checkpoint.origin.stream);
+  if (checkpoint.origin.is_snapshot) json += R"(,"snapshot":true)";
+  if (!checkpoint.destination.empty())
+    append_json_bytes(json += R"(,"destination":)", checkpoint.destination);
   append_json_bytes(json += R"(,"position":)", checkpoint.position);
   append_json_bytes(json += R"(,"owner":)", checkpoint.owner);
   return json + fmt::format(R"(,"commits":{},"records":{},"rejected":{},"time":{}}})",
@@ -38,14 +41,16 @@ Result<Checkpoint> decode_checkpoint(std::string_view text) {
     return fail(Fault::corrupt,
                 "a later version of coterie has written the pipe's checkpoint: use that version");
   }
-  Checkpoint checkpoint{.origin = {bytes("source"), bytes("feed"),
-                                   member_named(members, "owns_feed") == "true", bytes("stream")},
-                        .position = bytes("position"),
-                        .owner = bytes("owner"),
-                        .commits = number("commits"),
-                        .records = number("records"),
-                        .rejected = number("rejected"),
-                        .time_ms = static_cast<int64_t>(number("time"))};
+  Checkpoint checkpoint{
+      .origin = {bytes("source"), bytes("feed"), member_named(members, "owns_feed") == "true",
+                 bytes("stream"), member_named(members, "snapshot") == "true"},
+      .position = bytes("position"),
+      .owner = bytes("owner"),
+      .commits = number("commits"),
+      .records = number("records"),
+      .rejected = number("rejected"),
+      .time_ms = static_cast<int64_t>(number("time")),
+      .destination = text_of(member_named(members, "destination"))};
   if (is_whole) return checkpoint;
   return fail(Fault::corrupt,
               fmt::format("the pipe's checkpoint is damaged, so remove the pipe with --remove: {}",

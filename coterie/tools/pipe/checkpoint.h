@@ -17,7 +17,9 @@ struct Origin {
   std::string feed = {};         // empty: it reads none
   bool owns_feed = false;        // the pipe creates the feed, and --remove drops it
   std::string stream = {};       // empty: it reads none
+  bool is_snapshot = false;      // it reads keys from a view alone
 
+  bool reads_keys() const { return is_snapshot || !feed.empty(); }
   bool operator==(const Origin&) const = default;
 };
 
@@ -29,6 +31,8 @@ struct Checkpoint {
   uint64_t records = 0;  // that the sink has taken
   uint64_t rejected = 0;
   int64_t time_ms = 0;  // of the commit, since 1970
+  // Such as "the stream log". Empty: it is not known, or the sink itself ties the pipe to one place.
+  std::string destination = {};
 
   bool operator==(const Checkpoint&) const = default;
 };

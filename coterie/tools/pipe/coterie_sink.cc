@@ -8,6 +8,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/tools/pipe/json_parts.h"
+#include "coterie/tools/pipe/key_owners.h"
 #include "coterie/tools/pipe/value_commands.h"
 
 namespace coterie::pipe {
@@ -78,12 +79,14 @@ class CoterieSink final : public Sink {
   Result<void> begin(const std::string& checkpoint) override {
     commands_ = {{"EVAL", compare_script, "1", state_, checkpoint}};
     causes_.clear();
+    owners_.clear();
     queued_bytes_ = 0;
     must_sweep_ = false;
     return {};
   }
 
   Result<std::vector<Refusal>> write(std::span<const Record> records) override {
+    if (lists_keys()) COTERIE_CHECK(look_up_owners(records));
     std::vector<Refusal> refusals;
     for (size_t i = 0; i < records.size(); ++i) {
       const Result<void> added = is_mirror() ? add_change(records[i]) : add_entry(records[i]);
@@ -129,12 +132,31 @@ class CoterieSink final : public Sink {
     }
   }
 
+  Result<uint64_t> count_owned() override {
+    if (!lists_keys()) return 0;
+    COTERIE_TRY(count, answer(client_.read({"ZCOUNT", keys_, "-inf", "+inf"}, limit())));
+    return static_cast<uint64_t>(count.integer);
+  }
+
   Result<void> remove() override {
     COTERIE_CHECK(answer(client_.write({"UNLINK", state_, keys_, rejected_}, limit())));
     return {};
   }
 
  private:
+  // Rows are never swept, so their keys need no list.
+  bool lists_keys() const { return is_mirror() && options_.key_field.empty(); }
+
+  Result<void> look_up_owners(std::span<const Record> records) {
+    std::vector<std::string> put, removed;
+    for (const Record& record : records) {
+      if (coterie_.prefix.size() + record.key.size() > coterie_key_bytes_max) continue;
+      if (record.op == Op::put) put.push_back(coterie_.prefix + record.key);
+      if (record.op == Op::remove) removed.push_back(coterie_.prefix + record.key);
+    }
+    return owners_.look_up(std::move(put), removed);
+  }
+
   client::Limit limit() const {
     return {.deadline = client::after(seconds(30)), .stop = options_.stop};
   }
@@ -189,19 +211,23 @@ class CoterieSink final : public Sink {
       return fail(Fault::invalid, "the pipe itself reads or uses this key");
     if (key.size() > coterie_key_bytes_max)
       return fail(Fault::invalid, "its key is longer than 1 MiB");
-    queue({"UNLINK", key});
     Result<void> added = record.op == Op::put ? add_put(key, record) : Result<void>();
-    // Rows are never swept, so their keys need no list.
-    if (!options_.key_field.empty()) return added;
-    queue(record.op == Op::put && added
-              ? client::Command{"ZADD", keys_, std::to_string(generation_), key}
-              : client::Command{"ZREM", keys_, key});
+    if (record.op == Op::put && added) return added;
+    if (lists_keys() && !owners_.is_ours(key)) return added;
+    queue({"UNLINK", key});
+    if (lists_keys()) queue({"ZREM", keys_, key});
     return added;
   }
 
   Result<void> add_put(const std::string& key, const Record& record) {
+    COTERIE_CHECK(owners_.check_is_free(key));
     COTERIE_TRY(commands, commands_for_put(key, record, coterie_.as_documents));
-    return queue_for(record, std::move(commands));
+    commands.insert(commands.begin(), client::Command{"UNLINK", key});
+    COTERIE_CHECK(queue_for(record, std::move(commands)));
+    if (!lists_keys()) return {};
+    owners_.take(key);
+    queue({"ZADD", keys_, std::to_string(generation_), key});
+    return {};
   }
 
   // ERR for a record's command concerns that record: the pipe tries again, and write() then refuses it. Other
@@ -239,6 +265,7 @@ class CoterieSink final : public Sink {
   const SinkOptions options_;
   const std::string state_ = own_prefix_of(options_), keys_ = state_ + ":keys",
                     rejected_ = state_ + ":rejected";
+  KeyOwners owners_{client_, keys_, options_.stop, coterie_.say};
   uint64_t generation_ = 0, sweep_below_ = 0;  // with the changes of the open transaction
   bool must_sweep_ = false;
   std::vector<client::Command> commands_;

@@ -3,9 +3,10 @@
 //
 // A mirror lists the keys that it has written, each with the number of the backfill or flush that came before.
 // So a sweep or a flush only has to commit a number, the older keys are then removed in small steps, and no
-// key of anybody else is removed with them.
+// key of anybody else is removed with them. A delete also needs its key to be in the list.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,6 +23,7 @@ struct CoterieOptions {
   // What the pipe itself reads in this cluster. A record that would be written there is refused.
   std::vector<std::string> read_prefixes = {};
   std::string read_stream = {};
+  std::function<void(const std::string&)> say = {};
 };
 
 std::unique_ptr<Sink> make_coterie_sink(client::Client client, CoterieOptions coterie,

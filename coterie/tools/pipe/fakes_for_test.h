@@ -139,6 +139,10 @@ class FakeSink final : public Sink {
     return {};
   }
 
+  Result<uint64_t> count_owned() override {
+    return store_.is_mirror ? store_.contents.keys().size() : 0;
+  }
+
   Result<void> remove() override {
     store_.checkpoint.clear();
     store_.contents.rejected.clear();

@@ -22,6 +22,7 @@ constexpr Duration backfill_view_ttl = seconds(300);  // the time that a restart
 constexpr Duration fetch_view_ttl = seconds(15);
 constexpr Duration view_close_time = seconds(2);
 constexpr size_t fetched_bytes_max = size_t{4} << 20;
+constexpr const char* position_without_feed = "none";
 
 // Cursors and the feed's positions are opaque, and known only at the ends of replies. Any place in between is
 // a number of records after such an end.
@@ -66,7 +67,7 @@ class FeedSource final : public Source {
     }
     if (view_ && view_->info().id != place.view) close_view();
     go_to(std::move(place));
-    if (position.empty() && !options_.prefixes.empty()) return {};
+    if (is_snapshot() || (position.empty() && !options_.prefixes.empty())) return {};
     // A missing feed is not created again here: with a wrong --url, that would empty the mirror.
     const Result<changes::FeedInfo> info = changes::feed_info(client_, options_.feed, limit());
     if (!info) return explained(info.error());
@@ -97,12 +98,15 @@ class FeedSource final : public Source {
 
  private:
   client::Limit limit() const { return {.stop = reading_.stop}; }
+  bool is_snapshot() const { return options_.feed.empty(); }
 
   tl::unexpected<Error> explained(const Error& error) const {
     if (!changes::is_no_feed(error)) return tl::unexpected(error);
     const char* advice = options_.prefixes.empty()
                              ? "Check --url, or create the feed with FEED CREATE"
-                             : "Check --url. If the feed was dropped, start over with --restart";
+                             : "Check --url: a pipe from a second cluster needs a --name, table or "
+                               "folder of its own. If the feed was dropped, start over with "
+                               "--restart, which removes from a mirror what this cluster lacks";
     return fail(Fault::not_found,
                 fmt::format("the cluster has no feed '{}'. {}", readable(options_.feed), advice));
   }
@@ -124,18 +128,33 @@ class FeedSource final : public Source {
     view_.reset();
   }
 
+  Result<void> create_feed() const {
+    const Result<std::string> created = changes::create_feed(
+        client_, options_.feed, {options_.prefixes, options_.feed_bytes}, limit());
+    if (created) return {};
+    Error error = created.error();
+    if (error.message.find(" feeds") != std::string::npos)
+      error.message +=
+          ". --snapshot copies without a feed, and FEED LIST shows those that earlier pipes have "
+          "left";
+    return tl::unexpected(std::move(error));
+  }
+
   Result<void> begin_backfill() {
-    if (place_.feed.empty() && !options_.prefixes.empty()) {
-      COTERIE_CHECK(changes::create_feed(client_, options_.feed,
-                                         {options_.prefixes, options_.feed_bytes}, limit()));
+    changes::ViewOptions view{.feed = options_.feed, .ttl = backfill_view_ttl};
+    if (is_snapshot()) {
+      view.prefixes = options_.prefixes;
+    } else if (place_.feed.empty() && !options_.prefixes.empty()) {
+      COTERIE_CHECK(create_feed());
     }
     if (view_) close_view();
-    COTERIE_TRY(opened, changes::View::open(
-                            client_, {.feed = options_.feed, .ttl = backfill_view_ttl}, limit()));
+    COTERIE_TRY(opened, changes::View::open(client_, view, limit()));
     // Unlike the view that was opened, an attached one outlives this process.
     COTERIE_TRY(attached,
                 changes::View::attach(client_, opened.info().id, limit(), record_bytes_max));
-    go_to({.feed = opened.info().position, .view = opened.info().id, .cursor = "0"});
+    go_to({.feed = is_snapshot() ? position_without_feed : opened.info().position,
+           .view = opened.info().id,
+           .cursor = "0"});
     opened.detach();
     view_ = std::move(attached);
     batch_ = {.records = {{.op = Op::mark}}, .backfills = true};
@@ -197,6 +216,10 @@ class FeedSource final : public Source {
   }
 
   Result<void> follow(Duration wait) {
+    if (is_snapshot()) {
+      batch_.caught_up = batch_.is_last = true;
+      return {};
+    }
     if (reading_.once && until_.empty()) {
       COTERIE_TRY(info, changes::feed_info(client_, options_.feed, limit()));
       until_ = std::move(info.position);

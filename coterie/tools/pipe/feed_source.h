@@ -31,7 +31,7 @@ struct ReadingOptions {
 };
 
 struct FeedSourceOptions {
-  std::string feed;
+  std::string feed;  // empty: a snapshot, which ends after a backfill of `prefixes`
   // Not empty: the feed is created with these when the source starts from the beginning.
   std::vector<std::string> prefixes = {};
   std::optional<uint64_t> feed_bytes = {};  // its MAXBYTES

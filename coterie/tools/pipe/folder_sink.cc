@@ -36,6 +36,7 @@ class FolderSink final : public Sink {
   ~FolderSink() override { abandon(); }
 
   bool is_mirror() const override { return false; }
+  std::string advice_for_second_pipe() const override { return "choose another folder"; }
 
   Result<std::string> load() override {
     abandon();
@@ -53,6 +54,9 @@ class FolderSink final : public Sink {
   Result<void> begin(const std::string& checkpoint) override {
     if (checkpoint != manifest_.checkpoint) return tl::unexpected(checkpoint_changed());
     COTERIE_TRY(next, next_manifest());
+    if (folder_.keeps_formulas && next.format != "csv" && folder_.say &&
+        !std::exchange(has_told_of_formulas_, true))
+      folder_.say("--keep-formulas has no effect, because the folder has JSON lines");
     COTERIE_CHECK(disk_.make_folder(hidden_));
     next.transaction = fmt::format("{:016x}", client::random_bits());
     SeriesWriter data(disk_, data_names(next), next.data, folder_.part_bytes);

@@ -8,6 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/readable.h"
+#include "coterie/tools/pipe/restart.h"
 
 namespace coterie::pipe {
 
@@ -109,29 +110,38 @@ class PipeRun {
       if (!COTERIE_MUTANT("pipe-unknown-taken-for-failed") || !start_) note_committed(found);
       return source_.seek(state_.committed.position);
     }
+    // The process before this one cannot have committed again, so a failover has lost our commits.
+    if (!found.owner.empty() && found.owner == predecessor_ &&
+        !COTERIE_MUTANT("pipe-failover-taken-for-takeover"))
+      start_.reset();
     if (start_ && !COTERIE_MUTANT("pipe-stale-process-goes-on"))
       return tl::unexpected(taken_over());
-    return take_over(std::move(found));
+    return take_over(found);
   }
 
-  Result<void> take_over(Checkpoint found) {
+  Result<void> take_over(const Checkpoint& found) {
+    Checkpoint next = found;
+    next.origin = options_.origin;
+    next.destination = options_.destination;
+    next.owner = options_.owner;
+    predecessor_ = found.owner;
+    std::string warning;
     if (options_.restarts) {
-      found.position.clear();
-      found.rejected = 0;
+      COTERIE_TRY(effects, effects_of_restart(sink_, found, next.origin));
+      warning = std::move(effects);
+      next.position.clear();
+      next.rejected = 0;
+    } else {
+      COTERIE_CHECK(check_same_pipe(sink_, found, next.origin, next.destination));
     }
-    if (!found.position.empty() && found.origin.description != options_.origin.description) {
-      return fail(
-          Fault::refused,
-          fmt::format("this pipe has so far read {}, and cannot continue with {}. Choose another "
-                      "destination, or start over with --restart",
-                      found.origin.description, options_.origin.description));
-    }
-    found.origin = options_.origin;
-    found.owner = options_.owner;
-    COTERIE_CHECK(source_.seek(found.position));
+    COTERIE_CHECK(source_.seek(next.position));
     COTERIE_CHECK(sink_.begin(stored_));
-    if (options_.restarts) COTERIE_CHECK(sink_.forget_rejected());
-    open_ = {std::move(found), now()};
+    if (options_.restarts) {
+      options_.say(warning);
+      COTERIE_CHECK(sink_.forget_rejected());
+    }
+    if (next.position.empty() && options_.release) COTERIE_CHECK(options_.release(found));
+    open_ = {std::move(next), now()};
     COTERIE_CHECK(commit());
     commit_at_ = now();
     return {};
@@ -142,6 +152,7 @@ class PipeRun {
     const bool is_urgent = std::ranges::any_of(batch.records, bounds_backfill);
     const bool is_news = batch.position != (open_ ? open_->checkpoint : state_.committed).position;
     if (is_news) COTERIE_CHECK(add(batch));
+    if (!open_ && !batch.is_last) COTERIE_CHECK(sink_.check_connection());
     if (open_) open_->is_whole = batch.ends_transaction;
     if (open_ && (is_due(batch) || (is_urgent && open_->is_whole))) COTERIE_CHECK(commit());
     if (!open_ && outage_) {
@@ -256,6 +267,7 @@ class PipeRun {
   PipeState state_;
   std::string stored_;               // the text of the checkpoint in the sink
   std::optional<Checkpoint> start_;  // with which this process has taken over
+  std::string predecessor_;          // the owner from which it has done so
   std::optional<Transaction> open_;
   std::vector<Rejected> set_aside_;  // not yet passed to the sink
   Instant commit_at_;                // at the earliest, unless the pipe is behind

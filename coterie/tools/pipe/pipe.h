@@ -34,7 +34,8 @@ struct PipeState {
 
 struct PipeOptions {
   Origin origin;
-  std::string owner;  // a name that no other process has
+  std::string owner;             // a name that no other process has
+  std::string destination = {};  // see Checkpoint
   MiddleOptions middle = {};
   bool restarts = false;   // reads from the beginning, and forgets the rejected records
   bool is_strict = false;  // a rejected record is an error
@@ -48,12 +49,15 @@ struct PipeOptions {
   std::function<void(Duration)> pause;               // may end early after a stop request
   std::function<void(const std::string& line)> say;  // for the user
   std::function<void(const PipeState&)> report;      // after each batch, however empty
+  // Frees what the source holds for a checkpoint that will not be continued, once the sink has accepted
+  // this pipe. It may be called again after a failure.
+  std::function<Result<void>(const Checkpoint&)> release = {};
 };
 
 // Returns when the source has ended or a stop was requested. Before that, and before an error of the source,
 // it commits what it has read if that ends with a whole transaction. Errors are those of the source, the
 // middle and the sink, and:
-//   Fault::refused  taken_over(), or the checkpoint is that of another origin
+//   Fault::refused  taken_over(), or the checkpoint is that of another origin or destination
 //   Fault::invalid  a strict pipe has met a record that it would have set aside
 Result<PipeState> run_pipe(Source& source, Sink& sink, const PipeOptions& options);
 

@@ -25,6 +25,10 @@ TEST(Pipe, DoesNotWithASinkThatCommitsItsPartsApart) {
 
 TEST(Pipe, StopsWhenALaterProcessHasTakenOver) { EXPECT_TRUE(earlier_process_changes_nothing()); }
 
+TEST(Pipe, WritesAgainWhatAFailoverHasLost) { EXPECT_TRUE(failover_loses_commits()); }
+
+TEST(Pipe, LeavesTheMirrorOfAnotherPipeAlone) { EXPECT_TRUE(other_pipe_is_refused()); }
+
 TEST(Pipe, GivesTheSameResultWhenItReadsAhead) {
   Store clean;
   ASSERT_TRUE(FakeProcess().run(some_batches(), clean));

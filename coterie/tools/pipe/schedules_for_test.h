@@ -54,6 +54,48 @@ inline Verdict earlier_process_changes_nothing() {
   return Verdict(true);
 }
 
+// At any step of a second process, the sink goes back to what the first one had committed.
+inline Verdict failover_loses_commits() {
+  Store clean, standby;
+  FakeProcess first;
+  first.steps.failing = 10;
+  if (!FakeProcess().run(some_batches(), clean) || first.run(some_batches(), standby))
+    return Verdict(false) << "the preparation has failed";
+  for (size_t step = 0; step < 25; ++step) {
+    Store store = standby;
+    FakeProcess second("second");
+    second.steps = {.failing = step, .fault = Fault::outcome_unknown};
+    second.steps.before = [&] {
+      if (second.steps.taken == step) store = standby;
+    };
+    if (!second.run(some_batches(), store) || store.contents != clean.contents)
+      return Verdict(false) << "the result differs after a failover at step " << step;
+  }
+  return Verdict(true);
+}
+
+// Wherever a restart of a mirror is killed, a command with another source or destination changes nothing.
+inline Verdict other_pipe_is_refused() {
+  const std::vector<Batch> batches{{.records = {put("a", "1")}}};
+  for (size_t step = 0; step < 12; ++step) {
+    Store store{.is_mirror = true};
+    FakeProcess first, again("again"), other_source("third"), other_destination("fourth");
+    first.options.destination = again.options.destination = other_source.options.destination =
+        "here";
+    other_source.options.origin.description = "other batches";
+    other_destination.options.destination = "there";
+    again.options.restarts = true;
+    again.steps.failing = step;
+    if (!first.run(batches, store)) return Verdict(false) << "a clean run has failed";
+    static_cast<void>(again.run(batches, store));
+    const std::string checkpoint = store.checkpoint;
+    if (other_source.run(batches, store) || other_destination.run(batches, store) ||
+        store.checkpoint != checkpoint)
+      return Verdict(false) << "another pipe has got the mirror after a kill at step " << step;
+  }
+  return Verdict(true);
+}
+
 inline Verdict filter_keeps_mirror_right() {
   Store store{.is_mirror = true};
   FakeProcess process;
@@ -140,8 +182,10 @@ struct Schedule {
 
 // In the order of the names.
 inline const Schedule schedules[] = {
+    {"pipe-adopts-foreign-keys", other_pipe_is_refused},
     {"pipe-checkpoint-not-compared", folder_refuses_stale_writer},
     {"pipe-commits-inside-transaction", [] { return fails_at_every_step(Fault::io); }},
+    {"pipe-failover-taken-for-takeover", failover_loses_commits},
     {"pipe-filtered-key-stays", filter_keeps_mirror_right},
     {"pipe-part-visible-before-commit", folder_is_killed_at_every_step},
     {"pipe-parts-stay-hidden", folder_is_killed_at_every_step},

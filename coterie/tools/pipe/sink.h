@@ -51,6 +51,8 @@ class Sink {
   virtual bool is_mirror() const = 0;
   // A transaction is committed once it has this many bytes, even inside a transaction of the source.
   virtual size_t transaction_bytes_max() const { return SIZE_MAX; }
+  // How to get a pipe beside this one, as the end of a sentence.
+  virtual std::string advice_for_second_pipe() const { return "give it a --name of its own"; }
 
   // Abandons an open transaction, connects if need be, and returns the committed checkpoint. Empty:
   // there is no such pipe. It creates nothing, because --status calls it too.
@@ -72,6 +74,11 @@ class Sink {
 
   // After load(), outside a transaction: the committed rejected records, oldest first.
   virtual Result<void> list_rejected(const std::function<void(const Rejected&)>& take) = 0;
+  // Likewise: how many keys or rows a backfill would remove if the source had none of them.
+  virtual Result<uint64_t> count_owned() { return 0; }
+  // Likewise, while there is nothing to write. A sink that can lose commits in a failover fails here
+  // after one, so that the pipe writes them again without waiting for the next change.
+  virtual Result<void> check_connection() { return {}; }
   // Likewise: removes the checkpoint and the rejected records. The data stays.
   virtual Result<void> remove() = 0;
 };

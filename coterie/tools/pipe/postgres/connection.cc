@@ -2,7 +2,12 @@
 #include "coterie/tools/pipe/postgres/connection.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <future>
 #include <optional>
+#include <sstream>
+#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,12 +15,14 @@
 #include <poll.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/tools/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
 
 namespace {
 
-constexpr std::chrono::seconds postgres_connect_patience(15), patience_after_stop(2);
+constexpr std::chrono::seconds suspicious_silence(10), patience_after_stop(2);
+constexpr const char* server_start = "extract(epoch FROM pg_postmaster_start_time())";
 constexpr size_t copy_piece_bytes = size_t{256} << 10;
 
 Fault fault_of_sqlstate(std::string_view code) {
@@ -44,9 +51,15 @@ std::string sqlstate_in_message(std::string_view message) {
   return "";
 }
 
+// libpq has a line for each host, with hints below it. It stops at a refusal, so the last code counts.
 Error error_of_connecting(PGconn* connection) {
-  const std::string message = first_line_of_libpq(PQerrorMessage(connection));
-  const std::string code = sqlstate_in_message(message);
+  std::istringstream lines(PQerrorMessage(connection));
+  std::string message, code;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.empty() || line.starts_with('\t') || line.starts_with("LOCATION:")) continue;
+    message += (message.empty() ? "" : "; ") + readable(line, 1'000);
+    if (std::string found = sqlstate_in_message(line); !found.empty()) code = std::move(found);
+  }
   Error error{fault_of_sqlstate(code), "cannot connect to PostgreSQL: " + message};
   if (PQconnectionNeedsPassword(connection) != 0)
     return {Fault::invalid, error.message + ". Put the password into ~/.pgpass or PGPASSWORD"};
@@ -55,6 +68,45 @@ Error error_of_connecting(PGconn* connection) {
     if (code.empty() && message.find(sign) != message.npos) error.fault = Fault::invalid;
   }
   return error;
+}
+
+// Only libpq's blocking calls go on to the next host or address after a timeout. Of those, only PQreset()
+// lets us ask for error codes beforehand. Null: there is no memory.
+std::shared_ptr<PGconn> connect_and_block(const std::string& url, bool needs_primary) {
+  const auto unless_set = [](const char* variable, const char* value) {
+    return std::getenv(variable) == nullptr ? value : "";
+  };
+  // The URL overrides what stands before it. Keepalives cover only a connection with nothing to send.
+  const std::pair<const char*, const char*> settings[] = {
+      {"fallback_application_name", "coterie pipe"},
+      {"keepalives_idle", "10"},
+      {"keepalives_interval", "5"},
+      {"keepalives_count", "3"},
+      {"tcp_user_timeout", "25000"},
+      {"connect_timeout", unless_set("PGCONNECT_TIMEOUT", "10")},
+      {"target_session_attrs",
+       unless_set("PGTARGETSESSIONATTRS", needs_primary ? "read-write" : "")},
+      {"dbname", url.c_str()},
+      {"client_encoding", "UTF8"},
+      {nullptr, nullptr}};
+  std::vector<const char*> names, values;
+  for (const auto& [name, value] : settings) {
+    names.push_back(name);
+    values.push_back(value);
+  }
+  std::shared_ptr<PGconn> connection(PQconnectStartParams(names.data(), values.data(), 1),
+                                     PQfinish);
+  if (PQstatus(connection.get()) == CONNECTION_BAD) return connection;
+  PQsetErrorVerbosity(connection.get(), PQERRORS_VERBOSE);
+  PQsetNoticeProcessor(
+      connection.get(), [](void*, const char*) {}, nullptr);
+  PQreset(connection.get());
+  PQsetErrorVerbosity(connection.get(), PQERRORS_TERSE);
+  return connection;
+}
+
+tl::unexpected<Error> postgres_is_silent() {
+  return fail(Fault::timed_out, "PostgreSQL does not answer");
 }
 
 void append_sql_rows(const PGresult* result, SqlRows& rows) {
@@ -85,27 +137,22 @@ Result<void> check_postgres_url(const std::string& url) {
       "%25");
 }
 
-PostgresConnection::PostgresConnection(pg_conn* connection, std::stop_token stop)
-    : connection_(connection), stop_(std::move(stop)) {}
-
-PostgresConnection::~PostgresConnection() { PQfinish(connection_); }
+PostgresConnection::PostgresConnection(std::shared_ptr<pg_conn> connection, std::stop_token stop)
+    : owner_(std::move(connection)), connection_(owner_.get()), stop_(std::move(stop)) {}
 
 Result<std::unique_ptr<PostgresConnection>> PostgresConnection::open(const std::string& url,
-                                                                     std::stop_token stop) {
-  // The URL overrides what stands before it. Keepalives notice a server that has vanished.
-  const char* const names[] = {"fallback_application_name",
-                               "keepalives_idle",
-                               "keepalives_interval",
-                               "keepalives_count",
-                               "dbname",
-                               "client_encoding",
-                               nullptr};
-  const char* const values[] = {"coterie pipe", "15", "5", "3", url.c_str(), "UTF8", nullptr};
-  PGconn* const started = PQconnectStartParams(names, values, 1);
-  if (started == nullptr) return fail(Fault::io, "libpq is out of memory");
-  std::unique_ptr<PostgresConnection> connection(new PostgresConnection(started, std::move(stop)));
-  COTERIE_CHECK(connection->finish_connecting());
-  const char* const reported = PQparameterStatus(started, "server_encoding");
+                                                                     const std::stop_token& stop) {
+  COTERIE_TRY(connection, connect(url, false, stop));
+  COTERIE_TRY(read_only, connection->query("SHOW transaction_read_only"));
+  // Without a primary, a standby can still show a pipe's status, and may yet be promoted.
+  if (read_only[0][0] == "on") {
+    if (auto primary = connect(url, true, stop)) connection = *std::move(primary);
+  }
+  COTERIE_TRY(session,
+              connection->query(fmt::format("SELECT pg_backend_pid() || ' ' || {}", server_start)));
+  connection->url_ = url;
+  connection->session_ = session[0][0];
+  const char* const reported = PQparameterStatus(connection->connection_, "server_encoding");
   const std::string_view encoding = reported == nullptr ? "UTF8" : reported;
   if (encoding != "UTF8" && encoding != "SQL_ASCII") {
     return fail(Fault::invalid,
@@ -116,32 +163,47 @@ Result<std::unique_ptr<PostgresConnection>> PostgresConnection::open(const std::
   return connection;
 }
 
-Result<void> PostgresConnection::finish_connecting() {
-  PQsetErrorVerbosity(connection_, PQERRORS_VERBOSE);
-  PQsetNoticeProcessor(
-      connection_, [](void*, const char*) {}, nullptr);
-  PostgresPollingStatusType status =
-      PQstatus(connection_) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
-  for (; status != PGRES_POLLING_OK; status = PQconnectPoll(connection_)) {
-    if (status == PGRES_POLLING_FAILED) return tl::unexpected(error_of_connecting(connection_));
-    COTERIE_CHECK(
-        wait_for(status == PGRES_POLLING_READING ? POLLIN : POLLOUT, postgres_connect_patience));
+Result<std::unique_ptr<PostgresConnection>> PostgresConnection::connect(
+    const std::string& url, bool needs_primary, const std::stop_token& stop) {
+  // The call cannot be interrupted, so a stop leaves it to its thread.
+  std::packaged_task task(connect_and_block);
+  std::future<std::shared_ptr<PGconn>> result = task.get_future();
+  std::thread thread(std::move(task), url, needs_primary);
+  while (result.wait_for(patience_after_stop) != std::future_status::ready) {
+    if (!stop.stop_requested()) continue;
+    thread.detach();
+    return postgres_is_silent();
   }
-  PQsetErrorVerbosity(connection_, PQERRORS_TERSE);
-  if (PQsetnonblocking(connection_, 1) != 0) return lost();
-  return {};
+  thread.join();
+  std::unique_ptr<PostgresConnection> made(new PostgresConnection(result.get(), stop));
+  if (made->connection_ == nullptr) return fail(Fault::io, "libpq is out of memory");
+  if (PQstatus(made->connection_) != CONNECTION_OK)
+    return tl::unexpected(error_of_connecting(made->connection_));
+  if (PQsetnonblocking(made->connection_, 1) != 0) return made->lost();
+  return made;
 }
 
-Result<void> PostgresConnection::wait_for(short events, std::chrono::seconds patience) {
-  const auto began = std::chrono::steady_clock::now();
-  while (true) {
+Result<void> PostgresConnection::wait_for(short events) {
+  for (auto since = std::chrono::steady_clock::now();;) {
     pollfd socket{PQsocket(connection_), events, 0};
     if (socket.fd < 0) return lost();
     if (::poll(&socket, 1, 100) > 0) return {};
-    const auto waited = std::chrono::steady_clock::now() - began;
-    if (waited > (stop_.stop_requested() ? patience_after_stop : patience))
-      return fail(Fault::timed_out, "PostgreSQL does not answer");
+    const bool stops = stop_.stop_requested();
+    if (std::chrono::steady_clock::now() - since <
+        (stops ? patience_after_stop : suspicious_silence))
+      continue;
+    if (stops || session_.empty() || is_session_gone()) return postgres_is_silent();
+    since = std::chrono::steady_clock::now();
   }
+}
+
+bool PostgresConnection::is_session_gone() const {
+  const auto primary = connect(url_, true, stop_);
+  if (!primary) return false;
+  const Result<SqlRows> found =
+      (*primary)->query(fmt::format("SELECT FROM pg_stat_activity WHERE pid || ' ' || {} = {}",
+                                    server_start, sql_literal(session_)));
+  return found && found->empty();
 }
 
 Result<void> PostgresConnection::flush() {

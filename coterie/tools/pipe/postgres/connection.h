@@ -1,8 +1,10 @@
 // One connection to PostgreSQL, through libpq. Its errors have the faults that sink.h prescribes:
 // Fault::timed_out for whatever may pass by itself, such as a lost connection, a restart or a lock.
+//
+// A statement may take any time, so silence alone is no failure. TCP notices a machine that has gone. For a
+// server that hangs, or one behind a proxy, a second connection asks whether the primary still has our session.
 #pragma once
 
-#include <chrono>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -22,10 +24,10 @@ Result<void> check_postgres_url(const std::string& url);
 
 class PostgresConnection {
  public:
-  // A request of `stop` ends any wait that has lasted two seconds.
+  // Prefers a host that takes writes. A request of `stop` ends any wait that has lasted two seconds.
   static Result<std::unique_ptr<PostgresConnection>> open(const std::string& url,
-                                                          std::stop_token stop);
-  ~PostgresConnection();
+                                                          const std::stop_token& stop);
+  ~PostgresConnection() = default;
   PostgresConnection(const PostgresConnection&) = delete;
   PostgresConnection& operator=(const PostgresConnection&) = delete;
 
@@ -38,17 +40,23 @@ class PostgresConnection {
   const std::string& sqlstate() const { return sqlstate_; }
 
  private:
-  PostgresConnection(pg_conn* connection, std::stop_token stop);
-  Result<void> finish_connecting();
+  PostgresConnection(std::shared_ptr<pg_conn> connection, std::stop_token stop);
+  static Result<std::unique_ptr<PostgresConnection>> connect(const std::string& url,
+                                                             bool needs_primary,
+                                                             const std::stop_token& stop);
   // Until the socket is ready for one of poll()'s `events`.
-  Result<void> wait_for(short events, std::chrono::seconds patience = std::chrono::hours(24));
+  Result<void> wait_for(short events);
+  // False also if no primary answers.
+  bool is_session_gone() const;
   Result<void> flush();
   Result<void> send_copy_text(std::string_view text);
   tl::unexpected<Error> lost() const;
 
+  std::shared_ptr<pg_conn> owner_;
   pg_conn* connection_;
   std::stop_token stop_;
   std::string sqlstate_;
+  std::string url_, session_;  // empty: a long silence is a failure
 };
 
 }  // namespace coterie::pipe

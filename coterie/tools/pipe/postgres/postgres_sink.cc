@@ -1,12 +1,14 @@
 // See postgres_sink.h.
 #include "coterie/tools/pipe/postgres/postgres_sink.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/tools/pipe/checkpoint.h"
 #include "coterie/tools/pipe/json_parts.h"
 #include "coterie/tools/pipe/postgres/sql_text.h"
 #include "coterie/tools/pipe/postgres/table_writer.h"
@@ -20,6 +22,7 @@ constexpr std::string_view session_settings = R"sql(
 SET statement_timeout = 0; SET lock_timeout = '10s'; SET jit = off; SET DateStyle = 'ISO, {}';
 SET standard_conforming_strings = on;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
+SET tcp_user_timeout = '30s';
 SELECT set_config('synchronous_commit', 'on', false)
 WHERE current_setting('synchronous_commit') = 'off';
 SELECT coalesce((SELECT nspname FROM pg_namespace n JOIN pg_class c ON c.relnamespace = n.oid
@@ -34,7 +37,21 @@ CREATE TABLE IF NOT EXISTS {0}.coterie_rejected (
   pipe text, number bigint, origin text NOT NULL, reason text NOT NULL, record text NOT NULL,
   rejected_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (pipe, number));
 CREATE TABLE IF NOT EXISTS {0}.coterie_unseen (pipe text NOT NULL, key text COLLATE "C");
-CREATE INDEX IF NOT EXISTS coterie_unseen_key ON {0}.coterie_unseen USING hash (key))sql";
+CREATE INDEX IF NOT EXISTS coterie_unseen_key ON {0}.coterie_unseen USING hash (key);
+ALTER TABLE {0}.coterie_unseen REPLICA IDENTITY FULL)sql";
+
+// PostgreSQL refuses to delete from a published table that has no replica identity.
+constexpr std::string_view unseen_needs_identity = R"sql(
+SELECT FROM pg_class WHERE oid = to_regclass({}) AND relreplident = 'd'
+  AND pg_has_role(relowner, 'USAGE') AND EXISTS (SELECT FROM pg_publication))sql";
+
+// A partition shares its rows with the tables above it.
+constexpr std::string_view other_pipes_of_table = R"sql(
+SELECT name, checkpoint FROM {0} WHERE name <> {1}
+  AND to_regclass(quote_ident({2}) || '.' || quote_ident(table_name)) IN (
+    SELECT {3}::regclass UNION SELECT relid FROM pg_partition_tree({3})
+    UNION SELECT relid FROM pg_partition_ancestors({3}))
+ORDER BY name)sql";
 
 constexpr const char* begin_transaction = "BEGIN ISOLATION LEVEL READ COMMITTED";
 constexpr size_t rejected_page_rows = 200;
@@ -46,6 +63,12 @@ class PostgresSink final : public Sink {
 
   bool is_mirror() const override { return sink_.keyed || !sink_.key_field.empty(); }
 
+  std::string advice_for_second_pipe() const override {
+    return owns_table() ? "choose another --table (one pipe can also mirror several prefixes: "
+                          "--from A --from B)"
+                        : Sink::advice_for_second_pipe();
+  }
+
   Result<std::string> load() override {
     // A new connection, so that no transaction and no temporary object of a failure is left.
     writer_.reset();
@@ -54,15 +77,23 @@ class PostgresSink final : public Sink {
     COTERIE_TRY(exists, table_exists("coterie_pipes"));
     has_bookkeeping_ = exists;
     if (!exists) return "";
-    COTERIE_TRY(rows, connection_->query(fmt::format("SELECT checkpoint FROM {} WHERE name = {}",
-                                                     in_schema("coterie_pipes"), pipe_)));
-    return rows.empty() ? "" : rows[0][0];
+    COTERIE_TRY(rows, connection_->query(
+                          fmt::format("SELECT checkpoint, table_name FROM {} WHERE name = {}",
+                                      in_schema("coterie_pipes"), pipe_)));
+    if (rows.empty()) return "";
+    if (rows[0][1] == options_.table) return rows[0][0];
+    return table_error(fmt::format("the pipe '{}' writes to the table '{}': choose another --name",
+                                   readable(sink_.name), readable(rows[0][1])));
   }
 
   Result<void> begin(const std::string& checkpoint) override {
     if (!has_bookkeeping_) COTERIE_CHECK(create_bookkeeping());
+    if (!writer_) COTERIE_CHECK(allow_published_deletes());
     COTERIE_CHECK(lock_checkpoint(checkpoint));
-    if (!writer_) COTERIE_CHECK(create_table_if_missing(checkpoint.empty()));
+    if (!writer_) {
+      COTERIE_CHECK(create_table_if_missing(checkpoint.empty()));
+      COTERIE_CHECK(claim_table(checkpoint));
+    }
     COTERIE_CHECK(prepare_writer());
     if (checkpoint.empty()) COTERIE_CHECK(refuse_foreign_rows());
     rejected_before_ = rejected_last_ = std::nullopt;
@@ -70,6 +101,10 @@ class PostgresSink final : public Sink {
   }
 
   Result<std::vector<Refusal>> write(std::span<const Record> records) override {
+    const auto removes_any_row = [](const Record& record) {
+      return record.op == Op::flush || record.op == Op::mark || record.op == Op::sweep;
+    };
+    if (std::ranges::any_of(records, removes_any_row)) COTERIE_CHECK(refuse_shared_table());
     return writer_->write(records);
   }
 
@@ -122,8 +157,22 @@ class PostgresSink final : public Sink {
     return {};
   }
 
+  Result<uint64_t> count_owned() override {
+    COTERIE_TRY(exists, table_exists(options_.table));
+    if (!exists || !owns_table()) return 0;
+    COTERIE_TRY(rows, connection_->query("SELECT count(*) FROM " + in_schema(options_.table)));
+    return number_of<uint64_t>(rows[0][0]).value_or(0);
+  }
+
+  Result<void> check_connection() override {
+    COTERIE_TRY(rows, connection_->query("SHOW transaction_read_only"));
+    if (rows[0][0] == "off") return {};
+    return fail(Fault::timed_out, "PostgreSQL is read-only");
+  }
+
   Result<void> remove() override {
     if (!has_bookkeeping_) return {};
+    COTERIE_CHECK(allow_published_deletes());
     writer_.reset();
     return connection_->run(
         fmt::format("{0}; DELETE FROM {1} WHERE name = {4}; DELETE FROM {2} WHERE pipe = {4}; "
@@ -133,6 +182,9 @@ class PostgresSink final : public Sink {
   }
 
  private:
+  // A mirror of keys removes rows that it has not written.
+  bool owns_table() const { return sink_.keyed && sink_.key_field.empty(); }
+
   std::string in_schema(std::string_view table) const {
     return sql_name(schema_) + '.' + sql_name(table);
   }
@@ -163,13 +215,17 @@ class PostgresSink final : public Sink {
     return !rows.empty();
   }
 
+  Result<void> lock_name(std::string_view table) {
+    return connection_->run(
+        fmt::format("SELECT pg_advisory_xact_lock(hashtext({}))", sql_literal(in_schema(table))));
+  }
+
   // Even with IF NOT EXISTS, one of two transactions that create the same table fails. So they take
   // turns. True: the table is missing, and nobody else creates it until this transaction ends.
   Result<bool> must_create(std::string_view table) {
     COTERIE_TRY(exists, table_exists(table));
     if (exists) return false;
-    COTERIE_CHECK(connection_->run(
-        fmt::format("SELECT pg_advisory_xact_lock(hashtext({}))", sql_literal(in_schema(table)))));
+    COTERIE_CHECK(lock_name(table));
     COTERIE_TRY(exists_now, table_exists(table));
     return !exists_now;
   }
@@ -185,6 +241,14 @@ class PostgresSink final : public Sink {
     }
     has_bookkeeping_ = true;
     return connection_->run("COMMIT");
+  }
+
+  // For a table that an earlier version has created.
+  Result<void> allow_published_deletes() {
+    const std::string unseen = in_schema("coterie_unseen");
+    COTERIE_TRY(rows, connection_->query(fmt::format(unseen_needs_identity, sql_literal(unseen))));
+    if (rows.empty()) return {};
+    return connection_->run(fmt::format("ALTER TABLE {} REPLICA IDENTITY FULL", unseen));
   }
 
   // Both statements wait for a transaction that holds the row, and then see its result.
@@ -203,9 +267,7 @@ class PostgresSink final : public Sink {
     COTERIE_TRY(rows, connection_->query(fmt::format("{}; SET CONSTRAINTS ALL IMMEDIATE; {}",
                                                      begin_transaction, statement)));
     if (rows.empty()) return tl::unexpected(checkpoint_changed());
-    if (rows[0][0] == options_.table) return {};
-    return table_error(fmt::format("the pipe '{}' writes to the table '{}': choose another --name",
-                                   readable(sink_.name), readable(rows[0][0])));
+    return {};
   }
 
   Result<void> create_table_if_missing(bool is_first_transaction) {
@@ -234,8 +296,36 @@ class PostgresSink final : public Sink {
     return writer_->set_up();
   }
 
+  // Of two pipes that begin together, the second waits here and then sees the first. Pipes that an
+  // earlier version has let into one table go on until one would remove the other's rows.
+  Result<void> claim_table(const std::string& checkpoint) {
+    const bool begins = sink_.may_replace_rows ||
+                        decode_checkpoint(checkpoint).value_or(Checkpoint()).position.empty();
+    if (begins) COTERIE_CHECK(lock_name(options_.table));
+    Result<void> alone = refuse_shared_table();
+    if (alone || begins || alone.error().fault != Fault::invalid) return alone;
+    if (options_.note) options_.note("rows may be missing from " + alone.error().message);
+    return {};
+  }
+
+  Result<void> refuse_shared_table() {
+    COTERIE_TRY(rows, connection_->query(fmt::format(
+                          other_pipes_of_table, in_schema("coterie_pipes"), pipe_,
+                          sql_literal(schema_), sql_literal(in_schema(options_.table)))));
+    for (const std::vector<std::string>& row : rows) {
+      const Origin other = decode_checkpoint(row[1]).value_or(Checkpoint()).origin;
+      if (!owns_table() && !other.reads_keys()) continue;
+      return table_error(
+          fmt::format("the pipe '{}' copies {} into it, and a mirror of keys removes the rows of "
+                      "any other pipe. Choose another --table, or --remove that pipe. One pipe can "
+                      "mirror several prefixes: --from A --from B",
+                      readable(row[0]), readable(other.description, 1'000)));
+    }
+    return {};
+  }
+
   Result<void> refuse_foreign_rows() {
-    if (!sink_.keyed || !sink_.key_field.empty() || sink_.may_replace_rows) return {};
+    if (!owns_table() || sink_.may_replace_rows) return {};
     COTERIE_TRY(
         rows, connection_->query(fmt::format("SELECT FROM {} LIMIT 1", in_schema(options_.table))));
     if (rows.empty()) return {};
