@@ -1,5 +1,6 @@
 """Pipes that earlier versions have begun continue from their checkpoints. Each tests/released/*/pipes.tar.xz has a node's data, folders and a
-dump of PostgreSQL. `test_pipe_released.py --make FOLDER` writes one with the program that COTERIE_BINARY names."""
+dump of PostgreSQL. `test_pipe_released.py --make FOLDER` writes one with the program that COTERIE_BINARY names.
+The pipes of 8722409 store the same as those of version 0.3."""
 import contextlib
 import json
 import os
