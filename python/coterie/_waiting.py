@@ -58,6 +58,7 @@ class Waiting:
         self._running: set[Callable[[], Steps[None]]] = set()
         self._rounds: dict[float, collections.OrderedDict[_Waiter, None]] = {}  # by when they are due
         self._has_new_round = Event()
+        self._answered_at = -NEVER  # batches that are merely late go on, since single calls would cost far more
         self._turns: dict[Hashable, collections.OrderedDict[Event, None]] = {}
 
     def entry(self, stream: bytes, after: bytes, at_most: float, deadline: float, again: Again | None) -> Steps[list[bytes]]:
@@ -189,9 +190,10 @@ class Waiting:
         sent_at, replies, unplanned = now(), {}, dict.fromkeys(batch)
         try:
             if requests := list(dict.fromkeys([waiter.request for waiter in batch if waiter.again])):
-                deadline = batch[0].due + min(max(min([waiter.period for waiter in batch]), 1.0), 5.0)
+                deadline = max(batch[0].due, self._answered_at) + min(max(min([waiter.period for waiter in batch]), 1.0), 5.0)
                 with contextlib.suppress(Error):
                     replies = dict(zip(requests, (yield from ahead(self._calls.repeatable(requests, deadline), RENEWAL))))
+                    self._answered_at = now()
             with self._lock:
                 for waiter in batch:
                     if not waiter.woken.is_set() and sent_at < waiter.deadline and (period := self._further_wait(waiter, replies, sent_at)) > 0:

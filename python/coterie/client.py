@@ -20,7 +20,7 @@ from typing import Any, NoReturn, TypeVar, overload
 from redis.commands.core import AsyncCoreCommands, CoreCommands
 from redis.connection import Encoder
 
-from . import _settings
+from . import _redis_options, _settings
 from ._commands import Commands, Request
 from ._resp import Argument, Command
 from .calls import Calls
@@ -40,21 +40,28 @@ class BaseClient(RedisMethods):
     timeout      the seconds after which a call gives up
     silence      the seconds without a reply after which a call also goes to another node
     hedge_after  the same for reads; None: as for writes
-    max_calls    how many calls may be under way, each on its own connection. Further calls wait. Blocking commands do not count
+    max_calls    how many calls may be under way, each on its own connection. Further calls wait. Renewals and waiters have a few more
     discover     False: use only the given addresses, as behind a proxy
+
+    It also takes the usual arguments of redis.Redis, such as host, port, db, ssl and socket_timeout.
     """
 
-    def __init__(self, urls: str | Iterable[str] | None = None, *, zone: str | None = None, timeout: Duration = 15.0,
-                 username: str | None = None, password: str | None = None,
+    def __init__(self, urls: str | Iterable[str] | None = None, port: int | None = None, db: int | None = None, *, zone: str | None = None,
+                 timeout: Duration = 15.0, username: str | None = None, password: str | None = None, password_file: _settings.File = None,
                  ca_file: _settings.File = None, cert_file: _settings.File = None, key_file: _settings.File = None, ssl_context: ssl.SSLContext | None = None,
                  decode_responses: bool = False, encoding: str = "utf-8", encoding_errors: str = "strict",
-                 silence: float = 0.5, hedge_after: float | None = 0.05, max_calls: int = 64, discover: bool = True) -> None:
-        timeout = seconds(timeout)
+                 silence: float = 0.5, hedge_after: float | None = 0.05, max_calls: int = 64, discover: bool = True, **redis_options: Any) -> None:
+        urls = _redis_options.with_address(urls, redis_options.pop("host", None), port, redis_options.pop("ssl", None))
+        own = {"timeout": seconds(timeout), "max_calls": max_calls, "ca_file": ca_file, "cert_file": cert_file, "key_file": key_file}
+        timeout, max_calls, ca_file, cert_file, key_file = _redis_options.merged(own, BaseClient.__init__.__kwdefaults__, redis_options).values()
+        if db is not None and not str(db).isdecimal():
+            raise ValueError(f"db is a number such as 0 or 1, not {db!r}")
         hedge_after = silence if hedge_after is None else hedge_after
         for name, value in ("timeout", timeout), ("silence", silence), ("hedge_after", hedge_after), ("max_calls", max_calls):
             if not isinstance(value, int if name == "max_calls" else (int, float)) or not 0 < value < math.inf:
                 raise ValueError(f"{name} must be a positive number, not {value!r}")
         parsed = _settings.parse_urls(urls, username=username, password=password, ca_file=ca_file, cert_file=cert_file, key_file=key_file, zone=zone,
+                                      db=None if db is None else int(db), password_file=password_file,
                                       discover=discover, timeout=timeout, decode_responses=decode_responses, encoding=encoding, encoding_errors=encoding_errors)
         self.zone, discover, timeout = (_settings.shared(parsed[0], name) for name in ("zone", "discover", "timeout"))
         settings = _settings.Settings(parsed, _settings.tls(parsed[0], ssl_context), self.zone, discover, timeout, silence, hedge_after, max_calls)

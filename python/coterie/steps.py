@@ -201,7 +201,7 @@ def clean_up(steps: Steps[Any], patience: float = 3.0) -> Steps[None]:
 
 
 def _time_left(wait: Wait) -> float:
-    return min(max(wait.until - now(), 0.0), _LONGEST_WATCHED_WAIT if wait.is_watched else _LONGEST_WAIT)
+    return min(max(wait.until - now(), 0.0), _LONGEST_WATCHED_WAIT if wait.is_watched or wait.until == NEVER else _LONGEST_WAIT)
 
 
 def _poll(wait: Wait, *more_readable: int) -> None:

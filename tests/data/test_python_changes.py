@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import random
 import re
 import subprocess
 import sys
@@ -31,6 +32,33 @@ class Feeds(FramesTest):
         super().setUp()
         self.feed = coterie.Feed(self.client, "changes")
         self.start = self.feed.create("k:")
+
+    def test_applied_patches_keep_a_copy_equal_to_a_view(self):
+        draw = random.Random(1).randrange
+        for decodes in False, True:
+            client = self.enterContext(coterie.Client(shared_node().url(), decode_responses=decodes))
+            feed, copy, patched = coterie.Feed(client, "patches"), {}, set()
+            position = feed.create("p:", whole_bytes=1)
+            client.flushdb()
+            client.write("JSON.SET", "p:json", "$", '{"a/~1":[0,1,2],"":{}}')
+            for i in range(1, 200):
+                name, other = f"é{draw(20)}", f"é{draw(20)}"
+                commands = [("HSET", "p:hash", name, i), ("HDEL", "p:hash", other), ("SADD", "p:set", name), ("SREM", "p:set", other),
+                            ("ZADD", "p:zset", i / 3, name), ("ZREM", "p:zset", other), ("LPUSH", "p:list", name, i), ("LREM", "p:list", 1, other),
+                            ("SETRANGE", "p:string", 2 * draw(i), "é"), ("EXPIRE", "p:string", 9000 + i), ("EXPIRE", "p:list", 9000 + i),
+                            ("XDEL", "p:stream", f"{draw(i)}-0"), ("XADD", "p:stream", "MAXLEN", 30, f"{i}-0", name, i, "a b", ""),
+                            ("JSON.ARRAPPEND", "p:json", '$["a/~1"]', i, "[]"), ("JSON.ARRPOP", "p:json", '$["a/~1"]', draw(5)),
+                            ("JSON.SET", "p:json", f'$[""]["{name}"]', i), ("JSON.DEL", "p:json", f'$[""]["{other}"]')]
+                client.transaction([command for command in commands if draw(2)])
+            for change in feed.read(position, count=10_000).changes:
+                feed.apply(change, copy)
+                if change.op == "patch":
+                    patched.add(change.type)
+                    self.assertRaisesRegex(coterie.Overtaken, "lacks", feed.apply, change, {})
+            with coterie.View(client, "p:") as view:
+                self.assertEqual(copy, {record.key: record.value for record in view})
+            self.assertEqual(patched, {kind for kind, _ in VALUES.values()})
+        self.assertRaisesRegex(coterie.Overtaken, "reload", feed.apply, change._replace(op="reload", patch=None), copy)
 
     def test_changes_have_typed_values(self):
         store_all_types(self.client)

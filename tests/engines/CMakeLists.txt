@@ -22,6 +22,11 @@ set_tests_properties(engines.data_commands engines.connection_commands engines.c
   TIMEOUT 600 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\];OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_SOURCE=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 
+if(EXISTS ${COTERIE_ENGINES}/redis-py/bin/python)
+  add_test(NAME engines.client_on_redis_py_7 COMMAND ${COTERIE_ENGINES}/redis-py/bin/python ${CMAKE_SOURCE_DIR}/tests/recipes/test_client_as_redis.py)
+  set_tests_properties(engines.client_on_redis_py_7 PROPERTIES TIMEOUT 600 ENVIRONMENT "COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONDONTWRITEBYTECODE=1")
+endif()
+
 add_test(NAME engines.s3 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_s3.py)
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_STORE_TEST=$<TARGET_FILE:object_store_test>;PYTHONPATH=${e2e};PYTHONDONTWRITEBYTECODE=1")
