@@ -80,6 +80,7 @@ struct SimFlags {
   bool encryption = false;
   uint64_t eventual = 0;
   uint64_t recipes = 0;
+  bool dependent_jobs = false;
   uint64_t feeds = 0;
   uint64_t shards = 0;
   bool quotas = false;
@@ -108,6 +109,8 @@ struct SimFlags {
                  "further clients, which use EVENTUAL, 0 to 50; snapshots are then compressed");
     flags.number("--recipes", "N", recipes,
                  "further clients, which use locks, queues and the other recipes, 0 to 50");
+    flags.on("--dependent-jobs", dependent_jobs,
+             "those clients also add jobs that wait for others");
     flags.number("--feeds", "N", feeds,
                  "further clients, which mirror the data through feeds and views, 0 to 50");
     flags.number("--duration", "SECONDS", duration_s,
@@ -218,6 +221,7 @@ const char* plan_flags_error(const SimFlags& given) {
   if (given.restricted > 50) return "--restricted takes 0 to 50";
   if (given.recipes > 50) return "--recipes takes 0 to 50";
   if (apart && given.recipes > 0 && given.quotas) return "--recipes does not go with --quotas";
+  if (given.dependent_jobs && given.recipes == 0) return "--dependent-jobs needs --recipes";
   if (given.eventual > 50) return "--eventual takes 0 to 50";
   if (apart && given.eventual > 0 && given.quotas) return "--eventual does not go with --quotas";
   if (apart && given.documents && given.recipes + given.eventual > 0)
@@ -253,6 +257,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   if (counts("--clients")) plan.clients = static_cast<uint32_t>(given.clients);
   plan.restricted = static_cast<uint32_t>(given.restricted);
   plan.recipes = static_cast<uint32_t>(given.recipes);
+  plan.dependent_jobs = given.dependent_jobs;
   plan.feeds = static_cast<uint32_t>(given.feeds);
   plan.eventual = static_cast<uint32_t>(given.eventual);
   if (counts("--duration")) plan.duration = seconds(static_cast<int64_t>(given.duration_s));
@@ -312,6 +317,7 @@ int sim(Arguments arguments) {
   if (given.everything) campaign.flags += " --everything";
   if (given.quotas) campaign.flags += " --quotas";
   if (given.documents) campaign.flags += " --documents";
+  if (given.dependent_jobs) campaign.flags += " --dependent-jobs";
   if (given.members) campaign.flags += " --members";
   for (const char* name :
        {"--nodes", "--clients", "--restricted", "--eventual", "--recipes", "--feeds", "--shards",

@@ -14,12 +14,25 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
+#include "coterie/client/recipes/queue_json.h"
 
 namespace coterie::cli {
 
-QueueVerb::QueueVerb(const std::string& verb, std::string summary)
+QueueVerb::QueueVerb(const std::string& verb, std::string summary, bool needs_name)
     : who_("coterie queue " + verb), flags_(who_, std::move(summary)) {
-  flags_.argument(name_argument, name_, "the queue's name", true);
+  flags_.argument(name_argument, name_, "the queue's name", needs_name);
+}
+
+void QueueVerb::format_flag(const std::string& help) {
+  flags_.choice("--format", {"bytes", "json"}, format_, "json: " + help);
+}
+
+std::string QueueVerb::data_as_json(std::string_view data) const {
+  if (!has_json_data() || !recipes::parse_job_json(data)) return json_of_bytes(data);
+  // The text is kept, because printing its value would round long numbers.
+  std::string line(data);
+  std::erase_if(line, [](char byte) { return byte == '\n' || byte == '\r'; });
+  return line.empty() ? "null" : line;
 }
 
 void QueueVerb::operand(std::string name, std::string help, bool required) {
@@ -43,9 +56,10 @@ std::optional<int> QueueVerb::parse(Arguments arguments) {
     operand_ = parsed_operand_;
   }
   if (operand_is_required_ && !operand_) return report_usage(who_, operand_name_ + " is required");
-  if (name_.empty()) return report_usage(who_, "NAME must not be empty");
+  if (name_.empty() && flags_.given("--name")) return report_usage(who_, "NAME must not be empty");
   const Result<client::Client> client = cluster_->client();
   if (!client) return report_connection_flags(who_, client.error(), json());
+  client_ = *client;
   queue_.emplace(*client, name_);
   return std::nullopt;
 }
@@ -105,18 +119,26 @@ Result<recipes::NewJob> read_job_flags(QueueVerb& verb) {
 
 // Each batch is printed as soon as it is added, in case a later one fails.
 Result<void> put_payloads(QueueVerb& verb, const std::string& id,
+                          const std::vector<std::string>& after,
                           std::vector<std::string> payloads) {
   COTERIE_TRY(model, read_job_flags(verb));
   COTERIE_TRY(wait, verb.duration("--wait"));
   model.id = id;
+  model.after = after;
   if (verb.operand() == "-") {
     COTERIE_TRY(input, read_payload_from_input());
     payloads.front() = std::move(input);
   }
+  for (size_t i = 0; verb.has_json_data() && i < payloads.size(); ++i) {
+    if (const auto value = recipes::parse_job_json(payloads[i], fmt::format("payload {}", i + 1));
+        !value)
+      return tl::unexpected(value.error());
+  }
   const client::Limit limit = limit_of_wait(wait, {});
-  for (size_t first = 0; first < payloads.size(); first += recipes::job_batch_max) {
-    std::vector<recipes::NewJob> jobs(std::min(recipes::job_batch_max, payloads.size() - first),
-                                      model);
+  const size_t batch =
+      std::clamp<size_t>(recipes::job_links_max / (after.size() + 1), 1, recipes::job_batch_max);
+  for (size_t first = 0; first < payloads.size(); first += batch) {
+    std::vector<recipes::NewJob> jobs(std::min(batch, payloads.size() - first), model);
     for (size_t i = 0; i < jobs.size(); ++i) jobs[i].payload = std::move(payloads[first + i]);
     COTERIE_TRY(all, verb.queue().put_many(
                          jobs, wait ? recipes::WhenFull::wait : recipes::WhenFull::refuse, limit));
@@ -137,9 +159,13 @@ int put_job(Arguments arguments) {
   QueueVerb verb("put", "Adds a job to a queue, and prints its id.");
   Flags& flags = verb.flags();
   std::string id, priority, delay, attempts, backoff, timeout, wait;
+  std::vector<std::string> after;
   bool no_result = false;
   verb.operand("PAYLOAD", "the job's data; - reads it from the standard input", false);
   flags.text("--id", "ID", id, "add nothing if the queue has a job or a result with this id");
+  flags.repeated("--after", "ID", after,
+                 "do not start the job before this one is done; may be repeated");
+  verb.format_flag("refuse a payload that is not JSON");
   flags.text("--priority", "N", priority, "higher ones are taken first (default: 0)");
   flags.text("--delay", "DURATION", delay, "do not start the job before this time has passed");
   flags.text("--attempts", "N", attempts, "for this job, instead of the queue's setting");
@@ -149,14 +175,15 @@ int put_job(Arguments arguments) {
   flags.text("--wait", "DURATION", wait, "if the queue is full, wait this long for room");
   flags.epilogue(
       "Each argument after -- is the payload of a job of its own.\nExit codes: 0 added, or a "
-      "duplicate; 69 no node answers; 75 the queue is full; 81 it may or may not have been added.");
+      "duplicate; 66 a job of --after is unknown; 69 no node answers; 75 the queue is full; 81 it "
+      "may or may not have been added.");
   std::vector<std::string> payloads = take_child_command(arguments);
   if (const std::optional<int> code = verb.parse(arguments)) return *code;
   if (verb.operand()) payloads.insert(payloads.begin(), *verb.operand());
   if (payloads.empty()) return report_usage(verb.who(), "PAYLOAD is required");
   if (flags.given("--id") && (id.empty() || payloads.size() > 1))
     return report_usage(verb.who(), "--id names one job, and must not be empty");
-  const Result<void> put = put_payloads(verb, id, std::move(payloads));
+  const Result<void> put = put_payloads(verb, id, after, std::move(payloads));
   return put ? exit_done : verb.failed(put.error());
 }
 
@@ -165,6 +192,7 @@ int await_job_result(Arguments arguments) {
   std::string wait_text;
   verb.operand("ID", "as `coterie queue put` has printed it", true);
   verb.flags().text("--wait", "DURATION", wait_text, "give up after this time (default: never)");
+  verb.format_flag("--json prints a result that is JSON as a value, not as a string");
   verb.flags().epilogue(
       "Exit codes: 1 the job is a dead letter; 66 there is no such job, or its result is no longer "
       "kept; 69 no node answers; 75 it is not done yet.");
@@ -175,7 +203,7 @@ int await_job_result(Arguments arguments) {
   if (!result) return verb.failed(result.error());
   if (verb.json()) {
     fmt::print("{{\"id\":{},\"result\":{}}}\n", json_of_bytes(*verb.operand()),
-               json_of_bytes(*result));
+               verb.data_as_json(*result));
   } else {
     std::fwrite(result->data(), 1, result->size(), stdout);
   }
@@ -198,7 +226,11 @@ int change_dead_letters(Arguments arguments, bool retries) {
                                      : (retries ? queue.retry(ids) : queue.purge(ids));
   if (!count) return verb.failed(count.error());
   if (!all && *count == 0)
-    return verb.failed({Fault::not_found, "the queue has no dead letter with this id"});
+    return verb.failed(
+        {Fault::not_found,
+         retries
+             ? "the queue has no dead letter with this id, or a job that it waited for was removed"
+             : "the queue has no dead letter with this id"});
   const char* const done = retries ? "retried" : "purged";
   if (verb.json()) {
     fmt::print("{{\"{}\":{}}}\n", done, *count);
@@ -232,7 +264,7 @@ constexpr QueueVerbEntry queue_verbs[] = {
     {"work", "NAME [FLAGS] -- CMD [ARG...]", "run a command for each job", work_on_queue},
     {"result", "NAME ID [FLAGS]", "wait for a job's result", await_job_result},
     {"show", "NAME [ID] [FLAGS]", "show a queue, or one job", show_queue},
-    {"list", "NAME [FLAGS]", "list the jobs in one state", list_queue_jobs},
+    {"list", "[NAME] [FLAGS]", "list all queues, or the jobs of one", list_queue_jobs},
     {"dead", "NAME [FLAGS]", "list the dead letters", list_dead_letters},
     {"retry", "NAME ID|--all [FLAGS]", "queue dead letters again",
      [](Arguments arguments) { return change_dead_letters(arguments, true); }},

@@ -13,10 +13,12 @@ namespace coterie::cli {
 // A verb adds its own flags, and then calls parse().
 class QueueVerb {
  public:
-  QueueVerb(const std::string& verb, std::string summary);
+  QueueVerb(const std::string& verb, std::string summary, bool needs_name = true);
 
   // The argument after NAME, which is taken byte for byte.
   void operand(std::string name, std::string help, bool required);
+  // Adds --format. `help` says what json does.
+  void format_flag(const std::string& help);
   // As Flags::parse. If the verb is to go on, queue() is ready.
   std::optional<int> parse(Arguments arguments);
 
@@ -29,6 +31,10 @@ class QueueVerb {
   const std::string& name() const { return name_; }
   const std::optional<std::string>& operand() const { return operand_; }
   const recipes::Queue& queue() const { return *queue_; }
+  const client::Client& client() const { return *client_; }
+  bool has_json_data() const { return format_ == "json"; }
+  // A payload, a result or progress for --json: a string, unless it is JSON and --format says so.
+  std::string data_as_json(std::string_view data) const;
   bool json() const { return cluster_->json(); }
   // Prints the error, and returns its exit code.
   int failed(const Error& error) const;
@@ -37,11 +43,13 @@ class QueueVerb {
   std::string who_;
   Flags flags_;
   std::string name_;
+  std::string format_ = "bytes";
   std::string operand_name_;
   std::string parsed_operand_;
   bool operand_is_required_ = false;
   std::optional<std::string> operand_;
   std::optional<ClusterFlags> cluster_;
+  std::optional<client::Client> client_;
   std::optional<recipes::Queue> queue_;
 };
 

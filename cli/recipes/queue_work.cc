@@ -1,78 +1,27 @@
 // `coterie queue work`: runs a command for each job. See docs/recipes/queue.md.
-#include <cerrno>
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
 #include <mutex>
 #include <set>
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "cli/exit_codes.h"
-#include "cli/files.h"
 #include "cli/recipes/child.h"
 #include "cli/recipes/child_flags.h"
+#include "cli/recipes/queue_files.h"
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
 #include "coterie/base/readable.h"
+#include "coterie/client/recipes/queue_json.h"
 #include "coterie/client/recipes/queue_worker.h"
 #include "coterie/client/recipes/schedule.h"
-#include "coterie/server/resp/request_parser.h"
 
 namespace coterie::cli {
 
 namespace {
 
 using recipes::JobOutcome;
-
-// The file in which a handler names its writes, as lines for redis-cli or in RESP.
-class JobWritesFile {
- public:
-  JobWritesFile() = default;
-  JobWritesFile(const JobWritesFile&) = delete;
-  JobWritesFile& operator=(const JobWritesFile&) = delete;
-  ~JobWritesFile() {
-    if (!path_.empty()) ::unlink(path_.c_str());
-  }
-
-  Result<void> create() {
-    const char* const set = std::getenv("TMPDIR");
-    const std::string folder = set != nullptr && set[0] == '/' ? set : "/tmp";
-    std::string path = folder + "/coterie-writes-XXXXXX";
-    const int file = ::mkostemp(path.data(), O_CLOEXEC);
-    if (file < 0) {
-      return fail(Fault::io,
-                  fmt::format("cannot create a file in {}: {}. Set TMPDIR to another folder",
-                              readable(folder), std::strerror(errno)));
-    }
-    ::close(file);
-    path_ = std::move(path);
-    return {};
-  }
-
-  const std::string& path() const { return path_; }
-
-  Result<std::vector<client::Command>> read() const {
-    COTERIE_TRY(bytes, read_bytes(path_, recipes::job_bytes_max));
-    if (bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
-    bytes += '\n';
-    resp::RequestParser parser({.inline_bytes_max = recipes::job_bytes_max});
-    parser.feed(bytes);
-    std::vector<client::Command> commands;
-    for (; parser.next() == resp::RequestParser::Outcome::complete; parser.consume())
-      commands.emplace_back(parser.words().begin(), parser.words().end());
-    if (parser.error().empty() && parser.waiting_bytes() == 0) return commands;
-    return fail(Fault::invalid,
-                fmt::format("command {}: {}", commands.size() + 1,
-                            parser.error().empty() ? "it is incomplete" : parser.error()));
-  }
-
- private:
-  std::string path_;
-};
 
 // Any number of threads may call handle().
 class JobCommand {
@@ -97,9 +46,12 @@ class JobCommand {
   }
 
   JobOutcome handle(const recipes::Job& job) {
-    JobWritesFile writes;
-    if (const Result<void> created = writes.create(); !created)
-      return give_up(exit_cannot_create, created.error().message);
+    if (auto rejection = check_format(job.payload(), "the payload")) return *rejection;
+    JobFile writes, progress;
+    Result<void> created = writes.create("writes");
+    if (created) created = progress.create("progress");
+    if (!created) return give_up(exit_cannot_create, created.error().message);
+    const std::jthread reporter = report_progress_from(progress, job);
     const std::optional<recipes::ScheduledRun> run = recipes::scheduled_run(job.id());
     const std::string planned = run ? recipes::planned_time_text(run->planned) : "";
     Result<ChildEnd> end =
@@ -110,6 +62,7 @@ class JobCommand {
                                    {"COTERIE_ATTEMPT", std::to_string(job.attempt())},
                                    {"COTERIE_SCHEDULE", run ? run->schedule : ""},
                                    {"COTERIE_PLANNED_TIME", planned},
+                                   {"COTERIE_PROGRESS", progress.path()},
                                    {"COTERIE_WRITES", writes.path()}},
                    .lease = ChildLease::of(job),
                    .grace = grace_,
@@ -128,9 +81,12 @@ class JobCommand {
     if (never_runs(job, end->status))
       return give_up(end->status, "for three different jobs " + readable(error, error.size()));
     if (!end->succeeded()) return JobOutcome::failed(std::move(error));
-    if (end->output_is_cut) return JobOutcome::failed("the command printed more than 16 MiB");
-    Result<std::vector<client::Command>> commands = writes.read();
-    if (!commands) return JobOutcome::failed("$COTERIE_WRITES: " + commands.error().message);
+    if (end->output_is_cut) return JobOutcome::rejected("the command printed more than 16 MiB");
+    if (auto rejection = check_format(end->output, "the command's output")) return *rejection;
+    Result<std::vector<client::Command>> commands = read_job_writes(writes);
+    if (!commands)
+      return JobOutcome::failed("$COTERIE_WRITES: " + commands.error().message +
+                                ". `coterie quote` writes a command with the right quotes");
     return JobOutcome::done(std::move(end->output), *std::move(commands));
   }
 
@@ -157,6 +113,13 @@ class JobCommand {
   }
 
  private:
+  std::optional<JobOutcome> check_format(std::string_view data, std::string_view what) const {
+    if (!verb_.has_json_data()) return {};
+    const auto value = recipes::parse_job_json(data, what);
+    if (value) return {};
+    return JobOutcome::rejected(value.error().message);
+  }
+
   // The fault is the worker's, so the job keeps its attempt and its place.
   JobOutcome give_up(int exit_code, std::string problem) {
     stop_.request_stop();
@@ -201,11 +164,13 @@ int work_on_queue(Arguments arguments) {
   flags.number("--concurrency", "N", concurrency, "how many commands may run at once, up to 1000");
   flags.text("--max-jobs", "N", max_jobs_text, "exit after so many attempts");
   flags.on("--until-empty", options.until_empty, "exit when no job is waiting, delayed or running");
+  verb.format_flag("a job whose payload or result is not JSON becomes a dead letter");
   const LeaseFlags lease(flags);
   flags.epilogue(
       "The payload is the command's standard input, and its standard output is the result. Any "
       "exit code but 0 fails the attempt. Lines such as `INCR orders` in the file $COTERIE_WRITES "
-      "commit together with the acknowledgement. The command also gets COTERIE_JOB_ID, "
+      "commit together with the acknowledgement. The last line in the file $COTERIE_PROGRESS is "
+      "the job's progress. The command also gets COTERIE_JOB_ID, "
       "COTERIE_ATTEMPT, COTERIE_TOKEN and COTERIE_NAME, and for a scheduled job COTERIE_SCHEDULE "
       "and "
       "COTERIE_PLANNED_TIME.\nAfter TERM or INT it takes no more jobs, and exits with 0 "

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 from certificates import Authority
-from harness import BINARY, ClusterTest
+from harness import BINARY, ClusterTest, wait_until
 from metrics_page import metrics_text
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -171,8 +171,10 @@ class Reference(ClusterTest):
         cluster.connect_with_tls(authority, identity)
         node = cluster.start()[1]
         node.client().set("k", "v")
+        node.client().execute_command("FUNCTION LOAD", subprocess.check_output([BINARY, "recipes", "source", "queue"]))
+        node.client().execute_command("FCALL", "coterie_queue_v1_put", 1, "coterie:queue:{mail}", "PAYLOAD", "x")
         node.client().execute_command("COTERIE SHARD ADD")
-        served = metrics_text(node)
+        served = wait_until(lambda: "coterie_queue_jobs" in (text := metrics_text(node)) and text, "the queue to be counted")
         unlisted = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", served, re.M))
 
         def with_labels(name, documented=""):

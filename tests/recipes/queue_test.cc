@@ -10,6 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/client/recipes/queue_json.h"
+#include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/queue_worker.h"
 #include "tests/recipes/cluster_for_test.h"
 
@@ -34,6 +36,29 @@ class WorkQueue : public ::testing::Test {
   client::Client client = cluster.client();
   Queue queue{client, "jobs {1}"};
 };
+
+TEST_F(WorkQueue, JsonProgressAndAJobThatWaitsForOthers) {
+  const std::vector parts{put(json_job({{"n", 2}})), put(json_job({{"n", 3}}))};
+  const std::string sum = put(json_job({{"n", 10}}, {.priority = 9, .after = parts}));
+  const std::string broken = put({.payload = "{"});
+  const std::string doomed = put({.payload = "1", .after = {broken}});
+  EXPECT_EQ(queue.put({.payload = "", .after = {"nobody"}}).error().fault, Fault::not_found);
+  EXPECT_EQ(queue.list("blocked").value().at(0).waits_for, 2u);
+  EXPECT_EQ(inspect_all_queues(client).value().at("jobs {1}").blocked, 2u);
+
+  const auto add = json_handler([&](const Job& job, const boost::json::value& payload) {
+    EXPECT_TRUE(job.report_progress("50"));
+    const JobInfo info = queue.job(job.id()).value();
+    EXPECT_EQ(info.progress, "50");
+    int64_t total = payload.at("n").as_int64();
+    for (const std::string& id : info.after) total += json_result(queue, id).value().as_int64();
+    return json_done(total);
+  });
+  EXPECT_TRUE(QueueWorker(queue, add, {.ttl = long_ttl, .until_empty = true}).run());
+  EXPECT_EQ(json_result(queue, sum).value().as_int64(), 15);
+  EXPECT_EQ(queue.job(broken).value().attempt, 1u);
+  EXPECT_TRUE(has_code(queue.result(doomed).error(), "DEAD"));
+}
 
 TEST_F(WorkQueue, AJobsLife) {
   const std::string binary("a\0\r\n\xff", 5);

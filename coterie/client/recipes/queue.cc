@@ -48,6 +48,7 @@ Result<client::Command> put_arguments(std::span<const NewJob> jobs) {
     add_queue_time(words, "BACKOFF", job.backoff);
     add_queue_time(words, "TIMEOUT", job.timeout);
     if (!job.keep_result) words.insert(words.end(), {"FORGET", "1"});
+    for (const std::string& parent : job.after) words.insert(words.end(), {"AFTER", parent});
     words.emplace_back("PAYLOAD");
     words.push_back(job.payload);
   }
@@ -74,12 +75,17 @@ QueueState read_queue_state(const resp::Value& reply) {
                        .timeout = milliseconds(field("timeout")),
                        .retention = milliseconds(field("retention")),
                        .max_results = count("max_results")},
-          .now = {field("now")}};
+          .now = {field("now")},
+          .blocked = count("blocked")};
 }
 
 Result<JobInfo> read_job_info(resp::Value& reply) {
   COTERIE_CHECK(expect_elements(10, reply));
   std::vector<resp::Value>& fields = reply.elements;
+  fields.resize(13);  // a list has fewer, and so has an older library
+  std::vector<std::string> after;
+  after.reserve(fields[12].elements.size());
+  for (resp::Value& parent : fields[12].elements) after.push_back(std::move(parent.text));
   return JobInfo{.id = std::move(fields[0].text),
                  .state = std::move(fields[1].text),
                  .priority = static_cast<int32_t>(fields[2].integer),
@@ -89,7 +95,10 @@ Result<JobInfo> read_job_info(resp::Value& reply) {
                  .worker = std::move(fields[6].text),
                  .error = std::move(fields[7].text),
                  .size = static_cast<uint64_t>(fields[8].integer),
-                 .data = std::move(fields[9].text)};
+                 .data = std::move(fields[9].text),
+                 .progress = std::move(fields[10].text),
+                 .waits_for = static_cast<uint64_t>(fields[11].integer),
+                 .after = std::move(after)};
 }
 
 Lease::Renew job_renewal(std::shared_ptr<const Object> object, client::Command arguments) {
@@ -129,6 +138,14 @@ uint32_t Job::attempt() const { return state_->attempt; }
 bool Job::valid() const { return state_->lease.valid() && !state_->lost.stop_requested(); }
 Instant Job::valid_until() const { return state_->lease.valid_until(); }
 std::stop_token Job::lost() const { return state_->lost.get_token(); }
+
+Result<void> Job::report_progress(std::string progress, const client::Limit& limit) const {
+  const Result<resp::Value> reply =
+      state_->object->call("progress", {id(), std::to_string(token()), std::move(progress)}, limit);
+  if (reply) return {};
+  if (has_code(reply.error(), "LOST")) state_->lost.request_stop();
+  return tl::unexpected(reply.error());
+}
 
 Result<void> Job::ack(std::string result, std::span<const client::Command> writes,
                       const client::Limit& limit) {
@@ -181,15 +198,18 @@ Result<std::vector<PutJob>> Queue::put_many(std::span<const NewJob> jobs, WhenFu
   std::vector<PutJob> all;
   if (jobs.empty()) return all;
   COTERIE_TRY(arguments, put_arguments(jobs));
+  const char* const verb =
+      std::ranges::all_of(jobs, [](const NewJob& job) { return job.after.empty(); }) ? "put"
+                                                                                     : "link";
   const bool waits = when_full == WhenFull::wait;
   Result<resp::Value> reply =
-      object_->call("put", arguments, waits ? queue_request_limit(limit) : limit);
+      object_->call(verb, arguments, waits ? queue_request_limit(limit) : limit);
   if (waits && !reply && has_code(reply.error(), "FULL")) {
     const std::string full = reply.error().message;
     do {
       if (!waiting::is_reached(limit)) COTERIE_CHECK(await("room", queue_wait_max, limit));
       if (waiting::is_reached(limit)) return fail(Fault::timed_out, full);
-      reply = object_->call("put", arguments, queue_request_limit(limit));
+      reply = object_->call(verb, arguments, queue_request_limit(limit));
     } while (!reply &&
              (has_code(reply.error(), "FULL") || reply.error().fault == Fault::timed_out));
   }
@@ -367,10 +387,10 @@ Result<JobInfo> Queue::job(std::string_view id, const client::Limit& limit) cons
 
 Result<std::vector<JobInfo>> Queue::list(std::string_view state, uint64_t offset, uint64_t count,
                                          const client::Limit& limit) const {
-  COTERIE_TRY(
-      reply,
-      object_->look("list", {std::string(state), std::to_string(offset), std::to_string(count)},
-                    limit));
+  client::Command arguments{std::to_string(offset), std::to_string(count)};
+  if (state != "blocked") arguments.emplace(arguments.begin(), state);
+  COTERIE_TRY(reply,
+              object_->look(state == "blocked" ? "blocked" : "list", std::move(arguments), limit));
   std::vector<JobInfo> jobs;
   jobs.reserve(reply.elements.size());
   for (resp::Value& one : reply.elements) {

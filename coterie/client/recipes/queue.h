@@ -1,5 +1,6 @@
 // A work queue whose jobs are leased, so that they outlive their workers. The rules are in
-// functions/lua/queue.lua. queue_worker.h has a worker. See docs/recipes/queue.md.
+// functions/lua/queue.lua. queue_worker.h has a worker, queue_json.h handles JSON, and queue_list.h
+// finds all queues. See docs/recipes/queue.md.
 #pragma once
 
 #include <cstddef>
@@ -18,10 +19,12 @@ namespace coterie::recipes {
 
 inline constexpr size_t job_bytes_max = 16u << 20;  // of a payload, and of a result
 inline constexpr size_t job_batch_max = 1000;
+inline constexpr size_t job_links_max = 10'000;  // the parents of all jobs of one call
+inline constexpr size_t job_progress_bytes_max = 4096;
 
 // An option without a value follows the queue's setting.
 struct NewJob {
-  std::string payload;
+  std::string payload = {};
   // A job is not added while the queue has a job or a result with its id. Empty: the queue chooses one.
   std::string id = {};
   int32_t priority = 0;  // higher ones are taken first
@@ -30,6 +33,9 @@ struct NewJob {
   std::optional<Duration> backoff = {};
   std::optional<Duration> timeout = {};
   bool keep_result = true;  // without a result, the id is free again as soon as the job is done
+  // The ids of its parents, which are in the queue or earlier in the same call. It is blocked until all
+  // are done, and becomes a dead letter if one of them does, or is removed.
+  std::vector<std::string> after = {};
 };
 
 struct PutJob {
@@ -41,7 +47,7 @@ enum class WhenFull { refuse, wait };
 
 // They are stored in the cluster. configure() leaves those without a value as they are.
 struct QueueSettings {
-  std::optional<uint64_t> max_length = {};  // of waiting, delayed and running jobs; 0: no limit
+  std::optional<uint64_t> max_length = {};  // of jobs that are neither done nor dead; 0: no limit
   std::optional<uint64_t> attempts = {};
   std::optional<Duration> backoff = {};  // before the second attempt; it doubles up to max_backoff
   std::optional<Duration> max_backoff = {};
@@ -58,11 +64,12 @@ struct QueueState {
   uint64_t done = 0;       // results that are kept
   QueueSettings settings;  // all have values
   WallTime now;
+  uint64_t blocked = 0;  // jobs that wait for others
 };
 
 struct JobInfo {
   std::string id;
-  std::string state;  // waiting, delayed, running, dead or done
+  std::string state;  // waiting, delayed, blocked, running, dead or done
   int32_t priority = 0;
   uint32_t attempt = 0;  // how many were started
   WallTime put_at;
@@ -71,6 +78,9 @@ struct JobInfo {
   std::string error;  // of the last attempt that failed
   uint64_t size = 0;
   std::string data;  // the payload, or the result if it is done. list() leaves it out beyond 1 KiB
+  std::string progress = {};            // what its latest attempt has reported
+  uint64_t waits_for = 0;               // how many of its parents are not done
+  std::vector<std::string> after = {};  // all its parents. list() leaves them out
 };
 
 // One attempt at a job. It renews its lease until the attempt ends.
@@ -91,6 +101,9 @@ class Job {
   bool valid() const;
   Instant valid_until() const;
   std::stop_token lost() const;
+
+  // Stores a text such as "40" or JSON, for JobInfo::progress. The code LOST: the attempt has ended.
+  Result<void> report_progress(std::string progress, const client::Limit& limit = {}) const;
 
   // Each of these ends the attempt. Fault::refused with the code LOST: it had already ended, and nothing
   // was changed.
@@ -127,6 +140,7 @@ class Queue {
   Queue(client::Client client, std::string_view name);
 
   // The code FULL, with Fault::refused or, after waiting, Fault::timed_out: there is no room.
+  // Fault::not_found: a parent is unknown.
   Result<PutJob> put(const NewJob& job, WhenFull when_full = WhenFull::refuse,
                      const client::Limit& limit = {}) const;
   // Up to job_batch_max jobs: all or none.
@@ -145,7 +159,8 @@ class Queue {
   Result<std::string> result(std::string_view id, const client::Limit& limit = {}) const;
 
   // Gives dead letters all their attempts again, or deletes them: those with these ids, or all that
-  // are dead now. Returns how many there were. The limit holds for each batch.
+  // are dead now. Returns how many it has changed: a job whose parent was removed cannot be retried.
+  // The limit holds for each batch.
   Result<uint64_t> retry(std::span<const std::string> ids, const client::Limit& limit = {}) const;
   Result<uint64_t> retry_all(const client::Limit& limit = {}) const;
   Result<uint64_t> purge(std::span<const std::string> ids, const client::Limit& limit = {}) const;
@@ -157,7 +172,7 @@ class Queue {
                                const client::Limit& limit = {}) const;
   Result<QueueState> inspect(const client::Limit& limit = {}) const;
   Result<JobInfo> job(std::string_view id, const client::Limit& limit = {}) const;
-  // `state` is waiting, delayed, running or dead. `count` is at most job_batch_max.
+  // `state` is waiting, delayed, blocked, running or dead. `count` is at most job_batch_max.
   Result<std::vector<JobInfo>> list(std::string_view state, uint64_t offset = 0,
                                     uint64_t count = 100, const client::Limit& limit = {}) const;
 

@@ -272,7 +272,7 @@ class QueueWorker::Run {
     if (outcome.kind != Kind::done) {
       if (client::now() >= job->state_->deadline) outcome = timed_out(*job);
     } else if (outcome.text.size() > job_bytes_max) {
-      outcome = JobOutcome::failed("the result is larger than 16 MiB");
+      outcome = JobOutcome::rejected("the result is larger than 16 MiB");
     } else if (!outcome.writes.empty()) {
       const Result<void> committed = job->ack(std::move(outcome.text), outcome.writes);
       if (committed) return {job, {}, "done"};

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/client/recipes/queue_list.h"
 #include "coterie/client/recipes/reply_shape.h"
 
 namespace coterie::recipes {
@@ -52,9 +53,9 @@ Result<void> append_zone(client::Command& words, std::string_view name) {
   return {};
 }
 
-int64_t schedule_number(std::string_view text, int base = 10) {
+int64_t schedule_number(std::string_view text) {
   int64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number, base);
+  std::from_chars(text.data(), text.data() + text.size(), number);
   return number;
 }
 
@@ -91,18 +92,6 @@ Result<std::vector<PlannedRun>> parse_planned_runs(const Result<resp::Value>& re
     runs.push_back({WallTime{row.elements[0].integer}, seconds(row.elements[1].integer)});
   }
   return runs;
-}
-
-// The reverse of functions::object_key(), for a key that may have a suffix.
-std::string queue_name_in(std::string_view key) {
-  key = key.substr(key.find('{') + 1);
-  std::string name;
-  for (size_t i = 0; i < key.size() && key[i] != '}'; ++i) {
-    const bool is_escape = key[i] == '%';
-    name += is_escape ? static_cast<char>(schedule_number(key.substr(i + 1, 2), 16)) : key[i];
-    if (is_escape) i += 2;
-  }
-  return name;
 }
 
 }  // namespace
@@ -169,24 +158,7 @@ Result<std::vector<PlannedRun>> Schedules::preview(std::string_view expression,
 
 Result<std::vector<std::string>> queues_with_schedules(const client::Client& client,
                                                        const client::Limit& limit) {
-  std::vector<std::string> queues;
-  std::string cursor = "0";
-  do {
-    COTERIE_TRY(reply, client.read({"SCAN", cursor, "MATCH", "coterie:queue:{*}:schedules", "COUNT",
-                                    "10000"},
-                                   limit));
-    if (reply.is_error()) return fail(Fault::refused, reply.text);
-    COTERIE_CHECK(expect_elements(2, reply));
-    cursor = reply.elements[0].text;
-    for (const resp::Value& key : reply.elements[1].elements) {
-      // The pattern also matches keys that end in the name of a schedule or a job.
-      std::string name = queue_name_in(key.text);
-      if (key.text == functions::object_key("queue", name) + ":schedules")
-        queues.push_back(std::move(name));
-    }
-  } while (cursor != "0");
-  std::ranges::sort(queues);
-  return queues;
+  return queues_with_keys(client, {":schedules"}, limit);
 }
 
 std::optional<ScheduledRun> scheduled_run(std::string_view job_id) {

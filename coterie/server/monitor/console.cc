@@ -104,6 +104,22 @@ std::string console_event(const Event& event) {
                      severities[static_cast<size_t>(event.severity)], json_text(event.text));
 }
 
+std::string console_queues(const ConsoleSources& sources) {
+  const auto counts = [](const JobCounts& jobs) {
+    return json_list(jobs, [](uint64_t count) { return std::to_string(count); });
+  };
+  const auto sum = [&](const auto& one) {
+    return fmt::format(R"({{"group":{},"queues":{},"jobs":{}}})", one.first, one.second.queues,
+                       counts(one.second.jobs));
+  };
+  const auto queue = [&](const auto& one) {
+    return fmt::format(R"({{"db":{},"name":{},"jobs":{}}})", one.first.first,
+                       json_text(one.first.second), counts(one.second));
+  };
+  return fmt::format(R"({{"withNames":{},"sums":{},"longest":{}}})", sources.with_queue_names,
+                     json_list(sources.queues.sums, sum), json_list(sources.queues.longest, queue));
+}
+
 // When the first certificate expires that should have been renewed by now. 0: there is none.
 WallTime certificate_due(const Reading& reading) {
   WallTime first;
@@ -160,13 +176,13 @@ http::HttpReply console_data(const ConsoleSources& sources) {
   };
   return {200,
           fmt::format(R"({{{},"user":{},"withArguments":{},"slowFrom":{},"members":{},"slow":{},)"
-                      R"("events":{},"shards":{},"samples":{}}})",
+                      R"("events":{},"shards":{},"queues":{},"samples":{}}})",
                       console_node(reading), json_text(sources.user), sources.with_arguments,
                       sources.slow_microseconds, json_list(reading.status.members, member),
                       json_list(sources.slow_log, slow, console_slow_commands_max),
                       json_list(sources.events.all(), console_event),
                       reading.shards != nullptr ? shard_health_json(*reading.shards) : "null",
-                      json_list(sources.history.samples(), sample)),
+                      console_queues(sources), json_list(sources.history.samples(), sample)),
           "application/json", console_headers};
 }
 

@@ -11,6 +11,7 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
+#include "coterie/server/monitor/queue_census.h"
 
 namespace coterie::monitor {
 
@@ -25,6 +26,8 @@ struct ConsoleSources {
   int64_t slow_microseconds = 0;                    // its threshold; negative: it is off
   std::string_view user = {};                       // empty: nobody has logged in
   bool with_arguments = false;  // of the slow commands, and with the clients that sent them
+  QueueFigures queues = {};
+  bool with_queue_names = false;
 };
 
 inline constexpr size_t console_slow_commands_max = 20;

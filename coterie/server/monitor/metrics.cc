@@ -293,6 +293,25 @@ void add_shards(Families& out, const node::ShardHealth& shards) {
               counts.fetched_bytes);
 }
 
+void add_queues(Families& out, const QueueFigures& queues) {
+  for (const auto& [group, sum] : queues.sums) {
+    const std::string number = std::to_string(group);
+    out.gauge("queues", "Work queues in all databases.", sum.queues, {{"group", number}});
+    for (size_t i = 0; i < job_states.size(); ++i) {
+      out.gauge("jobs", "The jobs of all work queues.", sum.jobs[i],
+                {{"group", number}, {"state", job_states[i]}});
+    }
+  }
+  for (const auto& [id, jobs] : queues.longest) {
+    for (size_t i = 0; i < job_states.size(); ++i) {
+      out.gauge("queue_jobs", "The jobs of one of the longest work queues.", jobs[i],
+                {{"db", std::to_string(id.first)},
+                 {"queue", readable(id.second, id.second.size())},
+                 {"state", job_states[i]}});
+    }
+  }
+}
+
 }  // namespace
 
 std::string metrics_text(const MetricSources& sources) {
@@ -305,6 +324,7 @@ std::string metrics_text(const MetricSources& sources) {
   add_eventual(out, sources.reading);
   for (const CertificateReading& files : sources.reading.certificates) add_certificates(out, files);
   if (sources.reading.shards != nullptr) add_shards(out, *sources.reading.shards);
+  add_queues(out, sources.queues);
   add_requests(out, sources);
   return out.text();
 }

@@ -1,6 +1,6 @@
 // The page /metrics, in the text format of Prometheus. Everything is collected when the page is asked
-// for; docs/reference/metrics.md lists it. No label holds a key, a user, an address or any other text of a
-// client, so the number of series is bounded by the commands, the members and the groups.
+// for; docs/reference/metrics.md lists it. The names of the longest queues are the only text of clients
+// in any label, so the number of series is bounded by the commands, the members and the groups.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 
 #include "coterie/server/connection/clients/response_times.h"
 #include "coterie/server/monitor/history.h"
+#include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/monitor/reading.h"
 
 namespace coterie::monitor {
@@ -27,6 +28,7 @@ struct MetricSources {
   const server::CommandStatistics& commands;
   Duration processor_time = {};
   std::optional<DiskSpace> disk = {};  // none: not known
+  QueueFigures queues = {};
 };
 
 std::string metrics_text(const MetricSources& sources);

@@ -128,8 +128,10 @@ HttpLogins::Visitor HttpLogins::visitor(const http::HttpRequest& request) {
   if (!is_open(request.remote) || !request.authorization.empty() ||
       (certified != nullptr && certified->rules.on && may_run(*certified, status_command)))
     return logged_in_visitor(request);
-  return {.may_see_slow_log = !logins.guards_start() && is_local_default_user(request) &&
-                              may_run(*logins.users().default_user(), slow_log_command)};
+  if (logins.guards_start() || !is_local_default_user(request)) return {};
+  const state::Account& anybody = *logins.users().default_user();
+  return {.may_see_slow_log = may_run(anybody, slow_log_command),
+          .may_see_key_names = may_run(anybody, "scan")};
 }
 
 HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& request) {
@@ -167,9 +169,10 @@ HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& reque
     // Any password is right for a default user that has none.
     const bool proven = attempt.method != "password" || attempt.user != state::default_user_name ||
                         !logins.default_has_no_password() || is_local_default_user(request);
+    if (!proven || logins.guards_start()) return {.user = attempt.user};
     return {.user = attempt.user,
-            .may_see_slow_log =
-                proven && !logins.guards_start() && may_run(*attempt.account, slow_log_command)};
+            .may_see_slow_log = may_run(*attempt.account, slow_log_command),
+            .may_see_key_names = may_run(*attempt.account, "scan")};
   }
   actor.user = attempt.user;
   deny("command");

@@ -26,11 +26,15 @@ class HttpLogins {
   // The reply to a request that may not see the status. None: it may.
   std::optional<http::HttpReply> refusal(const http::HttpRequest& request);
 
-  // The same decision, and who it is. Credentials are checked even where the status is open.
+  // Whether the status needs no login from there.
+  bool is_open(std::string_view remote) const;
+
+  // The decision of refusal(), and who it is. Credentials are checked even where the status is open.
   struct Visitor {
     std::optional<http::HttpReply> refusal = {};
-    std::string user = {};          // empty: it has not logged in
-    bool may_see_slow_log = false;  // SLOWLOG GET would answer it
+    std::string user = {};           // empty: it has not logged in
+    bool may_see_slow_log = false;   // SLOWLOG GET would answer it
+    bool may_see_key_names = false;  // SCAN would
   };
   Visitor visitor(const http::HttpRequest& request);
   // Refuses a request without credentials, even where the status is open.
@@ -45,7 +49,6 @@ class HttpLogins {
     bool busy = false;  // its token was not checked
   };
 
-  bool is_open(std::string_view remote) const;
   bool may_run(const state::Account& account, std::string_view command) const;
   bool is_local_default_user(const http::HttpRequest& request) const;
   Attempt log_in(const http::HttpRequest& request);

@@ -11,6 +11,7 @@
 #include "coterie/server/monitor/console.h"
 #include "coterie/server/monitor/metrics.h"
 #include "coterie/server/net/credentials_watch.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/tls/reloadable.h"
 
 namespace coterie::server {
@@ -44,10 +45,11 @@ std::optional<monitor::DiskSpace> disk_space_of(const std::string& directory) {
 
 }  // namespace
 
-NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
+NodeMonitor::NodeMonitor(world::NetWorld& world, const shard::ShardedNode& node, Services& services,
                          HttpLogins& logins, const ServeOptions& options)
     : world_(world),
-      node_(node),
+      node_(node.control()),
+      groups_(node.groups()),
       services_(services),
       logins_(logins),
       options_(options),
@@ -104,6 +106,27 @@ void NodeMonitor::sample() {
   events_.compare(std::move(reading));
 }
 
+monitor::QueueCensus::States NodeMonitor::states() const {
+  monitor::QueueCensus::States all{{state::control_group.value, node_.local_state()}};
+  for (const auto group : groups_.held_here()) all[group.value] = groups_.local_state(group);
+  std::erase_if(all, [](const auto& one) { return one.second == nullptr; });
+  return all;
+}
+
+void NodeMonitor::step_census() {
+  const Now now = world_.now();
+  census_.step(states(), now.wall);
+  if (!census_.is_walking()) return;
+  census_timer_ =
+      world_.call_at(now.monotonic + monitor::QueueCensus::pause, [this] { step_census(); });
+}
+
+// Only a request for a page begins a walk, so a node that nobody watches spends nothing.
+monitor::QueueFigures NodeMonitor::queues(bool with_names) {
+  if (!census_.is_walking()) step_census();
+  return census_.figures(states(), world_.now().wall, with_names);
+}
+
 void NodeMonitor::after_turn() {
   if (node_.replica() == nullptr) return;
   const raft::Raft& raft = node_.replica()->raft();
@@ -129,14 +152,20 @@ std::optional<http::HttpReply> NodeMonitor::page(const http::HttpRequest& reques
 }
 
 http::HttpReply NodeMonitor::metrics(const http::HttpRequest& request) {
-  if (std::optional<http::HttpReply> refused = logins_.refusal(request)) return *std::move(refused);
+  const bool is_open = logins_.is_open(request.remote);
+  HttpLogins::Visitor visitor = is_open ? HttpLogins::Visitor() : logins_.visitor(request);
+  if (visitor.refusal) return *std::move(visitor.refusal);
+  monitor::QueueFigures figures = queues(true);
+  // Where the page is open, credentials decide only about the names of queues.
+  if (is_open && !figures.longest.empty()) visitor = logins_.visitor(request);
+  if (!visitor.may_see_key_names) figures.longest.clear();
   monitor::Reading reading = read();
   reading.counters.output_bytes = services_.traffic().output_bytes();  // visits every client
   const Recorder& recorder = services_.recorder();
   const ProcessorTime used = services_.process().facts().all_threads;
   return {.body = monitor::metrics_text({reading, history_, recorder.response_times.histograms(),
                                          recorder.statistics, used.system + used.user,
-                                         disk_space_of(options_.data)}),
+                                         disk_space_of(options_.data), std::move(figures)}),
           .content_type = monitor::metrics_content_type};
 }
 
@@ -145,7 +174,8 @@ http::HttpReply NodeMonitor::console_data(const http::HttpRequest& request) {
   if (visitor.refusal) return *std::move(visitor.refusal);
   return monitor::console_data({read(), history_, events_, services_.recorder().slow_log,
                                 services_.settings().slow_microseconds, visitor.user,
-                                visitor.may_see_slow_log});
+                                visitor.may_see_slow_log, queues(visitor.may_see_key_names),
+                                visitor.may_see_key_names});
 }
 
 // Where the status is open, nothing else makes the browser ask for a login.

@@ -7,18 +7,22 @@
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/serve.h"
+#include "coterie/server/shard/sharded_node.h"
 
 namespace coterie::server {
 
 class NodeMonitor {
  public:
   // All outlive it.
-  NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
+  NodeMonitor(world::NetWorld& world, const shard::ShardedNode& node, Services& services,
               HttpLogins& logins, const ServeOptions& options);
-  ~NodeMonitor() { world_.cancel(timer_); }
+  ~NodeMonitor() {
+    world_.cancel(timer_);
+    world_.cancel(census_timer_);
+  }
   NodeMonitor(const NodeMonitor&) = delete;
   NodeMonitor& operator=(const NodeMonitor&) = delete;
 
@@ -29,20 +33,25 @@ class NodeMonitor {
  private:
   monitor::Reading read();
   void sample();
+  monitor::QueueCensus::States states() const;
+  void step_census();
+  monitor::QueueFigures queues(bool with_names);
   http::HttpReply metrics(const http::HttpRequest& request);
   http::HttpReply console_data(const http::HttpRequest& request);
   http::HttpReply console_login(const http::HttpRequest& request);
 
   world::NetWorld& world_;
   const node::Node& node_;
+  const shard::NodeGroups& groups_;
   Services& services_;
   HttpLogins& logins_;
   const ServeOptions& options_;
   const WallTime started_;
-  world::TimerId timer_ = 0;
+  world::TimerId timer_ = 0, census_timer_ = 0;
   bool caught_up_ = false;
   monitor::History history_;
   monitor::Events events_;
+  monitor::QueueCensus census_;
 };
 
 }  // namespace coterie::server

@@ -222,7 +222,7 @@ class Server {
   }
 
   Result<void> open_http(std::vector<world::Descriptor> sockets) {
-    monitor_.emplace(*world_, node_->control(), *hub_, *http_logins_, options_);
+    monitor_.emplace(*world_, *node_, *hub_, *http_logins_, options_);
     const auto all_pages = [this, health = pages()](const http::HttpRequest& request) {
       std::optional<http::HttpReply> reply = monitor_->page(request);
       return reply ? *std::move(reply) : health(request);

@@ -11,24 +11,26 @@
 namespace coterie::trial {
 
 RecipeClient::RecipeClient(sim::Simulation& simulation, uint32_t number,
-                           const std::vector<NodeId>& nodes, uint64_t seed,
+                           const std::vector<NodeId>& nodes, uint64_t seed, bool dependent_jobs,
                            const std::function<void(std::string&)>& edit)
     : simulation_(simulation),
       number_(number),
       connection_(simulation, number, nodes, seed),
       random_(mix_seed(seed, 0)),
+      dependent_jobs_(dependent_jobs),
       edit_(edit) {}
 
 void RecipeClient::begin() {
   owner_ = fmt::format("owner-{}-{}", number_, ++requests_);
   ttl_ = std::to_string(random_.between(100, 300));
+  if (dependent_jobs_ && random_.chance(0.7)) return use_dependent_jobs();
   const uint64_t choice = random_.below(20);
   if (choice < 3) return use_lock("lock", "data", random_.chance(0.5) ? Words{"SHARED"} : Words());
   if (choice < 6)
     return use_lock("lock", "pool", {"PERMITS", std::to_string(RecipeSettings::permits)});
   if (choice < 7) return use_lock("election", "leader", {});
   if (choice < 9) return put_job();
-  if (choice < 12) return take_job();
+  if (choice < 12) return take_job("jobs");
   if (choice < 14) return use_barrier();
   if (choice < 15) return use_schedule();
   if (choice < 16) return use_limiter();
@@ -141,9 +143,30 @@ void RecipeClient::put_job() {
        end());
 }
 
+// There are few ids, so that the clients meet each other's jobs, and an id is used again.
+void RecipeClient::use_dependent_jobs() {
+  choose("queue", "queue", "dependent");
+  const auto any_id = [this] { return fmt::format("step-{}", random_.below(12)); };
+  const std::string id = any_id();
+  const uint64_t choice = random_.below(20);
+  if (choice < 4) return take_job("dependent");
+  if (choice < 7) return call("remove", {id}, end());
+  if (choice < 9) return call("retry", {"ID", id}, end());
+  if (choice < 11) return call("inspect", {}, end());
+  Words words{"ID",       id,
+              "PRIORITY", std::to_string(random_.below(3)),
+              "DELAY",    random_.chance(0.3) ? ttl_ : "0",
+              "ATTEMPTS", std::to_string(RecipeSettings::attempts),
+              "BACKOFF",  std::to_string(RecipeSettings::backoff_ms)};
+  for (uint64_t left = random_.below(4); left > 0; --left)
+    words.insert(words.end(), {"AFTER", any_id()});
+  words.insert(words.end(), {"PAYLOAD", "payload of " + id});
+  call("link", words, end());
+}
+
 // Of two jobs it handles only one: the other loses its worker.
-void RecipeClient::take_job() {
-  choose("queue", "queue", "jobs");
+void RecipeClient::take_job(std::string_view queue) {
+  choose("queue", "queue", queue);
   call("take", {owner_, ttl_, random_.chance(0.2) ? "2" : "1"}, [this](const resp::Value& reply) {
     const std::vector<resp::Value>& jobs = reply.elements.at(0).elements;
     if (jobs.empty()) return block({"BLPOP", key_ + ":wake", "0.1"}, [this] { begin(); });

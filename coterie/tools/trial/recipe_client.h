@@ -16,7 +16,7 @@ class RecipeClient {
   static constexpr const char* jobs_counter = "recipes-jobs-done";
 
   RecipeClient(sim::Simulation& simulation, uint32_t number, const std::vector<NodeId>& nodes,
-               uint64_t seed, const std::function<void(std::string&)>& edit);
+               uint64_t seed, bool dependent_jobs, const std::function<void(std::string&)>& edit);
 
   void begin();
   void finish() { finished_ = true; }
@@ -41,7 +41,8 @@ class RecipeClient {
   void use_lock(std::string_view recipe, std::string_view name, Words mode);
   void stand_in_line(const resp::Value& standing);
   void put_job();
-  void take_job();
+  void use_dependent_jobs();
+  void take_job(std::string_view queue);
   void handle_job(const std::string& id, const std::string& token);
   void use_barrier();
   void stand_at_barrier(const resp::Value& standing);
@@ -55,6 +56,7 @@ class RecipeClient {
   uint32_t number_;
   SimClient connection_;
   Random random_;
+  bool dependent_jobs_;
   const std::function<void(std::string&)>& edit_;
   bool finished_ = false;
   uint64_t requests_ = 0;

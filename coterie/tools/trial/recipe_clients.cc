@@ -44,8 +44,9 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audi
   for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
   clients_.reserve(plan.recipes);
   for (uint32_t i = 0; i < plan.recipes; ++i) {
-    clients_.push_back(std::make_unique<RecipeClient>(
-        simulation, first_recipe_client + i, nodes, mix_seed(mix_seed(plan.seed, 3'701), i), edit));
+    clients_.push_back(std::make_unique<RecipeClient>(simulation, first_recipe_client + i, nodes,
+                                                      mix_seed(mix_seed(plan.seed, 3'701), i),
+                                                      plan.dependent_jobs, edit));
   }
   audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
                        int64_t now_ms) { executed(command, reply, now_ms); });
@@ -82,7 +83,8 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
   std::unique_ptr<RecipeJudge>& judge = judges_[call.key];
   if (!judge) judge = judge_for(function);
   const bool foreseen = !reply.is_error() || call.refused_with("LOST") ||
-                        call.refused_with("FULL") || call.refused_with("TAKEN");
+                        call.refused_with("FULL") || call.refused_with("TAKEN") ||
+                        (call.verb == "link" && call.refused_with("NOTFOUND"));
   if (const BrokenPromise broken = foreseen ? judge->judge(call) : "no such error is foreseen") {
     audit_.fail(fmt::format("{} {} {} answers {}: {}", call.key, call.verb,
                             fmt::join(call.arguments, " "), resp::describe(reply), *broken));

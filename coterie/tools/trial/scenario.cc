@@ -104,6 +104,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   text += fmt::format("keys {}\n", plan.keys);
   if (plan.restricted != 0) text += fmt::format("restricted {}\n", plan.restricted);
   if (plan.recipes != 0) text += fmt::format("recipes {}\n", plan.recipes);
+  if (plan.dependent_jobs) text += "dependent-jobs yes\n";
   if (plan.feeds != 0) text += fmt::format("feeds {}\n", plan.feeds);
   if (plan.eventual != 0) text += fmt::format("eventual {}\n", plan.eventual);
   if (plan.value_bytes != 0) text += fmt::format("value-bytes {}\n", plan.value_bytes);

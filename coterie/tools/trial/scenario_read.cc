@@ -142,6 +142,7 @@ const std::vector<Setting>& scenario_settings() {
        [](std::string_view value, Scenario& scenario) {
          return read_number_to(value, 0, 1 << 20, scenario.plan.value_bytes);
        }},
+      {"dependent-jobs", "yes or no", read_plan_switch<&Plan::dependent_jobs>},
       {"early", "yes or no", read_plan_switch<&Plan::early>},
       {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
       {"leases", "yes or no", read_plan_switch<&Plan::leases>},

@@ -11,11 +11,12 @@ namespace {
 
 using ::testing::ContainsRegex;
 
-Plan recipe_plan(uint64_t seed) {
+Plan recipe_plan(uint64_t seed, bool dependent_jobs = false) {
   PlanOptions options;
   options.seed = seed;
   options.clients = 1;
   options.recipes = 16;
+  options.dependent_jobs = dependent_jobs;
   options.duration = seconds(3);
   options.pause_mean = milliseconds(200);
   options.hostile = false;
@@ -35,9 +36,20 @@ TEST(RecipeMutants, WithoutThemTheRunPassesAndIsRepeatable) {
   EXPECT_EQ(run_trial(read_scenario(write_scenario(scenario))->plan).digest, report.digest);
 }
 
+TEST(RecipeMutants, WithoutThemDependentJobsPass) {
+  Scenario scenario;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    scenario.plan = recipe_plan(seed, true);
+    const TrialReport report = run_trial(scenario.plan);
+    EXPECT_TRUE(report.passed()) << report.reason;
+  }
+  EXPECT_TRUE(read_scenario(write_scenario(scenario))->plan.dependent_jobs);
+}
+
 struct PlantedInLua {
   const char *name, *recipe, *right, *wrong;
   const char* shows_as;  // a regular expression
+  bool dependent_jobs = false;
 };
 void PrintTo(const PlantedInLua& bug, std::ostream* out) { *out << bug.name; }
 
@@ -63,6 +75,11 @@ const PlantedInLua planted_in_lua[] = {
     {"AttemptTooMany", "queue", "job.attempt >= (job.attempts", "job.attempt > (job.attempts",
      "attempt 3|after its end|the queue has"},
     {"LengthIgnored", "queue", "if limited and count", "if false and count", "the queue has"},
+    {"FirstParentIsEnough", "queue", "job.order, '-1') == 0", "job.order, '-1') >= 0",
+     "before its parents|are blocked", true},
+    {"LinkOutlivesItsJob", "queue", " and job.order .. job.id == order_and_id", "",
+     "before its parents|are blocked|not dead|dead letter|not handed out", true},
+    {"OrphanIsRetried", "queue", "if needed < 0 then", "if false then", "parent was removed", true},
     {"DeadMemberCounts", "barrier", "owner and ends <= now and", "owner and false and",
      "'broken'|does not gather"},
     {"FinishCountsTwice", "barrier", "'finished:' .. member.owner, '1') == 1",
@@ -93,7 +110,7 @@ TEST_P(PlantedRecipeBug, IsFound) {
   };
   TrialReport report;
   for (uint64_t seed = 1; seed <= 40 && report.passed(); ++seed)
-    report = run_trial(recipe_plan(seed), options);
+    report = run_trial(recipe_plan(seed, bug.dependent_jobs), options);
   EXPECT_THAT(report.reason, ContainsRegex(bug.shows_as));
 }
 

@@ -2,22 +2,26 @@
 --#include common.lua
 --#include queue_core.lua
 --#include queue_states.lua
+--#include queue_links.lua
 --#include queue_admin.lua
 
 -- A work queue. The key is coterie:queue:{NAME}, and durations are in milliseconds. docs/recipes/queue.md has the details.
 --
 --   put [ID id] [option value]... PAYLOAD data ...    -> {{id, added}, ...}; all or nothing. FULL: block on KEY:room
+--   link ... [AFTER id]... PAYLOAD data ...           -> as put, for jobs that wait for others
 --   take worker ttl count [SUSPECT 0] [WAKE 1] [ACK|FAIL|REJECT|RELEASE id token text]...
 --                                                     -> {{{id, payload, token, attempt, timeout, suspect}, ...}, wait, schedule_due, {state, ...}}
 --                                                        With too few jobs: block on KEY:wake for at most `wait`
 --   renew ttl id token [id token]...                  -> {1 or 0, ...}
 --   ack|fail|reject|release id token [text]           -> the job's new state, or the error LOST
+--   progress id token text                            -> 1, or the error LOST
 --   result id                                         -> {state, result or error, wait}. If wait > 0: XREAD BLOCK wait STREAMS KEY:end:ID 0
 --   retry|purge COUNT n | ID id [ID id]...            -> {dead letters changed, dead letters left}
 --   remove id                                         -> 1 or 0
 --   configure [setting value]...                      -> as inspect
 --   inspect                                           -> {name, number, ...}
 --   list state offset count;  job id                  -> descriptions of jobs; one of them
+--   blocked offset count                              -> as list
 
 local function holds(queue, job, token)
   return job and job.state == 'running' and job.token == token and job.at > queue.now
@@ -43,7 +47,7 @@ local function settle(queue, reports)
       ended[#ended + 1], seen[job.id], job.suspect = job.id, true, job.suspect and report.verb == 'RELEASE'
       if report.verb == 'ACK' then
         job.state, done[#done + 1] = 'done', job.id
-        announce_end(queue, job)
+        announce_end(queue, job, 'done')
         if not job.forget and queue.retention > 0 and queue.max_results > 0 then
           append(times, now, job.id)
           append(results, job.id, report.text)
@@ -111,7 +115,7 @@ local function start_attempts(queue, batch, worker, ttl)
     local job = batch[i]
     if payload then
       job.state, job.at, job.attempt, job.token = 'running', queue.now + ttl, job.attempt + 1, token_text
-      job.worker, job.started_at, job.overdue = worker, queue.now, false
+      job.worker, job.started_at, job.overdue, job.progress = worker, queue.now, false, ''
       append(records, job.id, encode_job(job))
       append(leases, lease_end, job.id)
       taken[#taken + 1] = {job.id, payload, token, job.attempt, job.timeout or queue.timeout, job.suspect and 1 or 0}
@@ -137,20 +141,27 @@ local function put(keys, arguments)
       if string.find(value, '^@%d+%-%d+$') then
         refuse('INVALID', 'ids such as @17-000 are reserved for the jobs that the queue names itself')
       end
+    elseif name == 'AFTER' then
+      job.after = job.after or {}
+      table.insert(job.after, checked_id(value))
     elseif not set_job_option(job, name, value) then
-      refuse('INVALID', 'a job is any of ID, PRIORITY, DELAY, ATTEMPTS, BACKOFF, TIMEOUT and FORGET, and then PAYLOAD, each with a value')
+      refuse('INVALID', 'a job is any of ID, AFTER, PRIORITY, DELAY, ATTEMPTS, BACKOFF, TIMEOUT and FORGET, and then PAYLOAD, each with a value')
     end
   end
   if #jobs == 0 or #jobs > batch_max or next(job) then
     refuse('INVALID', 'one call adds from 1 to ' .. batch_max .. ' jobs, and each ends with its PAYLOAD')
   end
   local queue = open_queue(key)
+  find_parents(queue, jobs)
   enqueue(queue, jobs, true)
+  for i, one in ipairs(jobs) do
+    if one.parents then
+      link_to_parents(queue, one)
+    end
+    jobs[i] = {one.id, one.added and 1 or 0}
+  end
   if queue.max_length > 0 and room_in(queue) > 0 then
     signal(key .. ':room')
-  end
-  for i, one in ipairs(jobs) do
-    jobs[i] = {one.id, one.added and 1 or 0}
   end
   return jobs
 end
@@ -173,8 +184,16 @@ local function take(keys, arguments)
   local queue = open_queue(key)
   local states = #reports > 0 and settle(queue, reports) or {}
   run_timers(queue, 'running', end_lease)
-  run_timers(queue, 'delayed', end_delay)
-  if options.SUSPECT == 1 and count > 0 then
+  if has_links(queue) then
+    check_parents(queue)
+    batch.is_cut_short = pass_on_ends(queue)
+  end
+  -- Most calls find none of these, and one command is cheaper than three.
+  local is_plain = redis.call('EXISTS', key .. ':delayed', key .. ':suspects', key .. ':schedules:due') == 0
+  if not is_plain then
+    run_timers(queue, 'delayed', end_delay)
+  end
+  if not is_plain and options.SUSPECT == 1 and count > 0 then
     pick(queue, ':suspects', 1, batch)
   end
   if #batch < count then
@@ -183,11 +202,11 @@ local function take(keys, arguments)
   local taken = #batch > 0 and start_attempts(queue, batch, worker, ttl) or {}
   -- A caller that gets busy or leaves hands over to an idle worker, which takes the next job or learns when the next lease ends.
   queue.needs_worker = queue.needs_worker or #taken > 0 or count == 0
-  wake_waiters(queue)
+  wake_waiters(queue, #taken > 0)
   if options.WAKE == 1 then
     wake_worker(key)
   end
-  local next_run, wait = time_until_first(queue, ':schedules:due'), 0
+  local next_run, wait = is_plain and wait_max or time_until_first(queue, ':schedules:due'), 0
   if #taken < count and not batch.is_cut_short then
     wait = math.min(time_until_first(queue, ':running'), time_until_first(queue, ':delayed'), next_run > 0 and next_run or wait_max, wait_max)
   end
@@ -219,6 +238,23 @@ local function renew(keys, arguments)
   return renewed
 end
 
+local function refuse_as_lost()
+  refuse('LOST', 'this attempt no longer holds the job: its lease has ended, or the job was finished or removed')
+end
+
+local function progress(keys, arguments)
+  expect_arguments(arguments, 3, 3, "the id of a job, its attempt's token, and its progress")
+  local report = checked_report('progress', arguments[1], arguments[2], checked_text(arguments[3], 'the progress', 0, error_max))
+  local queue = open_queue(object_key(keys))
+  local job = load_jobs(queue, {report.id})[1]
+  if not holds(queue, job, report.token) then
+    refuse_as_lost()
+  end
+  job.progress = report.text
+  save_job(queue, job)
+  return 1
+end
+
 -- A lost lease is an error here, so that it rolls back the transaction that holds the job's writes.
 local function report_as(verb)
   return function(keys, arguments)
@@ -226,9 +262,9 @@ local function report_as(verb)
     local queue = open_queue(object_key(keys))
     local state = settle(queue, {checked_report(verb, arguments[1], arguments[2], arguments[3] or '')})[1]
     if state == 'lost' then
-      refuse('LOST', 'this attempt no longer holds the job: its lease has ended, or the job was finished or removed')
+      refuse_as_lost()
     end
-    wake_waiters(queue)
+    close_queue(queue)
     return state
   end
 end
@@ -240,11 +276,16 @@ local function result(keys, arguments)
   if not job then
     return {'done', stored_result(queue, id), 0}
   end
-  -- The job may have killed the last worker that could have noticed.
+  local wait = wait_max
+  -- The job, or a parent, may have killed the last worker that could have noticed.
   if job.state == 'running' and job.at <= queue.now then
     leave_place(queue, job)
     end_lease(queue, job)
-    wake_waiters(queue)
+    close_queue(queue)
+  elseif job.state == 'blocked' then
+    run_timers(queue, 'running', end_lease)
+    wait = close_queue(queue) and 1 or wait_max
+    job = load_jobs(queue, {id})[1]
   end
   if job.state == 'dead' then
     return {'dead', job.error, 0}
@@ -252,14 +293,14 @@ local function result(keys, arguments)
   job.watched = true
   save_job(queue, job)
   redis.call('DEL', queue.key .. ':end:' .. id)
-  return {job.state, job.error, job.state == 'running' and math.min(job.at - queue.now, wait_max) or wait_max}
+  return {job.state, job.error, job.state == 'running' and math.min(job.at - queue.now, wait) or wait}
 end
 
 local function register(verb, callback, flag)
   redis.register_function{function_name = 'coterie_queue_v1_' .. verb, callback = callback, flags = {flag}}
 end
 
--- Only `put` is refused at the memory limit, because working off the jobs is what frees memory.
+-- Only new jobs are refused at the memory limit, because working off the jobs is what frees memory.
 register('put', put)
 register('take', take, 'allow-oom')
 register('renew', renew, 'allow-oom')
@@ -275,3 +316,7 @@ register('configure', configure, 'allow-oom')
 register('inspect', inspect, 'no-writes')
 register('job', describe_one, 'no-writes')
 register('list', list, 'no-writes')
+-- An older library lacks these names, which makes a client load this one.
+register('link', put)
+register('progress', progress, 'allow-oom')
+register('blocked', function(keys, arguments) return list(keys, {'blocked', unpack(arguments)}) end, 'no-writes')

@@ -1,14 +1,22 @@
--- The functions that inspect and configure a queue, and that retry or delete jobs. It is a part of queue.lua, and needs queue_states.lua.
+-- The functions that inspect and configure a queue, and that retry or delete jobs. It is a part of queue.lua, and needs queue_links.lua.
 
 local function delete_job(queue, job)
   redis.call('HDEL', queue.key .. ':jobs', job.id)
   redis.call('HDEL', queue.key .. ':payloads', job.id)
-  announce_end(queue, job)
+  announce_end(queue, job, 'removed')
+  return true
 end
 
+-- A job whose parent was removed can never run. It goes behind the other dead letters, so that it does not keep them from being retried.
 local function revive(queue, job)
+  local needed = parents_needed(queue, job)
+  if needed < 0 then
+    enter_state(queue, job, 'dead', queue.now + 1)
+    return false
+  end
   job.attempt, job.suspect = 0, job.crashes > 1
-  enter_state(queue, job, 'waiting', 0)
+  enter_state(queue, job, needed > 0 and 'blocked' or 'waiting', queue.now)
+  return true
 end
 
 local function for_dead_letters(change)
@@ -24,12 +32,11 @@ local function for_dead_letters(change)
       end
     end
     for i, job in ipairs(load_jobs(queue, ids)) do
-      if redis.call('ZREM', dead, ids[i]) == 1 and job then
-        change(queue, job)
+      if redis.call('ZREM', dead, ids[i]) == 1 and job and change(queue, job) then
         changed = changed + 1
       end
     end
-    wake_waiters(queue)
+    close_queue(queue)
     return {changed, redis.call('ZCARD', dead)}
   end
 end
@@ -46,7 +53,7 @@ local function remove(keys, arguments)
   end
   leave_place(queue, job)
   delete_job(queue, job)
-  wake_waiters(queue)
+  close_queue(queue)
   return 1
 end
 
@@ -60,7 +67,7 @@ local function inspect(keys, arguments)
   return {'waiting', count(':waiting') + count(':suspects') + count(':delayed') - delayed, 'delayed', delayed, 'running', count(':running'),
           'dead', count(':dead'), 'done', count(':done', queue.now - queue.retention), 'max_length', queue.max_length, 'attempts', queue.attempts,
           'backoff', queue.backoff, 'max_backoff', queue.max_backoff, 'timeout', queue.timeout, 'retention', queue.retention,
-          'max_results', queue.max_results, 'now', queue.now}
+          'max_results', queue.max_results, 'now', queue.now, 'blocked', count(':blocked')}
 end
 
 local function configure(keys, arguments)
@@ -97,7 +104,8 @@ end
 local function describe(queue, job, payload_max)
   local payload = job.size <= payload_max and redis.call('HGET', queue.key .. ':payloads', job.id) or ''
   local state = job.state == 'delayed' and job.at <= queue.now and 'waiting' or job.state
-  return {job.id, state, job.priority, job.attempt, job.put_at, state == 'waiting' and 0 or job.at, job.worker, job.error, job.size, payload}
+  return {job.id, state, job.priority, job.attempt, job.put_at, state == 'waiting' and 0 or job.at, job.worker, job.error, job.size, payload,
+          job.progress or '', math.max(0, parents_needed(queue, job))}
 end
 
 local function describe_one(keys, arguments)
@@ -105,10 +113,12 @@ local function describe_one(keys, arguments)
   local queue, id = open_queue(object_key(keys)), checked_id(arguments[1])
   local job = load_jobs(queue, {id})[1]
   if job then
-    return describe(queue, job, data_max)
+    local description, parents = describe(queue, job, data_max), redis.call('HGET', queue.key .. ':parents', job.order)
+    description[#description + 1] = parents and cmsgpack.unpack(parents) or {}
+    return description
   end
   local text = stored_result(queue, id)
-  return {id, 'done', 0, 0, 0, tonumber(redis.call('ZSCORE', queue.key .. ':done', id)), '', '', #text, text}
+  return {id, 'done', 0, 0, 0, tonumber(redis.call('ZSCORE', queue.key .. ':done', id)), '', '', #text, text, '', 0, {}}
 end
 
 local function list(keys, arguments)
@@ -130,10 +140,10 @@ local function list(keys, arguments)
     add(':suspects', 0, nil, order_width)
     add(':waiting', 0, nil, order_width)
     add(':delayed', 0, due)
-  elseif state == 'delayed' or state == 'running' or state == 'dead' then
+  elseif state == 'delayed' or state == 'blocked' or state == 'running' or state == 'dead' then
     add(':' .. state, state == 'delayed' and due or 0)
   else
-    refuse('INVALID', 'the state must be waiting, delayed, running or dead')
+    refuse('INVALID', 'the state must be waiting, delayed, blocked, running or dead')
   end
   for _, job in ipairs(load_jobs(queue, ids)) do
     found[#found + 1] = job and describe(queue, job, 1024) or nil

@@ -38,7 +38,7 @@ local function wake_worker(key)
   signal(key .. ':wake')
 end
 
--- How many jobs are waiting, delayed or running.
+-- How many jobs are waiting, delayed, blocked or running.
 local function queue_length(queue)
   return redis.call('HLEN', queue.key .. ':jobs') - redis.call('ZCARD', queue.key .. ':dead')
 end
@@ -77,11 +77,11 @@ local function set_job_option(job, name, value)
   return true
 end
 
--- A job's record. An option that is false follows the queue's setting. `at` is the job's score while it is delayed, running or dead.
+-- A job's record. An option that is false follows the queue's setting. `at` is the job's score unless it is waiting.
 local function encode_job(job)
   return cmsgpack.pack(job.state, job.order, job.size, job.put_at, job.priority or 0, job.attempts or false, job.backoff or false, job.timeout or false,
                        job.forget or false, job.at or 0, job.attempt or 0, job.token or '', job.worker or '', job.started_at or 0, job.crashes or 0,
-                       job.suspect or false, job.overdue or false, job.watched or false, job.error or '')
+                       job.suspect or false, job.overdue or false, job.watched or false, job.error or '', job.progress or '')
 end
 
 local function append(words, first, second)
@@ -94,7 +94,7 @@ local function call_for_all(command, key, words)
   return #words > 0 and redis.call(command, key, unpack(words)) or {}
 end
 
--- Adds up to batch_max jobs, and wakes a worker. A job is a table with a `payload`, and optionally an `id` and what set_job_option stores.
+-- Adds up to batch_max jobs, and wakes a worker. A job is a table with a `payload`, and optionally an `id`, `parents` and what set_job_option stores.
 -- Each gets an `id` if it has none, and `added`, which is false if the queue knows its id already. Returns how many were added.
 -- If `limited` is set and they do not all fit, the call is refused with FULL. Otherwise the length limit is the caller's concern: see room_in.
 local function enqueue(queue, jobs, limited)
@@ -115,12 +115,15 @@ local function enqueue(queue, jobs, limited)
   -- A token orders the jobs and names them, so an empty queue needs no counter.
   local token = digits(new_token(key .. ':token'))
   local padded = string.rep('0', 16 - #token) .. token
-  local records, payloads, waiting, delayed = {}, {}, {}, {}
+  local records, payloads, waiting, delayed, blocked = {}, {}, {}, {}, {}
   for i, job in ipairs(jobs) do
     if job.added then
       local number = string.format('%03d', i - 1)
       job.id, job.order, job.size, job.put_at = job.id or '@' .. token .. '-' .. number, padded .. number, #job.payload, queue.now
-      if (job.delay or 0) > 0 then
+      if job.parents and #job.parents > 0 then
+        job.state, job.at = 'blocked', queue.now + (job.delay or 0)
+        append(blocked, job.at, job.id)
+      elseif (job.delay or 0) > 0 then
         job.state, job.at = 'delayed', queue.now + job.delay
         append(delayed, job.at, job.id)
       else
@@ -135,6 +138,7 @@ local function enqueue(queue, jobs, limited)
   call_for_all('HSET', key .. ':jobs', records)
   call_for_all('ZADD', key .. ':waiting', waiting)
   call_for_all('ZADD', key .. ':delayed', delayed)
+  call_for_all('ZADD', key .. ':blocked', blocked)
   wake_worker(key)
   return count
 end

@@ -4,10 +4,10 @@ local order_width, timers_per_call, bytes_per_take, error_max = 19, 200, 1048576
 
 local function decode_job(id, record)
   local state, order, size, put_at, priority, attempts, backoff, timeout, forget, at, attempt, token, worker, started_at, crashes, suspect, overdue,
-        watched, last_error = cmsgpack.unpack(record)
+        watched, last_error, progress = cmsgpack.unpack(record)
   return {id = id, state = state, order = order, size = size, put_at = put_at, priority = priority, attempts = attempts, backoff = backoff,
           timeout = timeout, forget = forget, at = at, attempt = attempt, token = token, worker = worker, started_at = started_at, crashes = crashes,
-          suspect = suspect, overdue = overdue, watched = watched, error = last_error}
+          suspect = suspect, overdue = overdue, watched = watched, error = last_error, progress = progress}
 end
 
 -- The jobs with these ids; false for each that is unknown.
@@ -61,9 +61,25 @@ local function enter_state(queue, job, state, at)
   queue.needs_worker = queue.needs_worker or state ~= 'dead'
 end
 
--- The job is done, dead or removed. Any number of callers can see one entry of a stream.
-local function announce_end(queue, job)
+-- Whether any job waits for another, or has: see queue_links.lua.
+local function has_links(queue)
+  if queue.has_links == nil then
+    queue.has_links = redis.call('EXISTS', queue.key .. ':parents', queue.key .. ':awaited', queue.key .. ':ended') > 0
+  end
+  return queue.has_links
+end
+
+-- `outcome` is done, dead or removed. Any number of callers can see one entry of a stream.
+local function announce_end(queue, job, outcome)
   queue.has_shrunk = true
+  if has_links(queue) then
+    if redis.call('ZSCORE', queue.key .. ':awaited', job.order .. job.id) then
+      redis.call('RPUSH', queue.key .. ':ended', cmsgpack.pack(job.order .. job.id, outcome))
+    end
+    if outcome ~= 'dead' and redis.call('HDEL', queue.key .. ':parents', job.order) == 1 then
+      redis.call('HDEL', queue.key .. ':needs', job.order)
+    end
+  end
   if job.watched then
     local stream = queue.key .. ':end:' .. job.id
     redis.call('XADD', stream, 'MAXLEN', '1', '*', 'ended', '1')
@@ -74,7 +90,7 @@ end
 
 local function bury(queue, job, message)
   job.error = string.sub(message, 1, error_max)
-  announce_end(queue, job)
+  announce_end(queue, job, 'dead')
   enter_state(queue, job, 'dead', queue.now)
 end
 
@@ -120,14 +136,14 @@ local function time_until_first(queue, suffix)
   return first and math.max(0, math.ceil(tonumber(first) - queue.now)) or wait_max
 end
 
--- The last step of every call that may have moved jobs.
-local function wake_waiters(queue)
+-- For a call that may have moved jobs. `is_busy`: the caller knows that a job is running.
+local function wake_waiters(queue, is_busy)
   local key = queue.key
   if queue.has_shrunk and queue.max_length > 0 then
     signal(key .. ':room')
   end
-  if (queue.needs_worker or queue.has_shrunk) and
-      redis.call('EXISTS', key .. ':running', key .. ':waiting', key .. ':delayed', key .. ':suspects', key .. ':schedules:due') == 0 then
+  if not is_busy and (queue.needs_worker or queue.has_shrunk) and
+      redis.call('EXISTS', key .. ':running', key .. ':waiting', key .. ':delayed', key .. ':suspects', key .. ':schedules:due', key .. ':ended') == 0 then
     redis.call('DEL', key .. ':wake')
   elseif queue.needs_worker then
     wake_worker(key)

@@ -18,6 +18,7 @@ const CHARTS = [
 const SAFEGUARDS = {
   login: "password", client_tls: "client TLS", client_certificates: "client certificates", peer_tls: "peer TLS", encryption: "encryption at rest",
   audit_log: "audit log", http_login: "HTTP login", client_allow_list: "client allow-list", peer_allow_list: "peer allow-list", http_allow_list: "HTTP allow-list"};
+const JOB_STATES = ["Waiting", "Delayed", "Blocked", "Running", "Dead"];
 const BACKUP_AGE_MAX_MS = 2 * 86400000;  // as in `coterie doctor`
 
 const byId = id => document.getElementById(id);
@@ -43,6 +44,7 @@ function showVerdict(tone, headline, lines) {
   document.title = (tone === "good" ? "" : "⚠ ") + (latest ? `Node ${latest.id} · Coterie` : "Coterie");
 }
 
+const loginLink = user => (user ? [] : [" ", element("a", {href: "console-login"}, "Log in")]);
 const isBehind = member => member.lag !== null && member.lag.ms >= 3000;
 
 const hasOldLock = group => group.leader !== null && group.oldest_lock_ms > 30000;
@@ -190,6 +192,22 @@ function showGroups(shards) {
   }));
 }
 
+function showQueues({queues: {sums, longest, withNames}, shards, user}) {
+  const total = of => sums.reduce((sum, one) => sum + of(one), 0), count = total(one => one.queues);
+  byId("work").hidden = count === 0;
+  const elsewhere = (shards?.groups ?? []).filter(group => !sums.some(one => one.group === group.id));
+  byId("queues-of").textContent = elsewhere.length ? `without ${counted(elsewhere.length, "group")} that only other nodes hold` : "in all databases";
+  const row = (name, detail, jobs) => element("tr", {}, element("td", {}, element("bdi", {}, name), element("small", {}, detail)),
+    ...JOB_STATES.map((state, i) => element("td", {"data-label": state, class: state === "Dead" && jobs[i] > 0 ? "warning" : ""}, jobs[i].toLocaleString("en"))));
+  const rows = longest.map(queue => row(queue.name, queue.db ? ` database ${queue.db}` : "", queue.jobs));
+  const isWhole = longest.length >= count;
+  if (!isWhole) rows.push(row("", `${counted(count, "queue")} in all`, JOB_STATES.map((_, i) => total(one => one.jobs[i]))));
+  fill(byId("queues").tBodies[0], rows);
+  fill(byId("queues-note"), withNames ? ["These are the longest. Run coterie queue list to see all."]
+    : ["Names are shown only to users who may run SCAN.", ...loginLink(user)]);
+  byId("queues-note").hidden = isWhole;
+}
+
 function drawCharts() {
   if (!latest) return;
   const all = latest.samples.map(row => Object.fromEntries(COLUMNS.map((name, i) => [name, row[i]])));
@@ -207,9 +225,8 @@ function showSlowCommands(node) {
     element("code", {}, slow.words.map(quoted).join(" ") + (slow.more ? " …" : "")),
     element("b", {}, microseconds(slow.us)),
     slow.client ? element("small", {}, `from ${slow.client} ${slow.name}`) : "")));
-  const login = node.user ? [] : [" ", element("a", {href: "console-login"}, "Log in")];
   const note = node.slow.length === 0 ? [node.slowFrom < 0 ? "The slow log is switched off." : "There are none."]
-    : node.withArguments ? [] : ["Arguments are shown only to users who may run SLOWLOG GET.", ...login];
+    : node.withArguments ? [] : ["Arguments are shown only to users who may run SLOWLOG GET.", ...loginLink(node.user)];
   fill(byId("slow-note"), note);
   byId("slow-note").hidden = note.length === 0;
 }
@@ -227,6 +244,7 @@ function show(node) {
   showFigures(node);
   showMembers(node);
   showGroups(node.shards);
+  showQueues(node);
   drawCharts();
   showSlowCommands(node);
   fill(byId("events"), node.events.map(event =>

@@ -267,6 +267,7 @@ Plan draw_plan(const PlanOptions& options) {
   plan.restricted = options.restricted;
   plan.eventual = options.eventual;
   plan.recipes = options.recipes;
+  plan.dependent_jobs = options.dependent_jobs;
   plan.feeds = options.feeds;
   plan.duration = options.duration;
   plan.encryption = options.encryption;

@@ -123,11 +123,12 @@ struct Plan {
   uint32_t shards = 0;
   std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
   bool leases = false;                                 // all nodes run with `read-leases all`
-  bool readers = false;     // reads keep arriving at every node: steady_readers.h
-  bool logins = false;      // passwords change while clients log in: login_clients.h
-  bool replays = false;     // old requests of ONCE and FENCE come again: replay_clients.h
-  bool many_names = false;  // ONCE gets more names than it keeps; the same
-  bool ambushes = false;    // nodes lose power just after rare steps: ambushes.h
+  bool readers = false;         // reads keep arriving at every node: steady_readers.h
+  bool logins = false;          // passwords change while clients log in: login_clients.h
+  bool replays = false;         // old requests of ONCE and FENCE come again: replay_clients.h
+  bool many_names = false;      // ONCE gets more names than it keeps; the same
+  bool ambushes = false;        // nodes lose power just after rare steps: ambushes.h
+  bool dependent_jobs = false;  // the clients of `recipes` also add jobs that wait for others
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -156,6 +157,7 @@ struct PlanOptions {
   std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
   bool leases = false;
   bool everything = false;  // the seed adds further features: plan_everything.h
+  bool dependent_jobs = false;
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

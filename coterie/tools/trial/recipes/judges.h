@@ -47,7 +47,7 @@ struct RecipeSettings {
 
 // Arguments: acquire OWNER TTL [SHARED | PERMITS n]. It also judges elections.
 std::unique_ptr<RecipeJudge> lock_judge();
-// Arguments: put ID id PRIORITY n DELAY ms ..., with one job.
+// Arguments: put or link ID id PRIORITY n DELAY ms ..., with one job; retry ID id.
 std::unique_ptr<RecipeJudge> queue_judge();
 std::unique_ptr<RecipeJudge> barrier_judge();
 // Of one schedule that runs every second and makes up for all missed runs.

@@ -1,0 +1,24 @@
+// Finds the queues in a client's database. Nothing registers a queue, so this scans all keys. The limit
+// holds for each request.
+#pragma once
+
+#include <initializer_list>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/client/recipes/queue.h"
+
+namespace coterie::recipes {
+
+// The queues that have jobs, results, settings or schedules, except those that the user may not read.
+Result<std::map<std::string, QueueState>> inspect_all_queues(const client::Client& client,
+                                                             const client::Limit& limit = {});
+
+// The sorted names of the queues that have a key with one of these endings, such as ":jobs".
+Result<std::vector<std::string>> queues_with_keys(const client::Client& client,
+                                                  std::initializer_list<std::string_view> endings,
+                                                  const client::Limit& limit = {});
+
+}  // namespace coterie::recipes
