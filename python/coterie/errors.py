@@ -46,7 +46,7 @@ class ViewLost(ReplyError):
 
 
 class BadValue(Error, ValueError):
-    """A stored value does not fit its column of a data frame, or a row cannot be stored. The message names the key."""
+    """A stored value does not fit its column of a data frame, or a row cannot be stored; the message names the key. Or a job's result is not JSON."""
 
 
 class _NoScript(ReplyError, redis.exceptions.NoScriptError):

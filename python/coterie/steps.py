@@ -139,6 +139,7 @@ class Wait(NamedTuple):
 
 
 Steps = Generator[Wait, None, T]
+NEXT_TURN = Wait(-NEVER)  # only lets other threads or tasks run
 
 
 def sleep_until(deadline: float, *events: Event) -> Steps[bool]:
@@ -294,7 +295,7 @@ async def run_async(steps: Steps[T]) -> T:
             return result
         thrown = None
         try:
-            await _suspend(wait)
+            await (asyncio.sleep(0) if wait is NEXT_TURN else _suspend(wait))
         except GeneratorExit:  # the task was destroyed, so nothing more can be awaited
             with contextlib.suppress(RuntimeError):
                 steps.close()

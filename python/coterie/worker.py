@@ -16,12 +16,13 @@ from collections.abc import Awaitable, Callable
 from queue import SimpleQueue
 from typing import Any, NamedTuple, cast
 
-from ._queue_logic import BATCH_MAX, WAIT_MAX, Attempt, QueueLogic, Reject, checked_result, checked_ttl, error_text, log, undisturbed
+from ._job_data import Reject, result_data
+from ._queue_logic import BATCH_MAX, WAIT_MAX, Attempt, QueueLogic, checked_ttl, error_text, log, undisturbed
 from ._resp import Argument
 from .errors import Cancelled, Error, OutcomeUnknown, ReplyError, Timeout
 from .objects import new_owner
 from .queue import AsyncJob, AsyncQueue, Job, Queue
-from .steps import NEVER, Event, Steps, clean_up, now, run, run_async, sleep_until
+from .steps import FOLLOW_UP, NEVER, NEXT_TURN, Duration, Event, Steps, ahead, clean_up, now, run, run_async, sleep_until
 
 
 class _Report(NamedTuple):
@@ -91,7 +92,7 @@ class _Run:
             raise self._causes[0]
 
     def _is_stopping(self) -> bool:
-        return bool(self._causes) or self._is_empty or self._jobs_left == 0 or any(stop.is_set() for stop in self._stops)
+        return bool(self._causes) or self._is_empty or self._jobs_left == 0 or any(map(Event.is_set, self._stops))
 
     def _free_slots(self) -> int:
         return 0 if self._is_stopping() else int(min(self._worker._concurrency - len(self._running), self._jobs_left))
@@ -126,6 +127,8 @@ class _Run:
                     self._ended.append((job, _timed_out(job) if report.verb != b"ACK" and time >= job._deadline else report))
                 elif self._until_empty and not self._running:  # there is nothing to report, but the queue may be empty now
                     self._take_at = 0.0
+        if not self._running:
+            return NEVER
         for job in [job for job in self._running if gives_up or time >= job._deadline]:
             self._running.remove(job)
             self._ended.append((job, _timed_out(job) if time >= job._deadline else _Report(b"RELEASE")))
@@ -154,7 +157,7 @@ class _Run:
             size, sent = size + len(report.text), sent + 1
         count, self._was_woken = self._free_slots() if sent == len(self._ended) else 0, False
         try:
-            jobs, wait, states = yield from undisturbed(self._queue.exchange(self._name, self._worker._ttl, count, words), self._causes)
+            jobs, wait, states = yield from undisturbed(ahead(self._queue.exchange(self._name, self._worker._ttl, count, words), FOLLOW_UP), self._causes)
         except Error as error:
             return self._try_again_later(error)
         reports, self._ended = self._ended[:sent], self._ended[sent:]
@@ -175,6 +178,8 @@ class _Run:
                 log.warning("the job %r failed in attempt %d, and is %s: %s", job.id, job.attempt, state.decode(), report.text.decode(errors="replace"))
         if len(jobs) < count and wait:
             yield from self._become_idle()
+        elif jobs:
+            yield NEXT_TURN  # a short handler returns meanwhile, which is far cheaper than being woken by it
 
     def _become_idle(self) -> Steps[None]:
         if self._until_empty and not self._running:
@@ -217,7 +222,7 @@ class _Run:
 
 
 class _BaseWorker:
-    def __init__(self, logic: QueueLogic, handler: Callable[[Any], object], concurrency: int, ttl: float) -> None:
+    def __init__(self, logic: QueueLogic, handler: Callable[[Any], object], concurrency: int, ttl: Duration) -> None:
         if not isinstance(concurrency, int) or not 1 <= concurrency <= BATCH_MAX:
             raise ValueError(f"the concurrency is from 1 to {BATCH_MAX}, not {concurrency!r}")
         # A handler that cannot be called would fail every job of the queue.
@@ -241,7 +246,9 @@ class Worker(_BaseWorker):
     A thread cannot be stopped. After its job's timeout, `job.lost` is set, the attempt fails, and another thread takes its place.
     """
 
-    def __init__(self, queue: Queue, handler: Callable[[Job], bytes | str | None], *, concurrency: int = 1, ttl: float = 15.0) -> None:
+    def __init__(self, queue: Queue, handler: Callable[[Job], object], *, concurrency: int = 1, ttl: Duration = 15.0) -> None:
+        if not isinstance(queue, Queue):
+            raise TypeError("coterie.Worker needs a coterie.Queue. For a coterie.asyncio.Queue, use coterie.asyncio.Worker")
         super().__init__(queue._logic, handler, concurrency, ttl)
         if inspect.iscoroutinefunction(handler):
             raise TypeError("an `async def` handler needs coterie.asyncio.Worker")
@@ -280,7 +287,8 @@ class Worker(_BaseWorker):
 
     def _attempt(self, job: Job) -> _Report:
         try:
-            result = checked_result(self._handler(job))
+            job._parse_payload()
+            result = result_data(self._handler(job), job._is_json)
             return run(_commit(job, result)) if job._writes and not job._is_over else _Report(b"ACK", result)
         except BaseException as error:
             return _failure(error)
@@ -289,7 +297,9 @@ class Worker(_BaseWorker):
 class AsyncWorker(_BaseWorker):
     """The same as Worker, with a task for each job. That task is cancelled after the job's timeout, or when its lease is lost."""
 
-    def __init__(self, queue: AsyncQueue, handler: Callable[[AsyncJob], Awaitable[bytes | str | None]], *, concurrency: int = 1, ttl: float = 15.0) -> None:
+    def __init__(self, queue: AsyncQueue, handler: Callable[[AsyncJob], Awaitable[object]], *, concurrency: int = 1, ttl: Duration = 15.0) -> None:
+        if not isinstance(queue, AsyncQueue):
+            raise TypeError("coterie.asyncio.Worker needs a coterie.asyncio.Queue. For a coterie.Queue, use coterie.Worker")
         super().__init__(queue._logic, handler, concurrency, ttl)
         self._handler = handler
 
@@ -313,8 +323,9 @@ class AsyncWorker(_BaseWorker):
         # A handler whose own ack() is refused gets the error instead.
         job._on_lost = lambda: task is asyncio.current_task() or task.cancel()
         try:
+            job._parse_payload()
             returned = self._handler(job)
-            result = checked_result(await returned if inspect.isawaitable(returned) else cast(Any, returned))
+            result = result_data(await returned if inspect.isawaitable(returned) else returned, job._is_json)
             job._on_lost = None
             return await run_async(_commit(job, result)) if job._writes and not job._is_over else _Report(b"ACK", result)
         except (Exception, SystemExit, asyncio.CancelledError) as error:

@@ -126,6 +126,34 @@ class QueueShell(RecipeTest):
         self.ends(self.work("true", "--until-empty"))
         self.assertEqual(self.client().exists(key + b":schedules:due"), 0)
 
+    def test_json_and_jobs_that_wait_for_others(self):
+        self.shell("put", "--format", "json", "--", "1", "{", code=64)
+        self.shell("put", "1", "--after", "nobody", code=66)
+        self.queue.put_many([coterie.NewJob("1", id=ODD), coterie.NewJob("2", id="a,b"), "{", '"bad"'])
+        value = {"text": ODD, "number": 10**30}
+        self.shell("put", json.dumps(value, indent=1), "--format", "json", "--id", "last", "--after", ODD, "--after", "a,b")
+        self.assertIn(b"last  blocked, waits for 2 jobs", self.shell("list", "--state", "blocked"))
+        shown = json.loads(self.shell("show", "last", "--format", "json", "--json"))
+        self.assertEqual((shown["payload"], shown["after"][1]), (value, "a,b"))
+        self.ends(self.work("sed s/.bad./bad/", "--format", "json", "--until-empty"))
+        self.assertEqual(json.loads(self.shell("result", "last", "--format", "json", "--json"))["result"], value)
+        self.assertEqual([(job.attempt, job.error.partition(":")[0]) for job in self.queue.jobs("dead")],
+                         [(1, "the payload is not JSON"), (1, "the command's output is not JSON")])
+
+    def test_a_command_that_has_succeeded_with_too_much_output_is_not_run_again(self):
+        job_id = self.queue.put("x")
+        self.ends(self.work("head -c 16777217 /dev/zero", "--until-empty"))
+        self.assertEqual(self.queue.job(job_id)[1:4], ("dead", 0, 1))
+
+    def test_progress_is_the_last_line_of_a_file(self):
+        job_id = self.queue.put("x")
+        subprocess.run(["mkfifo", self.folder / "gate"], check=True)
+        worker = self.work('(seq 5000; echo "half way") >>"$COTERIE_PROGRESS"; cat "$FOLDER/gate"', "--until-empty")
+        with open(self.folder / "gate", "w"):
+            harness.wait_until(lambda: self.queue.job(job_id).progress == "half way", "the progress")
+            self.assertIn(b"  progress: half way\n", self.shell("show"))
+        self.ends(worker)
+
     def test_mistakes(self):
         for words in (["put"], ["put", "a", "b"], ["put", "x", "--priority", "high"], ["put", "x", "--delay", "soon"], ["put", "x", "--attempts", "0"],
                       ["put", "--id", "a", "--", "x", "y"], ["work"], ["work", "--concurrency", "0", "--", "true"], ["result"], ["retry"],

@@ -49,16 +49,16 @@ class Threads(WorkerTest):
                 raise SystemExit(3)
             elif job.payload == b"by hand":
                 return job.ack("manual")
-            return 7 if job.payload == b"number" else job.payload.upper()
+            return {7} if job.payload == b"set" else job.payload.upper()
 
-        ids = self.queue.put_many(["fine", "once", "by hand", "bad write", "raises", "rejects", "exits", "number"])
+        ids = self.queue.put_many(["fine", "once", "by hand", "bad write", "raises", "rejects", "exits", "set"])
         coterie.Worker(self.queue, handle, concurrency=3, ttl=600).run(until_empty=True)
         self.assertEqual([self.queue.result(one) for one in ids[:3]], [b"FINE", b"ONCE", b"manual"])
         self.assertEqual(self.cluster_client.get(counter), b"3")
         errors = self.errors()
         self.assertRegex(errors.pop(b"bad write"), "^its writes were not committed: WRONGTYPE")
         self.assertEqual(errors, {b"raises": "ValueError: attempt 2", b"rejects": "attempt 1", b"exits": "SystemExit: 3",
-                                  b"number": "TypeError: the result of a job is bytes, str or None, not int"})
+                                  b"set": "the result of a job must be bytes, text or a value that JSON can hold: Object of type set is not JSON serializable"})
 
     def test_it_notices_the_empty_queue_after_a_job_that_has_acknowledged_itself(self):
         exchange = self.queue._logic.exchange
