@@ -59,9 +59,12 @@ ClusterFlags::ClusterFlags(Flags& flags, Use use)
   flags.on("--json", json_, "print the result as JSON");
 }
 
-std::string ClusterFlags::address() const { return fmt::format("{}", fmt::join(addresses_, ",")); }
-
 Result<std::vector<client::RedisUrl>> ClusterFlags::urls() const {
+  if (!urls_) urls_.emplace(read_urls());
+  return *urls_;
+}
+
+Result<std::vector<client::RedisUrl>> ClusterFlags::read_urls() const {
   const bool is_given = flags_.given("--url");
   const std::string variable = use_ == Use::recipe && !is_given ? inherited_url() : "";
   const bool is_inherited = !variable.empty();

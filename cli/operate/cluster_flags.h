@@ -2,6 +2,7 @@
 // after an error.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,11 +37,11 @@ class ClusterFlags {
   // other flags on to children as $COTERIE_URL, unless that is set: call it before starting threads.
   Result<client::Client> client() const;
   Result<client::Client> client(std::vector<client::RedisUrl> urls) const;
-  std::string address() const;  // as it was written
   bool json() const { return json_; }
 
  private:
   Flags& with_url(Flags& flags);
+  Result<std::vector<client::RedisUrl>> read_urls() const;
 
   const Flags& flags_;
   Use use_;
@@ -48,6 +49,8 @@ class ClusterFlags {
   LoginFlags login_;
   std::string zone_;
   bool no_discovery_ = false, json_ = false;
+  // Read once, because the password may come through a pipe.
+  mutable std::optional<Result<std::vector<client::RedisUrl>>> urls_;
 };
 
 // Call it before a change, which would go to whichever node answers first. Fault::refused: two of the

@@ -135,7 +135,7 @@ Result<pipe::Lag> lag_of_pipe(const PipeSetting& setting, const pipe::Checkpoint
   const pipe::Origin& origin = checkpoint.origin;
   if (checkpoint.position.empty() || (origin.feed.empty() && origin.stream.empty()))
     return pipe::Lag();
-  COTERIE_TRY(client, client_of_pipe(setting));
+  COTERIE_TRY(client, client_of_origin(setting, checkpoint.origin));
   return origin.feed.empty() ? pipe::stream_lag(client, origin.stream, checkpoint.position)
                              : pipe::feed_lag(client, origin.feed, checkpoint.position);
 }
@@ -186,7 +186,7 @@ Result<bool> release_origin(const PipeSetting& setting, const pipe::Checkpoint& 
                             bool drops_feed) {
   if (checkpoint.origin.feed.empty() && !pipe::is_backfill_position(checkpoint.position))
     return false;
-  COTERIE_TRY(client, client_of_pipe(setting));
+  COTERIE_TRY(client, client_of_origin(setting, checkpoint.origin));
   pipe::abandon_position(client, checkpoint.position);
   if (!drops_feed || !checkpoint.origin.owns_feed) return false;
   return changes::drop_feed(client, checkpoint.origin.feed, {.stop = setting.source_stop});
@@ -217,7 +217,7 @@ Result<void> remove_feed_of_lost_pipe(const PipeSetting& setting) {
   if (given.from != PipeFlags::From::keys)
     return fail(Fault::not_found,
                 missing + ". To drop the feed of a deleted pipe, give its --from too");
-  COTERIE_TRY(has_dropped, release_origin(setting, {.origin = origin_of_pipe(given, {})}, true));
+  COTERIE_TRY(has_dropped, release_origin(setting, {.origin = origin_of_pipe(setting, {})}, true));
   if (!has_dropped) return fail(Fault::not_found, missing);
   fmt::print("{}\n", setting.cluster.json() ? R"({"state":"removed","feed_dropped":true})"
                                             : "removed the feed; the rest of the pipe was gone");
@@ -227,7 +227,7 @@ Result<void> remove_feed_of_lost_pipe(const PipeSetting& setting) {
 // Several commands have the same default name, so the stored pipe may not be the one that is meant.
 Result<void> check_pipe_is_meant(const PipeSetting& setting, const pipe::Checkpoint& stored) {
   const PipeFlags& given = setting.given;
-  const std::string source = origin_of_pipe(given, stored).description;
+  const std::string source = origin_of_pipe(setting, stored).description;
   const bool is_its_source = given.from == PipeFlags::From::nothing ||
                              stored.origin.description == source ||
                              stored.origin.description.starts_with(source + " by the key ");
@@ -302,7 +302,7 @@ pipe::PipeOptions loop_options(const PipeSetting& setting, pipe::Origin origin,
 Result<void> show_effects_of_restart(const PipeSetting& setting, pipe::Sink& sink) {
   COTERIE_TRY(stored, pipe::load_checkpoint(sink));
   COTERIE_TRY(effects, pipe::effects_of_restart(sink, stored.value_or(pipe::Checkpoint()),
-                                                origin_of_pipe(setting.given, stored)));
+                                                origin_of_pipe(setting, stored)));
   std::string json = R"({"state":"dry run","effects":)";
   pipe::append_json_bytes(json, effects);
   fmt::print("{}\n", setting.cluster.json() ? json + "}" : effects);
@@ -313,7 +313,7 @@ Result<void> show_effects_of_restart(const PipeSetting& setting, pipe::Sink& sin
 Result<pipe::PipeState> run_given_pipe(const PipeSetting& setting, pipe::Sink& sink,
                                        PipeReporter& reporter) {
   COTERIE_TRY(stored, pipe::load_checkpoint(sink));
-  const pipe::Origin origin = origin_of_pipe(setting.given, stored);
+  const pipe::Origin origin = origin_of_pipe(setting, stored);
   COTERIE_TRY(source, make_pipe_source(setting, origin, sink.is_mirror()));
   if (setting.given.to == PipeFlags::To::folder && origin.owns_feed &&
       setting.given.name != "default" &&

@@ -1,10 +1,9 @@
 // Makes the source and the sink that the flags describe. See pipe_flags.h.
-#include <cstdlib>
+#include <charconv>
 #include <filesystem>
 
 #include <fmt/format.h>
 
-#include "cli/files.h"
 #include "cli/transfer/pipe_flags.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/readable.h"
@@ -22,29 +21,16 @@ namespace {
 using From = PipeFlags::From;
 using To = PipeFlags::To;
 
-// The client would ignore the number, and so read or write other keys than the user means.
-Result<void> check_database_zero(std::string_view flag, std::string_view url) {
-  const std::string_view end = url.substr(std::min(url.rfind('/'), url.size()));
-  const bool is_number = end.size() > 1 && end.find_first_not_of("0123456789", 1) == end.npos;
-  if (!is_number || end == "/0") return {};
-  return fail(Fault::invalid, fmt::format("{}: a pipe works in database 0 only", flag));
-}
+// How the description of a source outside database 0 begins.
+constexpr std::string_view other_database = "database ";
 
 Result<client::Client> client_of_to_flag(const PipeFlags& given) {
-  Result<std::vector<client::RedisUrl>> urls = client::parse_redis_urls(given.destination);
-  if (!urls) return fail(Fault::invalid, "--to: " + urls.error().message);
-  COTERIE_CHECK(check_database_zero("--to", given.destination));
-  for (client::RedisUrl& url : *urls) {
-    if (!given.to_password_file.empty()) {
-      COTERIE_TRY(password, read_password_file(given.to_password_file));
-      url.password = password.text;
-      url.password_file = given.to_password_file;
-    }
-    url.ca_file = given.to_ca_file;
-    url.cert_file = given.to_cert_file;
-    url.key_file = given.to_key_file;
-  }
-  return client::Client::create({.urls = *std::move(urls)});
+  const GivenLogin login{
+      "--to-", "", given.to_password_file, given.to_ca_file, given.to_cert_file, given.to_key_file};
+  const auto written = client::parse_redis_urls(given.destination, login.context());
+  if (!written) return fail(Fault::invalid, "--to: " + written.error().message);
+  COTERIE_TRY(urls, login.apply(*written));
+  return client::Client::create({.urls = std::move(urls)});
 }
 
 Result<std::unique_ptr<pipe::Sink>> coterie_sink_for(const PipeSetting& setting,
@@ -57,8 +43,8 @@ Result<std::unique_ptr<pipe::Sink>> coterie_sink_for(const PipeSetting& setting,
   if (given.runs() && given.reads_coterie()) {
     COTERIE_TRY(origin, client_of_pipe(setting));
     COTERIE_TRY(is_same,
-                given.destination.empty()
-                    ? Result<bool>(true)
+                given.destination.empty() || origin.database() != target.database()
+                    ? Result<bool>(given.destination.empty())
                     : pipe::is_same_cluster(origin, target, {.stop = setting.source_stop}));
     if (is_same) {
       coterie.read_prefixes = given.prefixes;
@@ -90,6 +76,10 @@ std::string feed_name_for(const PipeFlags& given, const std::string& description
   if (given.to == To::folder) place = std::filesystem::absolute(place, ignored).string();
   if (given.to != To::folder)
     place = place.substr(place.rfind('@') + 1, place.find('?') - place.rfind('@') - 1);
+  if (given.to == To::keys || given.to == To::stream) {
+    const auto urls = client::parse_redis_urls(given.destination, {.has_password = true});
+    if (urls && urls->front().database != 0) place += fmt::format("/{}", urls->front().database);
+  }
   const std::string all = fmt::format(
       "{}\n{}\n{}", description, place,
       given.tables.schema.empty() ? given.table : given.tables.schema + "." + given.table);
@@ -99,10 +89,20 @@ std::string feed_name_for(const PipeFlags& given, const std::string& description
 }  // namespace
 
 Result<client::Client> client_of_pipe(const PipeSetting& setting) {
-  const char* inherited = setting.given.has_url() ? nullptr : std::getenv("COTERIE_URL");
-  COTERIE_CHECK(inherited == nullptr ? check_database_zero("--url", setting.cluster.address())
-                                     : check_database_zero("$COTERIE_URL", inherited));
-  return setting.cluster.client();
+  COTERIE_TRY(urls, setting.cluster.urls());
+  return setting.cluster.client(std::move(urls));
+}
+
+Result<client::Client> client_of_origin(const PipeSetting& setting, const pipe::Origin& origin) {
+  const std::string& source = origin.description;
+  uint32_t database = 0;
+  if (source.starts_with(other_database))
+    std::from_chars(source.data() + other_database.size(), source.data() + source.size(), database);
+  COTERIE_TRY(urls, setting.cluster.urls());
+  if (urls.front().written.database && urls.front().database != database)
+    setting.say(fmt::format("the stored pipe reads database {}, not that of the URL", database));
+  for (client::RedisUrl& url : urls) url.database = database;
+  return setting.cluster.client(std::move(urls));
 }
 
 Result<std::unique_ptr<pipe::Sink>> make_pipe_sink(const PipeSetting& setting) {
@@ -119,15 +119,20 @@ Result<std::unique_ptr<pipe::Sink>> make_pipe_sink(const PipeSetting& setting) {
                                 std::move(options));
 }
 
-pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Checkpoint>& stored) {
+pipe::Origin origin_of_pipe(const PipeSetting& setting,
+                            const std::optional<pipe::Checkpoint>& stored) {
+  const PipeFlags& given = setting.given;
   const std::string by_key = given.key.empty() ? "" : " by the key " + readable(given.key);
   if (given.from == From::files) return {.description = "files" + by_key};
+  const auto urls = setting.cluster.urls();  // whoever connects reports a mistake in them
+  const uint32_t database = urls ? urls->front().database : 0;
+  const std::string whose = database == 0 ? "the" : fmt::format("{}{}'s", other_database, database);
   if (given.from == From::feed)
-    return {.description = "the feed " + readable(given.feed, SIZE_MAX), .feed = given.feed};
+    return {.description = whose + " feed " + readable(given.feed, SIZE_MAX), .feed = given.feed};
   if (given.from == From::stream)
-    return {.description = "the stream " + readable(given.stream, SIZE_MAX) + by_key,
+    return {.description = whose + " stream " + readable(given.stream, SIZE_MAX) + by_key,
             .stream = given.stream};
-  std::string description = "the keys";
+  std::string description = whose + " keys";
   for (const std::string& prefix : given.prefixes)
     description += " " + readable(prefix, SIZE_MAX) + "*";
   if (given.snapshot) return {.description = description, .is_snapshot = true};

@@ -77,12 +77,15 @@ void tell_of_idle_flags(const PipeSetting& setting, Arguments arguments);
 
 // For the cluster of --url. Errors as ClusterFlags::client().
 Result<client::Client> client_of_pipe(const PipeSetting& setting);
+// The same in the database that a stored pipe reads, whichever the URL names.
+Result<client::Client> client_of_origin(const PipeSetting& setting, const pipe::Origin& origin);
 
 // It has written nothing yet. Fault::invalid is a usage error.
 Result<std::unique_ptr<pipe::Sink>> make_pipe_sink(const PipeSetting& setting);
 
 // A pipe that has made a feed keeps it, even if its destination is then written in another way.
-pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Checkpoint>& stored);
+pipe::Origin origin_of_pipe(const PipeSetting& setting,
+                            const std::optional<pipe::Checkpoint>& stored);
 
 // See Checkpoint::destination.
 std::string destination_of_pipe(const PipeFlags& given);

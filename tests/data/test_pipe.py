@@ -327,7 +327,7 @@ class Logs(PipeTest):
                                (("--from", f"{self.directory}/*", "--to", "out"), "may mean files or keys"),
                                ((*USERS, "--to", "mysql://u:secret@localhost/db"), "--to takes"),
                                ((*USERS, "--to", "host=localhost password=secret"), "--to takes"),
-                               ((*USERS, "--to", self.url + "/1"), "database 0"), (("--from-stream", "s", "--to-prefix", "p"), "--key-field")):
+                               ((*USERS, "--to", self.url + "/x"), "database"), (("--from-stream", "s", "--to-prefix", "p"), "--key-field")):
             said = self.pipe(*words, code=64)
             self.assertIn(message, said)
             self.assertNotIn("secret", said)

@@ -56,8 +56,9 @@ class Databases(Shell):
             self.node.client(db=3).hset("user:1", "name", name)
             self.shell(*pipe, "--url", url + "/3", "--to", url + "?db=4")
             self.assertEqual(self.node.client(db=4).hget("user:1", "name"), name)
-        self.assertIn("of database 3", self.shell(*pipe, "--url", url + "/5", "--to", url + "/4", code=(1, 64, 65, 77)).stderr)
+        self.assertIn("database 3's keys", self.shell(*pipe, "--url", url + "/5", "--to", url + "/4", code=1).stderr)
         self.shell(*pipe, "--url", url + "/3", "--to", url + "/3", code=64)
+        self.assertIn("and its feed", self.shell("pipe", "--remove", "--url", url, "--to", url + "/4").stdout)
         self.assertEqual(self.node.client().keys("user:*"), [])
 
     def test_what_concerns_all_databases_says_so(self):
