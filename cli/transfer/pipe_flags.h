@@ -29,7 +29,6 @@ struct PipeFlags {
 
   bool reads_changes() const { return from == From::keys || from == From::feed; }
   bool reads_coterie() const { return reads_changes() || from == From::stream; }
-  bool has_url() const { return flags_.given("--url"); }
   bool runs() const { return !status && !rejected && !remove; }
 
   // As they were written.
