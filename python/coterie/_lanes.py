@@ -12,6 +12,8 @@ from .steps import FOLLOW_UP, ORDINARY, RENEWAL, Event, Steps, admitted_at, now,
 _REPLIES_PER_NAME = 128  # what the cluster stores
 # How far a call may exceed max_calls, so that it need not wait until a long, less urgent one has ended.
 _RESERVED = {RENEWAL: 4, FOLLOW_UP: 2, ORDINARY: 0}
+# Busy workers send follow-ups without end, so after this many an ordinary call takes the place of one.
+_FOLLOW_UPS_IN_A_ROW = 8
 
 Ticket = tuple[bytes, bytes, bytes]  # ONCE name number
 
@@ -33,6 +35,7 @@ class Lanes:
         self._lock = threading.RLock()
         self._free: list[Lane] = []
         self._room = max_calls  # negative while reserved lanes are in use
+        self._follow_ups = 0  # that have ended while the first ordinary call waited
         self._lines: dict[int, collections.OrderedDict[Event, list[Lane]]] = {rank: collections.OrderedDict() for rank in _RESERVED}
 
     def take(self, deadline: float) -> Steps[Lane]:
@@ -57,12 +60,22 @@ class Lanes:
 
     def give(self, lane: Lane) -> None:
         with self._lock:
-            for rank, line in self._lines.items():
-                if line and self._room + _RESERVED[rank] >= 0:
-                    turn, handed = line.popitem(last=False)
-                    handed.append(lane)
-                    break
-            else:
+            line = self._next_line()
+            if line is None:
                 self._room += 1
                 return self._free.append(lane)
+            turn, handed = line.popitem(last=False)
+            handed.append(lane)
         turn.set()
+
+    def _next_line(self) -> collections.OrderedDict[Event, list[Lane]] | None:
+        if self._lines[RENEWAL]:
+            return self._lines[RENEWAL]
+        if self._room + _RESERVED[FOLLOW_UP] < 0:
+            return None
+        if self._lines[ORDINARY]:
+            self._follow_ups += urgency.get() == FOLLOW_UP
+            if self._follow_ups >= _FOLLOW_UPS_IN_A_ROW or (self._room >= 0 and not self._lines[FOLLOW_UP]):
+                self._follow_ups = 0
+                return self._lines[ORDINARY]
+        return self._lines[FOLLOW_UP] or None

@@ -115,18 +115,20 @@ class _Member:
             else:
                 if standing.state in (goal, b"broken"):
                     return standing
-                yield from self._sleep(standing, deadline)
+                # That news is final. If thousands of members asked again, the leases of the last ones might end first.
+                if (yield from self._sleep(standing, deadline)) == [b"state", b"passed"]:
+                    return standing._replace(state=b"passed")
             if now() >= deadline:
                 return None
             # `finish` renews the lease too, and can be repeated.
             verb, arguments, until = "finish" if verb == "finish" else "renew", (), deadline
 
-    def _sleep(self, standing: _Standing, deadline: float) -> Steps[None]:
+    def _sleep(self, standing: _Standing, deadline: float) -> Steps[list[bytes]]:
         def still_waits(reply: list[Any], _: float) -> float:
             return float(reply[4]) / 1000 if reply[0] == standing.state else 0
 
         again = self.barrier.again("renew", self._owner, still_waits=still_waits)
-        yield from self.barrier.next_entry(standing.stream, standing.after, standing.wait_ms / 1000, deadline, again)
+        return (yield from self.barrier.next_entry(standing.stream, standing.after, standing.wait_ms / 1000, deadline, again))
 
     def _give_up(self) -> Steps[_Standing]:
         """The cluster decides between the last arrival and this departure, for all members alike."""

@@ -86,6 +86,21 @@ class Renewals(RecipeTest):
         asyncio.run(burst())
         self.assertLessEqual(max(places), 21)
 
+    def test_endless_follow_ups_do_not_shut_other_calls_out(self):
+        client, key = self.async_client(max_calls=1), self.name()
+
+        def work():
+            while True:
+                yield from client.calls.write(("INCR", key))
+
+        async def call_meanwhile():
+            for _ in range(8):
+                client.spawn(coterie.steps.ahead(work(), coterie.steps.FOLLOW_UP), coterie.Event())
+            await asyncio.sleep(0)
+            self.assertGreater(await client.incr(key), 1)
+
+        asyncio.run(call_meanwhile())
+
     def test_a_lease_does_not_count_the_wait_for_a_connection(self):
         client, tap = self.tapped(self.async_client)
 
