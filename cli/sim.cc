@@ -173,11 +173,12 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
   flags.warn_unused({"--seeds", "--reached", "--all-reached", "--failures", "--shard", "--results"},
                     "on a single run");
   if (given.scenario.empty()) return;
-  flags.warn_unused({"--seed",      "--nodes",   "--clients",    "--restricted", "--eventual",
-                     "--recipes",   "--feeds",   "--shards",     "--workload",   "--duration",
-                     "--pause",     "--faults",  "--limits",     "--everything", "--quotas",
-                     "--documents", "--members", "--encryption", "--sites",      "--leases"},
-                    "with --scenario");
+  flags.warn_unused(
+      {"--seed",   "--nodes",      "--clients",       "--restricted", "--eventual", "--recipes",
+       "--feeds",  "--shards",     "--workload",      "--duration",   "--pause",    "--faults",
+       "--limits", "--everything", "--quotas",        "--documents",  "--members",  "--encryption",
+       "--sites",  "--leases",     "--dependent-jobs"},
+      "with --scenario");
 }
 
 int list_mutants() {

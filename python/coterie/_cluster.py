@@ -260,8 +260,10 @@ class Cluster:
         if query == _STATUS:
             status = json.loads(answer)
             cluster, members, node.member = status["cluster"], _members_in_status(node.address, status), status["id"]
+        elif query == _SHARDS:
+            cluster, members = _members_in_shards(node.address, answer)
         else:
-            cluster, members = (_members_in_shards if query == _SHARDS else _members_in_nodes)(node.address, answer)
+            cluster, members = _members_in_nodes(node.address, answer)
         cluster = cluster.lstrip("0")
         if not cluster:
             return  # the node has not joined yet

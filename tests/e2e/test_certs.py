@@ -206,7 +206,9 @@ class Connecting(InAFolder):
         node = self.cluster(1, flags=["--requirepass", "secret"])[1]
         url = f"redis://anyname:secret@127.0.0.1:{node.resp_port}"
         self.coterie("status", "--url", url)
-        self.assertEqual(json.loads(self.coterie("bench", "--url", url, "--json", "--clients", "2", "--requests", "4"))["succeeded"], 4)
+        report, warning = self.coterie("bench", "--url", url, "--json", "--clients", "2", "--requests", "4").splitlines()
+        self.assertEqual(json.loads(report)["succeeded"], 4)
+        self.assertIn("the user's name has no effect", warning)
         node.client(password="secret").execute_command("ACL", "SETUSER", "app", "on", ">other")
         for refusal in self.refusals(url):
             self.assertIn("WRONGPASS", refusal)

@@ -243,6 +243,12 @@ class Others(TortureTest):
         code, output = self.torture("--target", f"redis://127.0.0.1:{port}", "--seconds", "2", "--flush")
         self.assertEqual(code, 0, output)
 
+    def test_only_the_database_of_the_url_is_flushed_and_used(self):
+        _, client, port = self.redis_server()
+        client.set("kept", 1)
+        code, output = self.torture("--target", f"redis://127.0.0.1:{port}/1", "--seconds", "2", "--flush")
+        self.assertEqual((code, client.exists("kept"), client.dbsize()), (0, 1, 1), output)
+
     def test_transactions_on_a_redis_hold_until_a_list_is_lost(self):
         _, _, port = self.redis_server()
         flags = ["--target", f"redis://127.0.0.1:{port}", "--workload", "list-append", "--clients", "2", "--rate", "1000"]
