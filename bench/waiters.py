@@ -79,7 +79,7 @@ async def measure(cluster: Cluster, name: str, arguments: argparse.Namespace) ->
         before = clocks()
         await asyncio.sleep(arguments.seconds)
         idle, at_client, at_node = (late - early for early, late in zip(before, clocks()))
-        connections = sum(one["user"] == "waiter" for node in nodes for one in node.client().client_list())
+        connections = sum(one["user"] == "waiter" for one in nodes[0].client().client_list())  # of all nodes
         began = time.process_time()
         await end()
         await waiters

@@ -146,7 +146,7 @@ class Crowds(RecipeTest):
 
     def await_few_connections(self):
         def count():
-            return sum(one["user"] == self.user for node in self.nodes if node.alive() for one in node.client().client_list())
+            return sum(one["user"] == self.user for one in next(node for node in self.nodes if node.alive()).client().client_list())  # of all nodes
 
         wait_until(lambda: count() <= FEW, "the waiters to share a few connections")
 
