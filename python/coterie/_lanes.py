@@ -34,9 +34,14 @@ class Lanes:
     def __init__(self, max_calls: int) -> None:
         self._lock = threading.RLock()
         self._free: list[Lane] = []
+        self._max_calls = max_calls
         self._room = max_calls  # negative while reserved lanes are in use
         self._follow_ups = 0  # that have ended while the first ordinary call waited
         self._lines: dict[int, collections.OrderedDict[Event, list[Lane]]] = {rank: collections.OrderedDict() for rank in _RESERVED}
+
+    @property
+    def in_use(self) -> int:
+        return self._max_calls - self._room
 
     def take(self, deadline: float) -> Steps[Lane]:
         """Among calls of the same urgency: first come, first served."""

@@ -43,6 +43,7 @@ class Grant(NamedTuple):
     token: int
     permit: int
     lease: Lease
+    may_return: bool
 
 
 class Line:
@@ -84,6 +85,7 @@ class _Request:
         self._waits, self._deadline = waits, deadline
         self._owner = ""
         self._in_line = False  # or it may be
+        self._may_return = False  # a late copy of acquire could put it back into the line. Cancelling it after it has left prevents that
         self._token = self._permit = 0
         self._wait = 0.0
         self._sent_at = 0.0  # of the request that last extended its lease
@@ -114,8 +116,11 @@ class _Request:
         self._in_line = self._waits or self._token > 0
 
     def _ask(self, verb: str, *arguments: Argument) -> Steps[None]:
-        reply, self._sent_at = yield from timed(self._object.call(verb, self._owner, *arguments, deadline=self._deadline))
+        reply, self._sent_at = yield from timed(self._object.repeat(verb, self._owner, *arguments, deadline=self._deadline, on_doubt=self._note_doubt))
         self._token, self._permit, self._wait = reply[0], reply[1], reply[2] / 1000
+
+    def _note_doubt(self) -> None:
+        self._may_return = True
 
     def _still_waits(self, reply: list[int], sent_at: float) -> float:
         self._sent_at = sent_at
@@ -149,13 +154,16 @@ class _Request:
         return True
 
     def _leave(self) -> Steps[None]:
-        if self._in_line:
-            yield from clean_up(self._object.call("cancel", self._owner))
+        def cancel() -> Steps[None]:
+            for _ in range(self._in_line + self._may_return):
+                yield from self._object.repeat("cancel", self._owner)
+
+        return clean_up(cancel())
 
     def _grant(self) -> Grant:
         lock, owner, token = self._object, self._owner, self._token
-        lease = Lease(lock.client, lambda deadline: lock.call("renew", owner, token, deadline=deadline), self._ttl, self._sent_at)
-        return Grant(self._line, owner, token, self._permit, lease)
+        lease = Lease(lock.client, lambda deadline: lock.repeat("renew", owner, token, deadline=deadline), self._ttl, self._sent_at)
+        return Grant(self._line, owner, token, self._permit, lease, self._may_return)
 
 
 class BaseHeld:
@@ -170,7 +178,7 @@ class BaseHeld:
     def __init__(self, grant: Grant) -> None:
         self.owner, self.token, self.permit = grant.owner, grant.token, grant.permit
         self.lost: Event = grant.lease.lost
-        self._object, self._lease = grant.line.object, grant.lease
+        self._object, self._lease, self._may_return = grant.line.object, grant.lease, grant.may_return
         self.resource = self._object.key + (b":%d" % self.permit if "PERMITS" in grant.line.options else b"")
         self._held_to_the_end: bool | None = None  # None: not released yet
         self._at_release: Callable[[], object] = lambda: None
@@ -199,6 +207,8 @@ class BaseHeld:
             self._at_release()
             if not (yield from ahead(self._object.call("release", self.owner, self.token, deadline=deadline_in(timeout)), RENEWAL)):
                 self._held_to_the_end = False
+            if self._may_return:
+                yield from clean_up(self._object.repeat("cancel", self.owner))
         return self._held_to_the_end
 
     def _exit(self, reports_loss: bool) -> Steps[None]:

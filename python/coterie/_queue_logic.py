@@ -397,7 +397,7 @@ class QueueLogic:
         again = self.object.again("result", job_id, still_waits=lambda reply, _: reply[2] / 1000)
         while True:
             try:
-                state, text, wait_ms = (yield from self.object.call("result", job_id, deadline=_request_deadline(deadline)))[:3]
+                state, text, wait_ms = (yield from self.object.repeat("result", job_id, deadline=_request_deadline(deadline)))[:3]
                 was_answered = True
                 if state == b"done":
                     return self._result_from(text)

@@ -61,7 +61,7 @@ def _report(row: list[Any], time: float) -> InstanceReport:
 
 def _watch(service: Object, deadline: float | None) -> Steps[Any]:
     try:
-        return (yield from service.call("watch", deadline=deadline))
+        return (yield from service.repeat("watch", deadline=deadline))
     except OutcomeUnknown as error:  # it does not matter to the caller whether that call was executed
         raise Timeout("the cluster does not answer") from error
 

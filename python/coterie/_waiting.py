@@ -192,7 +192,7 @@ class Waiting:
             if requests := list(dict.fromkeys([waiter.request for waiter in batch if waiter.again])):
                 deadline = max(batch[0].due, self._answered_at) + min(max(min([waiter.period for waiter in batch]), 1.0), 5.0)
                 with contextlib.suppress(Error):
-                    replies = dict(zip(requests, (yield from ahead(self._calls.repeatable(requests, deadline), RENEWAL))))
+                    replies = dict(zip(requests, (yield from ahead(self._calls.repeatable_batch(requests, deadline), RENEWAL))))
                     self._answered_at = now()
             with self._lock:
                 for waiter in batch:

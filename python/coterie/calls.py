@@ -102,6 +102,16 @@ class _Write:
         self.pending = self._lane.tickets(1)
         return (yield from self._one(self.pending[0], command))
 
+    def repeatable(self, command: Command, on_doubt: Callable[[], object]) -> Steps[Any]:
+        """In a sharded cluster ONCE makes a transaction of a command, and transactions on one key take turns. So it is left out when calls overlap."""
+        if self._process.lanes.in_use == 1:
+            return (yield from self.single(command))
+        try:
+            return (yield from self._send([command]))[0]
+        finally:
+            if self._in_doubt:
+                on_doubt()
+
     def _under_own_number(self, command: Command) -> Steps[Any]:
         """The caller may want to use its number again, so it is not sealed. While a late copy could succeed, the command is repeated instead."""
         for failures in itertools.count():
@@ -252,8 +262,12 @@ class Calls:
         process = self._process()
         return (yield from self._hedged(process, self._exchange(process, [checked_command(command) for command in commands]), self.deadline(deadline)))
 
-    def repeatable(self, requests: list[bytes], deadline: float) -> Steps[list[Any]]:
-        """Packed writes that may be executed any number of times. They are no transaction, so each may go to another shard. Errors are among the replies."""
+    def repeatable(self, command: Command, deadline: float, on_doubt: Callable[[], object]) -> Steps[Any]:
+        """A write that may be executed any number of times. `on_doubt` is called if a copy may still arrive later."""
+        return self._writing(lambda write: write.repeatable(command, on_doubt), deadline)
+
+    def repeatable_batch(self, requests: list[bytes], deadline: float) -> Steps[list[Any]]:
+        """Such writes, packed. They are no transaction, so each may go to another shard. Errors are among the replies."""
         process = self._process()
         exchange = Exchange(process.cluster, process.budget, self._settings, b"".join(requests), len(requests), False)
         return (yield from self._hedged(process, exchange, deadline, may_be_slow=True))

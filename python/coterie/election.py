@@ -46,7 +46,7 @@ def _observe(line: Line, known: int | None, timeout: Duration | None, has_answer
     deadline = deadline_in(timeout)
     while True:
         with contextlib.suppress(*((OutcomeUnknown, Timeout) if has_answered else ())):
-            token, owner, value, wait_ms, change, *_ = yield from line.object.call("observe", deadline=None if seconds(timeout) == 0 else deadline)
+            token, owner, value, wait_ms, change, *_ = yield from line.object.repeat("observe", deadline=None if seconds(timeout) == 0 else deadline)
             if token != known:
                 return Leader(token, owner.decode(errors="surrogateescape"), value) if token else None
             has_answered = True

@@ -115,6 +115,23 @@ class Renewals(RecipeTest):
 
         asyncio.run(acquire_late())
 
+    def test_a_late_copy_of_an_acquire_among_other_calls_takes_nothing(self):
+        tap = Tap(self.node)
+        self.addCleanup(tap.close)
+        client = self.client([tap], discover=False, silence=LONG, timeout=LONG)
+        lock = coterie.Lock(client, self.name(), ttl=LONG)
+        lock.inspect()
+        tap.keep(b"stuck", "silent")
+        client.spawn(client.calls.write(("SET", self.name(), "stuck")), coterie.Event())
+        self.assertTrue(tap.sprung.wait(PATIENCE_S))
+        tap.keep(b"_acquire", "closed")
+        self.assertTrue(lock.acquire().release())
+        self.assertIn(b"-LOST", tap.deliver())
+        with lock:
+            tap.keep(b"_acquire", "closed")
+            self.assertIsNone(lock.try_acquire())
+        self.assertIn(b"-LOST", tap.deliver())
+
     def test_a_new_lease_is_lost_with_its_event_loop(self):
         held = asyncio.run(coterie.asyncio.Lock(self.async_client(), self.name(), ttl=LONG).acquire())
         self.assertTrue(held.lost.wait(PATIENCE_S))
