@@ -116,11 +116,11 @@ class _Request:
         self._in_line = self._waits or self._token > 0
 
     def _ask(self, verb: str, *arguments: Argument) -> Steps[None]:
-        reply, self._sent_at = yield from timed(self._object.repeat(verb, self._owner, *arguments, deadline=self._deadline, on_doubt=self._note_doubt))
-        self._token, self._permit, self._wait = reply[0], reply[1], reply[2] / 1000
+        def note_doubt() -> None:
+            self._may_return |= verb == "acquire"
 
-    def _note_doubt(self) -> None:
-        self._may_return = True
+        reply, self._sent_at = yield from timed(self._object.repeat(verb, self._owner, *arguments, deadline=self._deadline, on_doubt=note_doubt))
+        self._token, self._permit, self._wait = reply[0], reply[1], reply[2] / 1000
 
     def _still_waits(self, reply: list[int], sent_at: float) -> float:
         self._sent_at = sent_at

@@ -30,7 +30,7 @@ class LineTest(RecipeTest):
 
 class Locks(LineTest):
     def test_threads_take_turns_with_rising_tokens(self):
-        client, name, tokens = self.client(), self.name(), []
+        client, name, tokens = self.client(silence=PATIENCE_S), self.name(), []
         lock = coterie.Lock(client, name, ttl=LONG)
 
         def count(_):
