@@ -58,6 +58,8 @@ Result<void> JobFile::create(std::string_view purpose) {
 Result<std::vector<client::Command>> read_job_writes(const JobFile& file) {
   COTERIE_TRY(bytes, read_bytes(file.path(), recipes::job_bytes_max));
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
+  if (bytes.ends_with('\r') && bytes.find('\n') == bytes.npos)
+    std::ranges::replace(bytes, '\r', '\n');
   bytes += '\n';
   resp::RequestParser parser({.inline_bytes_max = recipes::job_bytes_max});
   parser.feed(bytes);

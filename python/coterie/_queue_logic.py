@@ -279,7 +279,7 @@ class Batch:
         self.queue, self.sent_at, self._ttl = queue, sent_at, ttl
         self.held = dict.fromkeys([kind(self, fields) for fields in replies])
         self.jobs = list(self.held)
-        self.lease = Lease(queue.object.client, self._renew, ttl, sent_at)
+        self.lease: Lease = Lease(queue.object.client, self._renew, ttl, sent_at)
         self.lease.on_lost(self._lose_all)
 
     def _lose_all(self) -> None:
@@ -394,7 +394,7 @@ class QueueLogic:
 
     def result(self, job_id: Id, timeout: Duration | None) -> Steps[Any]:
         deadline, was_answered, job_id = deadline_in(timeout), False, _id_bytes(job_id)
-        again = self.object.again("result", job_id, still_waits=lambda reply, _: reply[2] / 1000)
+        again = self.object.again("result", job_id, still_waits=lambda reply, _: int(reply[2]) / 1000)
         while True:
             try:
                 state, text, wait_ms = (yield from self.object.call("result", job_id, deadline=_request_deadline(deadline)))[:3]

@@ -13,6 +13,8 @@ from .errors import reply_error
 Argument = Union[str, bytes, memoryview, int, float]
 Command = Sequence[Argument]
 
+_INTEGER, _STATUS, _ERROR, _NULL, _STRING, _MAP, _PUSH = b":+-_$%>"
+
 
 def pack(command: Command, encode: Callable[[Any], Any]) -> bytes:
     words = [word if type(word) is bytes else bytes(encode(word)) for word in command]
@@ -33,29 +35,29 @@ class Parser:
         buffer, at = self._buffer, 0
         buffer += data
         while (end := buffer.find(b"\r\n", at)) >= 0:
-            kind, line, after = buffer[at:at + 1], buffer[at + 1:end], end + 2
+            kind, line, after = buffer[at], buffer[at + 1:end], end + 2
             value: Any
-            if kind == b":":
+            if kind == _INTEGER:
                 value = int(line)
-            elif kind == b"+":
+            elif kind == _STATUS:
                 value = bytes(line)
-            elif kind == b"-":
+            elif kind == _ERROR:
                 value = reply_error(line.decode(errors="backslashreplace"))
-            elif kind not in (b"$", b"*", b"%", b">"):
-                if kind != b"_":
+            elif kind not in b"$*%>":
+                if kind != _NULL:
                     raise ValueError(f"unexpected reply {bytes(buffer[at:at + 40])!r}")
                 value = None
             elif (size := int(line)) < 0:
                 value = None
-            elif kind == b"$":
+            elif kind == _STRING:
                 if len(buffer) < after + size + 2:
                     break
                 value, after = bytes(buffer[after:after + size]), after + size + 2
             elif size == 0:
                 value = []
             else:
-                self._open_arrays.append(([], 2 * size if kind == b"%" else size))
-                self._is_push |= kind == b">"
+                self._open_arrays.append(([], 2 * size if kind == _MAP else size))
+                self._is_push |= kind == _PUSH
                 at = after
                 continue
             at = after

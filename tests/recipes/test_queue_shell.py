@@ -81,9 +81,9 @@ class QueueShell(RecipeTest):
     def test_writes_commit_only_with_the_acknowledgement(self):
         key = self.name()
         good = f'\ufeffRPUSH {key} "a b\\x00"\r\n\n*3\r\n$5\r\nRPUSH\r\n${len(key)}\r\n{key}\r\n$2\r\n\r\n\r\nRPUSH {key} last'
-        self.queue.put_many([good, f"RPUSH {key} x\nINCR {key}", f'RPUSH {key} x\nSET a "b', f"RPUSH {key} fails"])
+        self.queue.put_many([good, f"RPUSH {key} 1\rRPUSH {key} 2\r", f"RPUSH {key} x\nINCR {key}", f'RPUSH {key} x\nSET a "b', f"RPUSH {key} fails"])
         self.ends(self.work('cat >"$COTERIE_WRITES"; ! grep -q fails "$COTERIE_WRITES"', "--until-empty"))
-        self.assertEqual(self.client().lrange(key, 0, -1), [b"a b\0", b"\r\n", b"last"])
+        self.assertEqual(self.client().lrange(key, 0, -1), [b"a b\0", b"\r\n", b"last", b"1", b"2"])
         for error, expected in zip(sorted(self.dead().values()), ("COTERIE_WRITES: command 2: .*quotes", "WRONGTYPE", "code 1"), strict=True):
             self.assertRegex(error, expected)
         self.assertEqual(list(self.folder.iterdir()), [])

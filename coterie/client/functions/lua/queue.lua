@@ -76,18 +76,14 @@ local function settle(queue, reports)
   return states
 end
 
-local function first_waiting(set, count)
-  local ids = redis.call('ZRANGE', set, '0', count - 1)
-  for i, member in ipairs(ids) do
-    ids[i] = string.sub(member, order_width + 1)
-  end
-  return ids
-end
-
 -- Moves up to `count` jobs from the front of a set to `batch`, as far as their payloads fit. One job always fits into an unused batch.
 local function pick(queue, suffix, count, batch)
   local set, used = queue.key .. suffix, 0
-  for _, job in ipairs(load_jobs(queue, first_waiting(set, count))) do
+  local members, ids = redis.call('ZRANGE', set, '0', count - 1), {}
+  for i, member in ipairs(members) do
+    ids[i] = string.sub(member, order_width + 1)
+  end
+  for _, job in ipairs(load_jobs(queue, ids)) do
     if job and job.state == 'waiting' then
       if batch.bytes > 0 and batch.bytes + job.size > bytes_per_take then
         batch.is_cut_short = true
@@ -99,9 +95,7 @@ local function pick(queue, suffix, count, batch)
     end
     used = used + 1
   end
-  if used > 0 then
-    redis.call('ZREMRANGEBYRANK', set, '0', used - 1)
-  end
+  remove_first(set, used, members[1])
 end
 
 local function start_attempts(queue, batch, worker, ttl)

@@ -150,14 +150,23 @@ local function wake_waiters(queue, is_busy)
   end
 end
 
+-- Coterie can undo the ZREM of one member without copying a part of the set beforehand.
+local function remove_first(set, count, first_member)
+  if count == 1 then
+    redis.call('ZREM', set, first_member)
+  elseif count > 1 then
+    redis.call('ZREMRANGEBYRANK', set, '0', count - 1)
+  end
+end
+
 -- Drops results beyond the retention or the maximum number. Both keys expire with the newest result.
 local function trim_results(queue, most)
   local done, results = queue.key .. ':done', queue.key .. ':results'
   local surplus = math.max(redis.call('ZCARD', done) - queue.max_results, redis.call('ZCOUNT', done, '-inf', queue.now - queue.retention))
   if surplus > 0 then
-    local last = math.min(surplus, most) - 1
-    call_for_all('HDEL', results, redis.call('ZRANGE', done, '0', last))
-    redis.call('ZREMRANGEBYRANK', done, '0', last)
+    local ids = redis.call('ZRANGE', done, '0', math.min(surplus, most) - 1)
+    call_for_all('HDEL', results, ids)
+    remove_first(done, #ids, ids[1])
   end
   redis.call('PEXPIRE', done, queue.retention)
   redis.call('PEXPIRE', results, queue.retention)
