@@ -61,7 +61,7 @@ def _report(row: list[Any], time: float) -> InstanceReport:
 
 def _watch(service: Object, deadline: float | None) -> Steps[Any]:
     try:
-        return (yield from service.call("watch", deadline=deadline))
+        return (yield from service.repeat("watch", deadline=deadline))
     except OutcomeUnknown as error:  # it does not matter to the caller whether that call was executed
         raise Timeout("the cluster does not answer") from error
 
@@ -112,7 +112,7 @@ class Watch:
         version, wait_ms = (yield from _watch(self._service, min(deadline, calls.deadline())))[:2]
         if version == self.version:
             self.problem = ""
-            again = self._service.again("watch", still_waits=lambda reply, _: reply[1] / 1000 if reply[0] == version else 0)
+            again = self._service.again("watch", still_waits=lambda reply, _: int(reply[1]) / 1000 if reply[0] == version else 0)
             yield from self._service.next_entry(self._service.key + b":changes", version, wait_ms / 1000, deadline, again)
             return False
         version, reports = yield from _read(self._service, min(deadline, calls.deadline()))

@@ -46,11 +46,11 @@ def _observe(line: Line, known: int | None, timeout: Duration | None, has_answer
     deadline = deadline_in(timeout)
     while True:
         with contextlib.suppress(*((OutcomeUnknown, Timeout) if has_answered else ())):
-            token, owner, value, wait_ms, change, *_ = yield from line.object.call("observe", deadline=None if seconds(timeout) == 0 else deadline)
+            token, owner, value, wait_ms, change, *_ = yield from line.object.repeat("observe", deadline=None if seconds(timeout) == 0 else deadline)
             if token != known:
                 return Leader(token, owner.decode(errors="surrogateescape"), value) if token else None
             has_answered = True
-            again = line.object.again("observe", still_waits=lambda reply, _: reply[3] / 1000 if reply[0] == known else 0)
+            again = line.object.again("observe", still_waits=lambda reply, _: int(reply[3]) / 1000 if reply[0] == known else 0)
             yield from line.object.next_entry(line.object.key + b":changes", change, wait_ms / 1000, deadline, again)
         if now() >= deadline:
             raise Timeout("no change of leader was seen before the wait ended")
