@@ -73,9 +73,10 @@ class _Member:
         self._owner = new_owner()
 
     def ask(self, verb: str, *arguments: Argument, deadline: float) -> Steps[_Standing]:
-        call = self.barrier.repeat if verb in ("renew", "finish") else self.barrier.call
+        call = (self.barrier.repeat(verb, self._owner, deadline=deadline) if verb in ("renew", "finish")
+                else self.barrier.call(verb, self._owner, *arguments, deadline=deadline))
         try:
-            reply, sent_at = yield from timed(call(verb, self._owner, *arguments, deadline=deadline))
+            reply, sent_at = yield from timed(call)
         except ReplyError as error:
             if error.code == "LOST":
                 raise BarrierBroken(str(error)) from None

@@ -53,18 +53,19 @@ class BaseClient(RedisMethods):
                  silence: float = 0.5, hedge_after: float | None = 0.05, max_calls: int = 64, discover: bool = True, **redis_options: Any) -> None:
         urls = _redis_options.with_address(urls, redis_options.pop("host", None), port, redis_options.pop("ssl", None))
         own = {"timeout": seconds(timeout), "max_calls": max_calls, "ca_file": ca_file, "cert_file": cert_file, "key_file": key_file}
-        timeout, max_calls, ca_file, cert_file, key_file = _redis_options.merged(own, BaseClient.__init__.__kwdefaults__, redis_options).values()
+        limit, max_calls, ca_file, cert_file, key_file = _redis_options.merged(own, BaseClient.__init__.__kwdefaults__, redis_options).values()
         if db is not None and not str(db).isdecimal():
             raise ValueError(f"db is a number such as 0 or 1, not {db!r}")
         hedge_after = silence if hedge_after is None else hedge_after
-        for name, value in ("timeout", timeout), ("silence", silence), ("hedge_after", hedge_after), ("max_calls", max_calls):
+        for name, value in ("timeout", limit), ("silence", silence), ("hedge_after", hedge_after), ("max_calls", max_calls):
             if not isinstance(value, int if name == "max_calls" else (int, float)) or not 0 < value < math.inf:
                 raise ValueError(f"{name} must be a positive number, not {value!r}")
         parsed = _settings.parse_urls(urls, username=username, password=password, ca_file=ca_file, cert_file=cert_file, key_file=key_file, zone=zone,
                                       db=None if db is None else int(db), password_file=password_file,
-                                      discover=discover, timeout=timeout, decode_responses=decode_responses, encoding=encoding, encoding_errors=encoding_errors)
-        self.zone, discover, timeout = (_settings.shared(parsed[0], name) for name in ("zone", "discover", "timeout"))
-        settings = _settings.Settings(parsed, _settings.tls(parsed[0], ssl_context), self.zone, discover, timeout, silence, hedge_after, max_calls)
+                                      discover=discover, timeout=limit, decode_responses=decode_responses, encoding=encoding, encoding_errors=encoding_errors)
+        self.zone: str = _settings.shared(parsed[0], "zone")
+        discover, limit = (_settings.shared(parsed[0], name) for name in ("discover", "timeout"))
+        settings = _settings.Settings(parsed, _settings.tls(parsed[0], ssl_context), self.zone, discover, limit, silence, hedge_after, max_calls)
         self._encoder = Encoder(*(_settings.shared(parsed[0], name) for name in ("encoding", "encoding_errors", "decode_responses")))
         self.calls = Calls(settings, self._encoder.encode)
         self._commands = Commands(self.calls, self._encoder)
