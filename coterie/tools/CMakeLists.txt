@@ -8,13 +8,14 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 coterie_module(process DIR tools/process UNITY USES coterie_base)
+coterie_module(gzip DIR tools/gzip USES coterie_base PkgConfig::ISAL)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl)
 coterie_module(object_store DIR tools/object_store UNITY USES coterie_base coterie_hashing Boost::json OpenSSL::Crypto PkgConfig::CURL)
 coterie_module(backup DIR tools/backup UNITY USES coterie_node coterie_net coterie_compression coterie_client coterie_object_store
                coterie_encryption TEST_USES coterie_sim coterie_shard)
 coterie_module(import DIR tools/import UNITY USES coterie_client coterie_resp coterie_state)
 pkg_check_modules(LIBPQ REQUIRED IMPORTED_TARGET GLOBAL libpq)
-coterie_module(pipe DIR tools/pipe UNITY WITH_SUBFOLDERS USES coterie_changes coterie_process Boost::json PkgConfig::LIBPQ)
+coterie_module(pipe DIR tools/pipe UNITY WITH_SUBFOLDERS USES coterie_changes coterie_process coterie_gzip Boost::json PkgConfig::LIBPQ)
 coterie_module(certs DIR tools/certs UNITY USES coterie_tls)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)  # etcd speaks gRPC, which is HTTP/2
 coterie_module(load DIR tools/load UNITY USES coterie_resp coterie_client coterie_guard coterie_encoding PkgConfig::NGHTTP2)

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include <fmt/format.h>
-#include <isa-l/igzip_lib.h>
 
 #include "coterie/base/readable.h"
 
@@ -52,16 +51,11 @@ bool looks_like_utf16(std::string_view head) {
 
 InputBytes::InputBytes(const File& file, uint64_t begin, uint64_t end, bool is_gzip)
     : file_(file), offset_(begin), end_(end) {
-  if (!is_gzip) return;
-  gzip_ = std::make_unique<inflate_state>();
-  isal_inflate_init(gzip_.get());
-  gzip_->crc_flag = ISAL_GZIP;
-  inflated_.resize(input_piece_bytes);
+  if (is_gzip)
+    gzip_.emplace([this] { return read(); }, readable(file.path(), 1'000), input_piece_bytes);
 }
 
-InputBytes::~InputBytes() = default;
-
-Result<std::string_view> InputBytes::next() { return gzip_ ? inflate() : read(); }
+Result<std::string_view> InputBytes::next() { return gzip_ ? gzip_->next() : read(); }
 
 Result<std::string_view> InputBytes::read() {
   stored_.resize(std::min<uint64_t>(input_piece_bytes, end_ - offset_));
@@ -70,38 +64,6 @@ Result<std::string_view> InputBytes::read() {
     return fail(Fault::invalid, readable(file_.path(), 1'000) + " has shrunk while it was read");
   offset_ += count;
   return std::string_view(stored_);
-}
-
-Result<std::string_view> InputBytes::inflate() {
-  const auto damaged = [this](std::string_view how) {
-    return fail(Fault::invalid, fmt::format("{} is a gzip file that is {}: check it with gzip -t",
-                                            readable(file_.path(), 1'000), how));
-  };
-  inflate_state& state = *gzip_;
-  state.next_out = reinterpret_cast<uint8_t*>(inflated_.data());
-  state.avail_out = static_cast<uint32_t>(inflated_.size());
-  while (state.avail_out > 0) {
-    if (state.avail_in == 0) {
-      COTERIE_CHECK(read());
-      state.next_in = reinterpret_cast<uint8_t*>(stored_.data());
-      state.avail_in = static_cast<uint32_t>(stored_.size());
-    }
-    if (state.block_state == ISAL_BLOCK_FINISH) {
-      if (stored_.empty()) break;
-      if (*state.next_in == 0) {  // padding, which gzip ignores too
-        ++state.next_in;
-        --state.avail_in;
-        continue;
-      }
-      isal_inflate_reset(&state);  // another member follows, as after `cat a.gz b.gz`
-      state.crc_flag = ISAL_GZIP;
-    }
-    const uint32_t room = state.avail_out;
-    if (isal_inflate(&state) != ISAL_DECOMP_OK) return damaged("damaged");
-    if (stored_.empty() && state.avail_out == room && state.block_state != ISAL_BLOCK_FINISH)
-      return damaged("cut short");
-  }
-  return std::string_view(inflated_.data(), inflated_.size() - state.avail_out);
 }
 
 Result<TextForm> form_of_text(std::string_view head) {

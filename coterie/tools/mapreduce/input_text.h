@@ -3,15 +3,14 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "coterie/base/written_text.h"
+#include "coterie/tools/gzip/gzip_reader.h"
 #include "coterie/tools/mapreduce/file.h"
 #include "coterie/tools/mapreduce/job.h"
-
-struct inflate_state;  // NOLINT(readability-identifier-naming): ISA-L names it
 
 namespace coterie::map_reduce {
 
@@ -22,19 +21,17 @@ class InputBytes {
  public:
   // `file` outlives it.
   InputBytes(const File& file, uint64_t begin, uint64_t end, bool is_gzip);
-  ~InputBytes();
 
   // Valid until the next call. Empty: the end. Fault::invalid: the file is damaged or too short.
   Result<std::string_view> next();
 
  private:
   Result<std::string_view> read();
-  Result<std::string_view> inflate();
 
   const File& file_;
   uint64_t offset_, end_;
-  std::string stored_, inflated_;
-  std::unique_ptr<inflate_state> gzip_;
+  std::string stored_;
+  std::optional<GzipReader> gzip_;
 };
 
 // The form of a text that begins with `head`, which is its first piece. Fault::invalid: it is an archive

@@ -80,7 +80,7 @@ Result<uint64_t> sample_of(const File& file, uint64_t file_bytes) {
 Result<void> detect_form(const File& file, Split& whole) {
   char magic[3] = {};
   COTERIE_CHECK(file.read_at(0, magic, sizeof magic));
-  whole.is_gzip = std::string_view(magic, sizeof magic) == "\x1f\x8b\x08";
+  whole.is_gzip = std::string_view(magic, sizeof magic) == gzip_signature;
   InputBytes bytes(file, 0, whole.file_bytes, whole.is_gzip);
   COTERIE_TRY(head, bytes.next());
   const Result<TextForm> form = form_of_text(head);
