@@ -67,7 +67,8 @@ class Reading(FramesTest):
                    "exact": [str(2 ** 53 + 1), "0.5"], "flag": ["true", "false"], "blob": [b"\xff", "1"], "hash": ["12e45", "1"], "name": ["NaN", "NaN"]}
         for i in range(2):
             self.client.hset(f"k:{i}", mapping={name: values[i] for name, values in columns.items()})
-        rows = self.read()
+        with self.assertWarnsRegex(UserWarning, "'price' is read as floats, so .* would be written back as"):
+            rows = self.read()
         self.assertEqual({name: [row[name] for row in rows] for name in columns},
                          {**columns, "age": [7, None], "price": [9.9, 3.0], "flag": [True, False], "blob": [b"\xff", b"1"]})
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import warnings
 from collections.abc import Iterable
 from typing import Any
 
@@ -47,12 +48,15 @@ class Shape:
         self._kinds: set[str] = set()
         self._members: dict[str, Shape] = {}
         self._element: Shape | None = None
+        self.respelled: bytes | None = None  # a number that a float would write in another way
 
     def add(self, stored: Any) -> None:
         if stored is None or stored == b"":
             return
         if isinstance(stored, bytes):
-            self._kinds.add(_kind_of_field(stored))
+            self._kinds.add(kind := _kind_of_field(stored))
+            if self.respelled is None and kind in ("small", "float") and repr(float(stored)).encode() != stored:
+                self.respelled = stored
         elif isinstance(stored, dict):
             self._kinds.add("object")
             for name, member in stored.items():
@@ -95,4 +99,8 @@ def infer(records: Iterable[Record]) -> list[Any]:
                 shapes.setdefault(name if isinstance(name, str) else name.decode(), Shape()).add(stored)
             if len(shapes) > COLUMNS_MAX:
                 raise BadValue(f"with the key {shown(record.key)}, there are more than {COLUMNS_MAX} different fields: give a schema, or use raw=True")
+    for name, shape in shapes.items():
+        if shape.respelled and shape.type() == pa.float64():
+            warnings.warn(f"the field {shown(name)} is read as floats, so {shown(shape.respelled)} would be written back as {float(shape.respelled)}. "
+                          "To keep it as it is, give a schema in which it is a string")
     return [pa.field(name, shapes[name].type()) for name in sorted(shapes)]
