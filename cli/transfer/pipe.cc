@@ -314,7 +314,7 @@ Result<pipe::PipeState> run_given_pipe(const PipeSetting& setting, pipe::Sink& s
                                        PipeReporter& reporter) {
   COTERIE_TRY(stored, pipe::load_checkpoint(sink));
   const pipe::Origin origin = origin_of_pipe(setting.given, stored);
-  COTERIE_TRY(source, make_pipe_source(setting, origin, sink.is_mirror()));
+  COTERIE_TRY(source, make_pipe_source(setting, origin, sink));
   if (setting.given.to == PipeFlags::To::folder && origin.owns_feed &&
       setting.given.name != "default" &&
       origin.feed.find("{" + setting.given.name + "}") == std::string::npos)
@@ -339,6 +339,23 @@ Result<pipe::PipeState> run_given_pipe(const PipeSetting& setting, pipe::Sink& s
         "For a single copy, use --snapshot");
   }
   return state;
+}
+
+// A load fails if it has nothing to show for what it has read. A program may filter out every record,
+// keys may be absent, and the later changes of keys are no load.
+int exit_code_of_load(const PipeSetting& setting, const pipe::PipeState& state) {
+  if (state.records > 0) return exit_done;
+  const bool reads_files = setting.given.from == PipeFlags::From::files;
+  const bool has_only_rejected = state.committed.records == 0 && state.committed.rejected > 0;
+  if (has_only_rejected || (state.rejected > 0 && (reads_files || !state.continues))) {
+    setting.say(
+        "nothing arrived, because every record was set aside. --rejected lists them, and --restart "
+        "reads the whole source again");
+    return state.rejected > 0 ? exit_code_for(Fault::invalid) : exit_done;
+  }
+  if (!reads_files || state.continues || !setting.given.command.empty()) return exit_done;
+  setting.say("nothing arrived, because the files have no rows");
+  return exit_code_for(Fault::invalid);
 }
 
 }  // namespace
@@ -387,7 +404,8 @@ int pipe_data(Arguments arguments) {
   reporter.clear();
   if (!state) return pipe_failure(setting, state.error());
   reporter.end(*state);
-  return state->is_finished || (given.reads_coterie() && !given.once) ? exit_done : exit_try_later;
+  if (state->is_finished) return exit_code_of_load(setting, *state);
+  return given.reads_coterie() && !given.once ? exit_done : exit_try_later;
 }
 
 }  // namespace coterie::cli

@@ -114,9 +114,10 @@ Result<std::unique_ptr<pipe::Sink>> make_pipe_sink(const PipeSetting& setting) {
                             .stop = setting.sink_stop};
   if (given.to == To::postgres) return postgres_sink_for(setting, options);
   if (given.to != To::folder) return coterie_sink_for(setting, std::move(options));
-  return pipe::make_folder_sink({given.destination, given.format, names_in_list(given.columns),
-                                 given.part_kibibytes << 10, given.keep_formulas, setting.say},
-                                std::move(options));
+  return pipe::make_folder_sink(
+      {given.destination, given.format, names_in_list(given.columns), given.part_kibibytes << 10,
+       given.keep_formulas, setting.say, given.tables.shape},
+      std::move(options));
 }
 
 pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Checkpoint>& stored) {
@@ -143,9 +144,10 @@ std::string destination_of_pipe(const PipeFlags& given) {
 
 Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& setting,
                                                        const pipe::Origin& origin,
-                                                       bool for_mirror) {
+                                                       pipe::Sink& sink) {
   const PipeFlags& given = setting.given;
-  if (given.from == From::files) return file_source_for(setting);
+  if (given.from == From::files) return file_source_for(setting, sink);
+  const bool for_mirror = sink.is_mirror();
   COTERIE_TRY(client, client_of_pipe(setting));
   COTERIE_CHECK(client.read({"PING"}, {.stop = setting.source_stop}));
   pipe::ReadingOptions reading{given.once, given.accept_gaps, given.batch, setting.source_stop,

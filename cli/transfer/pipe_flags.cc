@@ -11,6 +11,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
 #include "coterie/base/written_text.h"
+#include "coterie/tools/pipe/files_in/input_file.h"
 #include "coterie/tools/pipe/program.h"
 
 namespace coterie::cli {
@@ -22,9 +23,11 @@ tl::unexpected<Error> pipe_mistake(std::string what) {
 }
 
 bool looks_like_file(const std::string& pattern) {
+  if (pipe::names_standard_input(pattern) || pattern.starts_with("/dev/fd/")) return true;
   const std::string lower = in_lower_case(pattern);
-  return std::ranges::any_of(std::array{".csv", ".tsv", ".txt", ".jsonl", ".ndjson", ".json"},
-                             [&](const char* ending) { return lower.ends_with(ending); });
+  return std::ranges::any_of(
+      std::array{".csv", ".tsv", ".txt", ".jsonl", ".ndjson", ".json", ".gz"},
+      [&](const char* ending) { return lower.ends_with(ending); });
 }
 
 bool looks_like_folder(const std::string& pattern) {
@@ -92,7 +95,7 @@ PipeFlags::PipeFlags(Flags& flags) : flags_(flags) {
 void PipeFlags::add_source_flags() {
   flags_.texts("--from", "PATTERN", patterns,
                "keys with a prefix, such as 'user:*'; or files whose names end in .csv, .tsv, "
-               ".jsonl or the like");
+               ".jsonl or the like, or in .gz; - is standard input");
   flags_.text("--from-feed", "FEED", feed, "the keys of a feed that exists");
   flags_.text("--from-stream", "KEY", stream, "the entries of a stream");
   flags_.texts("--from-files", "FILE", file_patterns,

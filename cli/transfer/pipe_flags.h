@@ -87,7 +87,9 @@ pipe::Origin origin_of_pipe(const PipeFlags& given, const std::optional<pipe::Ch
 // See Checkpoint::destination.
 std::string destination_of_pipe(const PipeFlags& given);
 
+// REQUIRES: the sink is loaded
 Result<std::unique_ptr<pipe::Source>> make_pipe_source(const PipeSetting& setting,
-                                                       const pipe::Origin& origin, bool for_mirror);
+                                                       const pipe::Origin& origin,
+                                                       pipe::Sink& sink);
 
 }  // namespace coterie::cli

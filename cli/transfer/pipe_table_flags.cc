@@ -2,6 +2,7 @@
 #include "cli/transfer/pipe_table_flags.h"
 
 #include <algorithm>
+#include <cctype>
 
 #include <fmt/format.h>
 
@@ -24,6 +25,21 @@ char separator_of_flag(const std::string& text) {
   return is_one && text.find_first_of("\"\r\n") == text.npos ? text[0] : '\0';
 }
 
+// None: none is given, or none that can be.
+std::optional<char> quote_of_flag(const std::string& text) {
+  if (text == "none") return '\0';
+  if (text.size() != 1 || std::ispunct(static_cast<unsigned char>(text[0])) == 0 ||
+      text.find_first_of(",;|\\") == 0)
+    return {};
+  return text[0];
+}
+
+std::optional<pipe::CsvEscapes> escapes_of_flag(const std::string& text) {
+  if (text.empty()) return {};
+  if (text == "none") return pipe::CsvEscapes::none;
+  return text == "quotes" ? pipe::CsvEscapes::quotes : pipe::CsvEscapes::backslash;
+}
+
 pipe::DateOrder date_order_of_flag(const std::string& text) {
   if (text.empty()) return pipe::DateOrder::unknown;
   return text == "dmy" ? pipe::DateOrder::day_first : pipe::DateOrder::month_first;
@@ -32,13 +48,13 @@ pipe::DateOrder date_order_of_flag(const std::string& text) {
 // The flag is written like a line of CSV. Empty: it is not given, or malformed.
 std::vector<std::string> names_of_header_flag(const std::string& text) {
   pipe::CsvRow row;
-  pipe::split_csv_row(text, true, ',', row);
+  pipe::split_csv_row(text, true, {}, row);
   std::vector<std::string> names;
   if (row.state != pipe::CsvRow::State::complete || row.width == 0 || !is_utf8(text)) return names;
   std::string scratch;
   names.reserve(row.cells.size());
   for (const pipe::CsvCell& cell : row.cells)
-    names.emplace_back(cell.unquoted(cell.trimmed(), scratch));
+    names.emplace_back(cell.unquoted(cell.trimmed(), {}, scratch));
   return names;
 }
 
@@ -52,6 +68,15 @@ Result<void> check_key_is_column(const std::string& key, const pipe::RowShape& s
                                           readable(key), readable(did_you_mean(key, names))));
 }
 
+void tell_of_floats(const PipeSetting& setting, const pipe::RowShape& shape) {
+  for (const pipe::Column& column : shape.columns) {
+    if (column.kind != pipe::ColumnKind::number) continue;
+    setting.say(fmt::format(
+        "documents hold column '{}' as floats, which keep about 16 digits and no trailing zeros{}",
+        readable(column.name), shape.is_csv ? " (see --text)" : ""));
+  }
+}
+
 }  // namespace
 
 void PipeTableFlags::add_file_flags(Flags& flags) {
@@ -60,6 +85,12 @@ void PipeTableFlags::add_file_flags(Flags& flags) {
   flags.text("--encoding", "NAME", encoding,
              "of the files, such as utf-8, windows-1250 or shift_jis");
   flags.text("--separator", "CHARACTER", separator, "between the cells of CSV files, or tab");
+  flags.text("--quote", "CHARACTER", quote, "around the cells of CSV files, or none");
+  flags.choice(
+      "--escape", {"none", "quotes", "backslash"}, escape,
+      "what a backslash escapes: nothing, quotes, or also tabs and line ends, as in dumps");
+  flags.repeated("--null", "TEXT", nulls,
+                 "how CSV files write null, such as NA; by default as an empty cell");
   flags.choice("--decimal", {"point", "comma"}, decimal, "the decimal mark in CSV files");
   flags.choice("--dates", {"dmy", "mdy"}, dates,
                "whether 01/02/2024 begins with the day or the month");
@@ -77,18 +108,20 @@ void PipeTableFlags::add_postgres_flags(Flags& flags) {
              "of the table; by default it is found on the search path");
   flags.on("--ignore-extra-columns", ignore_extra_columns,
            "leave out a file's columns that the table lacks");
+  flags.on("--cast", cast,
+           "take a file's row even if a column's type turns 007 into 7, or drops a time of day");
 }
 
 Result<void> PipeTableFlags::check(const Flags& flags, bool reads_files,
                                    bool writes_postgres) const {
   const auto mistake = [](std::string what) { return fail(Fault::invalid, std::move(what)); };
-  for (const char* flag :
-       {"--from-format", "--encoding", "--separator", "--decimal", "--header-line", "--data-line",
-        "--header", "--text", "--short-rows", "--ignore-extra-columns"}) {
+  for (const char* flag : {"--from-format", "--encoding", "--separator", "--decimal",
+                           "--header-line", "--data-line", "--header", "--text", "--short-rows",
+                           "--quote", "--escape", "--null", "--cast", "--ignore-extra-columns"}) {
     if (flags.given(flag) && !reads_files)
       return mistake(fmt::format("{} needs files as the source", flag));
   }
-  for (const char* flag : {"--schema", "--ignore-extra-columns"}) {
+  for (const char* flag : {"--schema", "--cast", "--ignore-extra-columns"}) {
     if (flags.given(flag) && !writes_postgres)
       return mistake(fmt::format("{} needs --to postgresql://...", flag));
   }
@@ -97,6 +130,10 @@ Result<void> PipeTableFlags::check(const Flags& flags, bool reads_files,
   if (flags.given("--separator") && separator_of_flag(separator) == 0)
     return mistake(
         "--separator takes tab, or one ASCII character other than a quote or a line end");
+  if (flags.given("--quote") && (!quote_of_flag(quote) || quote == separator))
+    return mistake("--quote takes none, or one punctuation mark that is no separator or backslash");
+  if (escape == "backslash" && separator == "\\")
+    return mistake("--escape backslash needs another --separator");
   if (flags.given("--header") && names_of_header_flag(header).empty())
     return mistake("--header takes names with commas between them, such as id,name,price");
   if (flags.given("--header") && header_line > 0)
@@ -111,16 +148,19 @@ Result<std::unique_ptr<pipe::Sink>> postgres_sink_for(const PipeSetting& setting
   const PipeFlags& given = setting.given;
   const PipeTableFlags& own = given.tables;
   own.shape->is_stream_entry = given.from == PipeFlags::From::stream && given.command.empty();
-  return pipe::make_postgres_sink(options, {.url = given.destination,
-                                            .table = given.table,
-                                            .schema = own.schema,
-                                            .shape = own.shape,
-                                            .ignores_extra_columns = own.ignore_extra_columns,
-                                            .dates = date_order_of_flag(own.dates),
-                                            .note = setting.say});
+  return pipe::make_postgres_sink(
+      options, {.url = given.destination,
+                .table = given.table,
+                .schema = own.schema,
+                .shape = own.shape,
+                .ignores_extra_columns = own.ignore_extra_columns,
+                .refuses_loss = given.from == PipeFlags::From::files && !own.cast,
+                .dates = date_order_of_flag(own.dates),
+                .note = setting.say});
 }
 
-Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting) {
+Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting,
+                                                      pipe::Sink& sink) {
   const PipeFlags& given = setting.given;
   const PipeTableFlags& own = given.tables;
   pipe::FileOptions options{.paths = given.file_patterns,
@@ -131,15 +171,25 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
                                     .data_line = own.data_line,
                                     .names = names_of_header_flag(own.header),
                                     .text_columns = own.text_columns,
-                                    .pads_short_rows = own.short_rows},
-                            .stop = setting.source_stop};
+                                    .pads_short_rows = own.short_rows,
+                                    .quote = quote_of_flag(own.quote),
+                                    .escapes = escapes_of_flag(own.escape),
+                                    .nulls = own.nulls},
+                            .stop = setting.source_stop,
+                            .say = setting.say};
+  if (given.command.empty()) {
+    COTERIE_TRY(declared, sink.declared_kinds());
+    options.csv.declared = std::move(declared);
+    options.csv.key_column = given.key;
+  }
   if (!own.decimal.empty()) options.csv.decimal_mark = own.decimal == "point" ? '.' : ',';
   if (!own.format.empty())
     options.format = own.format == "csv" ? pipe::FileFormat::csv : pipe::FileFormat::json_lines;
   COTERIE_TRY(opened, pipe::open_file_source(options));
   for (const std::string& note : opened.notes) setting.say(note);
   for (const auto& [flag, is_given] :
-       {std::pair("--separator", !own.separator.empty()),
+       {std::pair("--separator", !own.separator.empty()), std::pair("--quote", !own.quote.empty()),
+        std::pair("--escape", !own.escape.empty()), std::pair("--null", !own.nulls.empty()),
         std::pair("--decimal", !own.decimal.empty()),
         std::pair("--dates", !own.dates.empty() && given.to != PipeFlags::To::postgres),
         std::pair("--header-line", own.header_line > 0),
@@ -152,6 +202,7 @@ Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting
   // A program may write any fields.
   if (given.command.empty()) {
     COTERIE_CHECK(check_key_is_column(given.key, opened.shape));
+    if (given.to_type == "json") tell_of_floats(setting, opened.shape);
     *own.shape = std::move(opened.shape);
   }
   return std::move(opened.source);

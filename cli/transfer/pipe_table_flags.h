@@ -23,10 +23,10 @@ struct PipeTableFlags {
   // After parsing. Fault::invalid is a usage error.
   Result<void> check(const Flags& flags, bool reads_files, bool writes_postgres) const;
 
-  std::string format, encoding, separator, decimal, dates, header, schema;
-  std::vector<std::string> text_columns;
+  std::string format, encoding, separator, quote, escape, decimal, dates, header, schema;
+  std::vector<std::string> text_columns, nulls;
   uint64_t header_line = 0, data_line = 0;
-  bool short_rows = false, ignore_extra_columns = false;
+  bool short_rows = false, ignore_extra_columns = false, cast = false;
 
   // The source of files fills this in for the sink.
   std::shared_ptr<pipe::RowShape> shape = std::make_shared<pipe::RowShape>();
@@ -35,6 +35,6 @@ struct PipeTableFlags {
 Result<std::unique_ptr<pipe::Sink>> postgres_sink_for(const PipeSetting& setting,
                                                       const pipe::SinkOptions& options);
 // Reads all files once, and tells the user what it has detected.
-Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting);
+Result<std::unique_ptr<pipe::Source>> file_source_for(const PipeSetting& setting, pipe::Sink& sink);
 
 }  // namespace coterie::cli

@@ -27,6 +27,10 @@ class MirrorTest(PipeTest):
     def mirror(self, table="users", *flags, code=0):
         return self.pipe(table, *self.keys(self.nodes), "--once", *flags, code=code)
 
+    def make_unfit_for_jsonb(self, key):
+        self.client.execute_command("JSON.SET", "draft", "$", '"\\u0000"')
+        self.client.rename("draft", key)
+
     def test_the_new_table_has_every_type(self):
         self.client.set("user:string", "a\\.\n\\N\t'", pxat=4_102_444_800_123)
         self.client.hset("user:hash", mapping={"name": "Zoë"})
@@ -49,7 +53,8 @@ class MirrorTest(PipeTest):
         self.client.set("user:nul", "fine at first")
         self.mirror()
         long_key = "user:" + "k" * 3000
-        for key, value in [("user:nul", "a\0b"), (b"user:\xff", "v"), (long_key, "v"), ("user:good", "v")]:
+        self.make_unfit_for_jsonb("user:nul")
+        for key, value in [(b"user:\xff", "v"), (long_key, "v"), ("user:good", "v")]:
             self.client.set(key, value)
         self.client.delete(long_key)
         self.assertIn("user:nul", self.mirror())
@@ -112,7 +117,7 @@ class MirrorTest(PipeTest):
         self.client.mset({"user:1": "a", "user:2": "b"})
         self.mirror()
         self.sql("CREATE TABLE orders (who text COLLATE \"C\" REFERENCES users); INSERT INTO orders VALUES ('user:1')")
-        self.client.set("user:1", "\0")
+        self.make_unfit_for_jsonb("user:1")
         self.client.delete("user:1", "user:2")
         self.mirror()
         self.assertEqual(self.sql("SELECT key, value FROM users"), [("user:1", "a")])
@@ -124,7 +129,8 @@ class MirrorTest(PipeTest):
         self.mirror()
         self.pipe("users", "--remove", "--url", self.nodes[1].url())
         self.client.delete(*(f"user:{n}" for n in range(100)))
-        self.client.mset({"user:299": "\0", "user:300": 300})
+        self.make_unfit_for_jsonb("user:299")
+        self.client.set("user:300", 300)
         self.assertIn("--restart", self.mirror(code=65))
         self.assertEqual(self.count("users"), 300)
         self.mirror("users", "--restart", "--batch", "50")
@@ -196,7 +202,7 @@ class FileTest(PipeTest):
     def test_a_key_keeps_the_last_row(self):
         self.sql("CREATE TABLE typed (id int PRIMARY KEY, v int); INSERT INTO typed VALUES (9, 9)")
         flags = [*self.file("t.csv", "id,v\n7,1\n8,2\n07,3\n8,4\nx,5\n"), "--key-field", "id"]
-        self.pipe("typed", *flags)
+        self.pipe("typed", *flags, "--cast")
         self.pipe("made", *flags)
         self.assertEqual(self.sql("SELECT * FROM typed ORDER BY id"), [(7, 3), (8, 4), (9, 9)])
         self.assertEqual(self.sql("SELECT * FROM made ORDER BY id"), [("07", 3), ("7", 1), ("8", 4), ("x", 5)])
@@ -264,7 +270,7 @@ class FileTest(PipeTest):
         self.assertEqual(self.sql("SELECT n FROM t ORDER BY n"), [(1,), (2,), (3,)])
 
     def test_a_file_that_cannot_be_understood_creates_nothing(self):
-        for content, cause in [(b"", "empty"), (gzip.compress(b"a,b\n"), "gunzip"), ("a,b\nü,1\n".encode() + b"x,2\n" * 100_000 + b"\xfc,3\n", "line 100003")]:
+        for content, cause in [(b"", "empty"), (gzip.compress(b"a")[:-1], "short"), ("a,b\nü,1\n".encode() + b"x,2\n" * 100_000 + b"\xfc,3\n", "line 100003")]:
             self.assertIn(cause, self.pipe("t", *self.file("t.csv", content), code=65))
         self.assertFalse(self.exists("t") or self.exists("coterie_pipes"))
 

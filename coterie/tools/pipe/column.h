@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,9 @@ inline ColumnKind kind_for_both(ColumnKind one, ColumnKind other) {
   if (one == ColumnKind::json || other == ColumnKind::json) return ColumnKind::json;
   return is_number(one) && is_number(other) ? ColumnKind::number : ColumnKind::text;
 }
+
+// What a table that exists takes for a field: text, a number or a date, or else ColumnKind::empty.
+using DeclaredKinds = std::function<ColumnKind(const std::string& field)>;
 
 struct RowShape {
   std::vector<Column> columns = {};  // of all rows; empty: they are not known in advance

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "coterie/base/result.h"
+#include "coterie/tools/pipe/column.h"
 #include "coterie/tools/pipe/record.h"
+#include "coterie/tools/pipe/unfilled_columns.h"
 
 namespace coterie::pipe {
 
@@ -17,13 +19,15 @@ struct FormulaGuard {
   bool was_needed = false;
 };
 
-// Those of a row, or the members that a change can have.
-std::vector<std::string> csv_columns_of(const Record& record);
+// Those of the source if it knows them. Otherwise those of a row, or the members that a change can have.
+std::vector<std::string> csv_columns_of(const Record& record, const RowShape& shape);
+// Fault::invalid: the source knows its columns, and one of `chosen` is not among them.
+Result<void> check_chosen_columns(const std::vector<std::string>& chosen, const RowShape& shape);
 std::string csv_header(const std::vector<std::string>& columns, FormulaGuard& guard);
 
 // A column is a member of the record, or else of its `value` or its `fields`; `value.NAME` and `fields.NAME` are the
 // latter. Fault::invalid, with the reason: the record has a member without a column, unless `may_leave_out`.
 Result<std::string> csv_line(const Record& record, const std::vector<std::string>& columns,
-                             bool may_leave_out, FormulaGuard& guard);
+                             bool may_leave_out, FormulaGuard& guard, UnfilledColumns& unfilled);
 
 }  // namespace coterie::pipe

@@ -70,6 +70,8 @@ class FolderSink final : public Sink {
     std::vector<Refusal> refusals;
     std::string header, line;
     FormulaGuard guard{.is_on = !folder_.keeps_formulas};
+    if (!unfilled_)
+      unfilled_.emplace(next.columns_are_chosen ? next.columns : std::vector<std::string>());
     for (size_t i = 0; i < records.size(); ++i) {
       if (next.format == "jsonl") {
         line.clear();
@@ -77,9 +79,9 @@ class FolderSink final : public Sink {
         COTERIE_CHECK(open_->data.append("", line += '\n'));
         continue;
       }
-      if (next.columns.empty()) next.columns = csv_columns_of(records[i]);
+      if (next.columns.empty()) next.columns = csv_columns_of(records[i], *folder_.shape);
       const Result<std::string> cells =
-          csv_line(records[i], next.columns, next.columns_are_chosen, guard);
+          csv_line(records[i], next.columns, next.columns_are_chosen, guard, *unfilled_);
       if (!cells) {
         refusals.push_back({i, cells.error().message});
         continue;
@@ -87,6 +89,7 @@ class FolderSink final : public Sink {
       if (header.empty()) header = csv_header(next.columns, guard);
       COTERIE_CHECK(open_->data.append(header, *cells));
     }
+    unfilled_->tell(folder_.say);
     if (guard.was_needed && folder_.say && !std::exchange(has_told_of_formulas_, true))
       folder_.say(
           "text that a spreadsheet would compute gets an apostrophe in front (see "
@@ -217,6 +220,7 @@ class FolderSink final : public Sink {
     Manifest next = manifest_;
     if (next.data.last == 0 && (next.format.empty() || !folder_.format.empty())) {
       next.format = folder_.format.empty() ? "jsonl" : folder_.format;
+      COTERIE_CHECK(check_chosen_columns(folder_.columns, *folder_.shape));
       next.columns = folder_.columns;
       next.columns_are_chosen = !folder_.columns.empty();
     }
@@ -275,6 +279,7 @@ class FolderSink final : public Sink {
   const Path root_ = folder_.path, hidden_ = root_ / "_pending", rejected_ = root_ / "_rejected";
   Manifest manifest_;  // as it was last read or committed
   std::optional<Transaction> open_;
+  std::optional<UnfilledColumns> unfilled_;
   bool is_tidy_ = false;
   bool has_told_of_formulas_ = false;
 };

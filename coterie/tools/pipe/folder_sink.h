@@ -21,11 +21,13 @@ struct FolderOptions {
   std::string path;
   // "jsonl" or "csv". Empty: that of the folder, or "jsonl" for a new one.
   std::string format = {};
-  // Of CSV: members of a record or of its value. Empty: those of the folder, or else of the first record.
+  // Of CSV: members of a record or of its value. Empty: those of the folder, or else csv_columns_of().
   std::vector<std::string> columns = {};
   uint64_t part_bytes = uint64_t{4} << 20;
   bool keeps_formulas = false;  // in CSV: see FormulaGuard
   std::function<void(const std::string&)> say = {};
+  // Read from the first begin() on, so the source may be opened after the sink was made.
+  std::shared_ptr<const RowShape> shape = std::make_shared<RowShape>();
   // Called before each change to the disk. An error takes the place of the change, as a crash would.
   std::function<Result<void>()> before_change = {};
 };

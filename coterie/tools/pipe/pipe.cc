@@ -256,6 +256,7 @@ class PipeRun {
   void note_committed(const Checkpoint& checkpoint) {
     if (!start_) start_ = checkpoint;
     state_.committed = checkpoint;
+    state_.continues = !start_->position.empty();
     state_.records = checkpoint.records - start_->records;
     state_.rejected = checkpoint.rejected - start_->rejected;
   }

@@ -25,6 +25,7 @@ struct PipeState {
   Checkpoint committed = {};
   uint64_t records = 0;  // that this run has committed
   uint64_t rejected = 0;
+  bool continues = false;  // from the position of an earlier run
   // Of the last batch that was read.
   bool backfills = false;
   Lag lag = {};

@@ -18,17 +18,6 @@ std::string storable_text(std::string_view bytes) {
   return readable(bytes, rejected_bytes_max);
 }
 
-void append_as_base64(std::string& json, std::string_view bytes) {
-  json += R"({"base64":")";
-  const size_t at = json.size();
-  json.resize(at + (bytes.size() + 2) / 3 * 4 + 1);  // the encoder ends with a NUL byte
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(json.data() + at),
-                  reinterpret_cast<const unsigned char*>(bytes.data()),
-                  static_cast<int>(bytes.size()));
-  json.back() = '"';
-  json += '}';
-}
-
 void append_control_escape(std::string& json, char byte) {
   constexpr std::string_view short_ones = "\"\\\n\r\t", letters = "\"\\nrt";
   if (const size_t at = short_ones.find(byte); at != short_ones.npos) {
@@ -50,6 +39,17 @@ void append_number_member(std::string& json, std::string_view name, std::optiona
 
 Rejected make_rejected(std::string_view origin, std::string_view reason, std::string_view record) {
   return {storable_text(origin), storable_text(reason), storable_text(record)};
+}
+
+void append_as_base64(std::string& json, std::string_view bytes) {
+  json += R"({"base64":")";
+  const size_t at = json.size();
+  json.resize(at + (bytes.size() + 2) / 3 * 4 + 1);  // the encoder ends with a NUL byte
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(json.data() + at),
+                  reinterpret_cast<const unsigned char*>(bytes.data()),
+                  static_cast<int>(bytes.size()));
+  json.back() = '"';
+  json += '}';
 }
 
 void append_json_bytes(std::string& json, std::string_view bytes) {

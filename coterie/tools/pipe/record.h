@@ -59,6 +59,8 @@ Rejected make_rejected(std::string_view origin, std::string_view reason, std::st
 
 // Appends `bytes` as a JSON string, or as {"base64": "..."} if they are not UTF-8.
 void append_json_bytes(std::string& json, std::string_view bytes);
+// Always the latter.
+void append_as_base64(std::string& json, std::string_view bytes);
 
 // Appends the record as programs and folders get it, without a line end: a row's value, or an object
 // with op, key, type, revision, expires, time, event and value. REQUIRES: it is no mark or sweep

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
+#include "coterie/tools/pipe/column.h"
 #include "coterie/tools/pipe/record.h"
 
 namespace coterie::pipe {
@@ -79,6 +80,8 @@ class Sink {
   // Likewise, while there is nothing to write. A sink that can lose commits in a failover fails here
   // after one, so that the pipe writes them again without waiting for the next change.
   virtual Result<void> check_connection() { return {}; }
+  // Likewise: the types of the sink's columns. Null: it has none, or none yet.
+  virtual Result<DeclaredKinds> declared_kinds() { return DeclaredKinds(); }
   // Likewise: removes the checkpoint and the rejected records. The data stays.
   virtual Result<void> remove() = 0;
 };

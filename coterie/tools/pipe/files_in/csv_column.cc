@@ -1,280 +1,188 @@
-// See csv_column.h. base/written_number.h does not serve here: it reads each number by itself, and
-// into a double, which would lose digits.
+// See csv_column.h.
 #include "coterie/tools/pipe/files_in/csv_column.h"
-
-#include <algorithm>
-#include <chrono>
-#include <optional>
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/base/written_text.h"
+#include "coterie/tools/pipe/files_in/cell_notation.h"
 #include "coterie/tools/pipe/record.h"
 
 namespace coterie::pipe {
 
 namespace {
 
-constexpr size_t integer_digits_max = 18;  // all of them fit 64 bits
-constexpr size_t number_cell_bytes_max = 100;
-
-std::string_view take_cell_digits(std::string_view& text) {
-  size_t count = 0;
-  while (count < text.size() && text[count] >= '0' && text[count] <= '9') ++count;
-  const std::string_view digits = text.substr(0, count);
-  text.remove_prefix(count);
-  return digits;
+size_t mark_index_of(CellRule rule) {
+  return rule == CellRule::decimal_comma ? ColumnSurvey::comma : ColumnSurvey::point;
 }
 
-bool take_cell_prefix(std::string_view& text, std::string_view prefix) {
-  if (!text.starts_with(prefix)) return false;
-  text.remove_prefix(prefix.size());
-  return true;
-}
+// Chooses the rule of one column.
+struct RuleChooser {
+  const CsvColumn& column;
+  const CsvOptions& options;
+  std::array<bool, 2> marks;  // which decimal marks some column certainly has
+  std::vector<std::string>& notes;
+  const ColumnSurvey& survey = column.survey;
 
-struct CellNumber {
-  std::string json;
-  bool is_integer = true;
-  std::string_view group_separator = {};
-};
-
-// Takes the groups of three digits that follow the first group.
-bool take_digit_groups(std::string_view& text, char decimal_mark, CellNumber& number) {
-  const std::string_view separators[] = {
-      decimal_mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2009", "\u2019"};
-  for (const std::string_view separator : separators) {
-    while (take_cell_prefix(text, separator)) {
-      const std::string_view group = take_cell_digits(text);
-      if (group.size() != 3) return false;
-      number.json += group;
-      number.group_separator = separator;
+  Result<CellRule> choose() const {
+    const ColumnKind declared =
+        options.declared ? options.declared(column.name) : ColumnKind::empty;
+    if (survey.filled == 0) return CellRule::empty;
+    if (column.is_verbatim || declared == ColumnKind::text) return CellRule::text;
+    // Such a table takes no text, so it refuses the cells that are left over.
+    if (declared == ColumnKind::number) {
+      COTERIE_TRY(rule, numbers_rule());
+      return announced(rule);
     }
-    if (!number.group_separator.empty()) break;
+    if (declared == ColumnKind::date || (survey.dates == survey.filled && !survey.mixes_dates))
+      return dates_rule();
+    if (survey.booleans == survey.filled) {
+      tell("is read as true and false", survey.capitals, "--text");
+      return CellRule::boolean;
+    }
+    return survey.is_mostly_numbers() ? numbers_if_all_are() : CellRule::text;
   }
-  return true;
-}
 
-std::optional<CellNumber> number_in_cell(std::string_view text, char decimal_mark) {
-  if (text.size() > number_cell_bytes_max) return {};
-  CellNumber number;
-  if (take_cell_prefix(text, "-") || take_cell_prefix(text, "\u2212")) number.json = "-";
-  const size_t sign = number.json.size();
-  const std::string_view whole = take_cell_digits(text);
-  if (whole.size() > 1 && whole[0] == '0') return {};
-  number.json += whole.empty() ? "0" : whole;
-  if (!text.empty() && !whole.empty() && whole.size() <= 3 && whole != "0" &&
-      !take_digit_groups(text, decimal_mark, number))
-    return {};
-  if (take_cell_prefix(text, {&decimal_mark, 1})) {
-    const std::string_view fraction = take_cell_digits(text);
-    if (fraction.empty()) return {};
-    number.json.append(".").append(fraction);
-    number.is_integer = false;
-  } else if (whole.empty()) {
-    return {};
+  // Says nothing if there are no such cells.
+  void tell(std::string_view what, const ColumnSurvey::Cells& cells, std::string_view flag) const {
+    if (cells.count == 0) return;
+    notes.push_back(fmt::format("{}: column '{}' {}: line {} has '{}' (see {})", cells.first_file,
+                                readable(column.name), what, cells.first_line,
+                                readable(cells.first, 40), flag));
   }
-  if (const std::string_view exponent = text;
-      take_cell_prefix(text, "e") || take_cell_prefix(text, "E")) {
-    const bool has_sign = take_cell_prefix(text, "+") || take_cell_prefix(text, "-");
-    const size_t digits = take_cell_digits(text).size();
-    // 12E45 is more often a part number.
-    if (digits == 0 || digits > 3 || (number.is_integer && !has_sign)) return {};
-    number.json += exponent;
-    number.is_integer = false;
-  }
-  if (!text.empty() || (number.is_integer && number.json.size() - sign > integer_digits_max))
-    return {};
-  return number;
-}
 
-bool is_code_cell(std::string_view text) {
-  take_cell_prefix(text, "+");
-  return !take_cell_digits(text).empty() && text.empty();
-}
-
-bool is_ipv4_address(std::string_view text) {
-  for (int part = 0; part < 4; ++part) {
-    if (part > 0 && !take_cell_prefix(text, ".")) return false;
-    const std::string_view digits = take_cell_digits(text);
-    if (digits.empty() || digits.size() > 3 || (digits.size() > 1 && digits[0] == '0'))
-      return false;
-    if (digits.size() == 3 && digits > "255") return false;
+  Result<CellRule> numbers_if_all_are() const {
+    if (survey.other.count > 0) {
+      tell("is text, because not every cell is a number", survey.other, "--null");
+      return CellRule::text;
+    }
+    if (survey.may_be_lists() && options.decimal_mark == 0) {
+      tell("is text, because its cells may be lists", survey.certain[ColumnSurvey::point],
+           "--decimal");
+      return CellRule::text;
+    }
+    COTERIE_TRY(rule, numbers_rule());
+    const size_t mark = mark_index_of(rule);
+    if (rule != CellRule::either_mark && survey.certain[1 - mark].count > 0) {
+      tell("is text, because of another decimal mark", survey.certain[1 - mark], "--decimal");
+      return CellRule::text;
+    }
+    // As numbers, the keys 1.1 and 1.10 would be the same.
+    const bool may_be_names =
+        survey.fractions[mark] > 0 ? column.name == options.key_column : survey.spaced > 0;
+    if (may_be_names || (survey.dotted > 0 && rule == CellRule::decimal_point))
+      return CellRule::text;
+    return announced(rule);
   }
-  return text.empty();
-}
 
-// With DateOrder::unknown, the year must come first.
-std::optional<std::chrono::year_month_day> date_in_cell(std::string_view text, DateOrder order) {
-  if (text.size() < 8 || text.size() > 10) return {};
-  std::array<std::string_view, 3> parts = {take_cell_digits(text)};
-  const std::string_view separator = text.substr(0, 1);
-  if (separator != "-" && separator != "/" && separator != ".") return {};
-  if (separator == "." && order == DateOrder::month_first) return {};  // nobody writes that
-  for (size_t i = 1; i < parts.size() && take_cell_prefix(text, separator); ++i)
-    parts[i] = take_cell_digits(text);
-  if (order != DateOrder::unknown) std::swap(parts[0], parts[2]);
-  if (order == DateOrder::month_first) std::swap(parts[1], parts[2]);
-  if (!text.empty() || parts[0].size() != 4 || parts[1].size() > 2 || parts[2].size() > 2)
-    return {};
-  std::array<unsigned, 3> values = {};
-  for (size_t i = 0; i < parts.size(); ++i) {
-    for (const char digit : parts[i])
-      values[i] = 10 * values[i] + static_cast<unsigned>(digit - '0');
+  CellRule announced(CellRule rule) const {
+    const size_t mark = mark_index_of(rule);
+    if (rule == CellRule::either_mark) {
+      tell("is read with the decimal mark of each file", survey.certain[ColumnSurvey::comma],
+           "--text");
+    } else if (rule == CellRule::decimal_comma && survey.fractions[mark] > 0) {
+      tell(survey.grouped[mark].count > 0 ? "is read with decimal commas and thousands separators"
+                                          : "is read with decimal commas",
+           survey.respelled[mark], "--text");
+    } else if (survey.grouped[mark].count > 0) {
+      tell("is read with thousands separators", survey.grouped[mark], "--text");
+    } else {
+      tell("is read as numbers, whose spelling may change", survey.respelled[mark], "--text");
+    }
+    return rule;
   }
-  const std::chrono::year_month_day date(std::chrono::year(static_cast<int>(values[0])),
-                                         std::chrono::month(values[1]),
-                                         std::chrono::day(values[2]));
-  if (!date.ok() || values[0] == 0) return {};
-  return date;
-}
 
-void count_cell(ColumnSurvey::Cells& cells, std::string_view cell, uint64_t line) {
-  if (cells.count++ > 0) return;
-  cells.first = readable(cell, 40);
-  cells.first_line = line;
-}
+  Result<CellRule> numbers_rule() const {
+    constexpr CellRule point = CellRule::decimal_point, comma = CellRule::decimal_comma;
+    if (survey.plain + survey.spaced == survey.possible_numbers()) return CellRule::plain_number;
+    if (options.decimal_mark != 0) return options.decimal_mark == '.' ? point : comma;
+    const auto& [points, commas] = survey.certain;
+    const auto& [with_point, with_comma] = survey.ambiguous;
+    const std::string advice = fmt::format(
+        "say which is meant with --decimal point or --decimal comma, or keep the column as text "
+        "with "
+        "--text '{}'",
+        readable(column.name));
+    if (points.count > 0 && commas.count > 0) {
+      if (!survey.mixes_marks && with_point.count + with_comma.count == 0)
+        return CellRule::either_mark;
+      return fail(
+          Fault::invalid,
+          fmt::format("{}: line {} has {} and line {}{} has {} in the same column: {}",
+                      points.first_file, points.first_line, points.first, commas.first_line,
+                      commas.first_file == points.first_file ? "" : " of " + commas.first_file,
+                      commas.first, advice));
+    }
+    if (points.count + commas.count > 0) return points.count > 0 ? point : comma;
+    const auto [has_points, has_commas] = marks;
+    // Spreadsheets write semicolons in countries where the point separates thousands.
+    const bool has_semicolons = column.is_between_semicolons;
+    if (has_points && !has_commas) return point;
+    if (has_commas && !has_points && (has_semicolons || with_point.count == 0)) return comma;
+    if (with_comma.count == 0 && (with_point.count == 0 || (!has_semicolons && !has_commas)))
+      return point;
+    const ColumnSurvey::Cells& example = with_comma.count > 0 ? with_comma : with_point;
+    return fail(Fault::invalid,
+                fmt::format("{}: line {}: {} may have a decimal mark or a thousands separator: {}",
+                            example.first_file, example.first_line, example.first, advice));
+  }
 
-bool is_mostly_numbers(const ColumnSurvey& survey) {
-  return 2 * survey.addresses < survey.filled && survey.codes == 0 &&
-         2 * survey.possible_numbers() >= survey.filled;
-}
-
-// `elsewhere`: which decimal marks some column of the file certainly has.
-Result<char> decimal_mark_of(const ColumnSurvey& survey, const std::string& name, char separator,
-                             std::array<bool, 2> elsewhere) {
-  const auto& [points, commas] = survey.certain;
-  const std::string advice = fmt::format(
-      "say which is meant with --decimal point or --decimal comma, or keep the column as text with "
-      "--text '{}'",
-      readable(name));
-  if (points.count > 0 && commas.count > 0) {
-    return fail(
-        Fault::invalid,
-        fmt::format("line {} has {} and line {} has {} in the same column: {}", points.first_line,
-                    points.first, commas.first_line, commas.first, advice));
+  CellRule dates_rule() const {
+    const uint64_t year_last = survey.dates - survey.year_first;
+    const bool by_day = survey.day_first == year_last && options.dates != DateOrder::month_first;
+    const bool by_month = survey.month_first == year_last && options.dates != DateOrder::day_first;
+    if (year_last > 0 && by_day == by_month) {
+      tell("is text, because its dates may begin with the day or the month", survey.local_dates,
+           "--dates");
+      return CellRule::text;
+    }
+    const char* const first = year_last == 0 ? "year" : by_day ? "day" : "month";
+    tell(fmt::format("is read as dates that begin with the {}", first), survey.local_dates,
+         "--text");
+    return year_last == 0 ? CellRule::year_first
+           : by_day       ? CellRule::day_first
+                          : CellRule::month_first;
   }
-  if (points.count + commas.count > 0) return points.count > 0 ? '.' : ',';
-  const auto& [with_point, with_comma] = survey.ambiguous;
-  const auto [has_points, has_commas] = elsewhere;
-  if (has_points && !has_commas) return '.';
-  if (has_commas && !has_points && (separator == ';' || with_point.count == 0)) return ',';
-  // Spreadsheets write semicolons in countries where the point separates thousands.
-  if (with_comma.count == 0 && (with_point.count == 0 || (separator != ';' && !has_commas)))
-    return '.';
-  const ColumnSurvey::Cells& example = with_comma.count > 0 ? with_comma : with_point;
-  return fail(Fault::invalid,
-              fmt::format("line {}: {} may have a decimal mark or a thousands separator: {}",
-                          example.first_line, example.first, advice));
-}
-
-void decide_numbers(const ColumnSurvey& survey, char mark, CsvColumn& column,
-                    std::vector<std::string>& notes) {
-  const size_t index = mark == '.' ? ColumnSurvey::point : ColumnSurvey::comma;
-  const bool has_fractions = survey.fractions[index] > 0;
-  const uint64_t ambiguous = survey.ambiguous[0].count + survey.ambiguous[1].count;
-  const uint64_t numbers = survey.plain + ambiguous + survey.certain[index].count +
-                           (has_fractions ? survey.spaced : 0) + (mark == ',' ? survey.dotted : 0);
-  if (2 * numbers < survey.filled || (survey.spaced > 0 && !has_fractions)) return;
-  column.decimal_mark = mark;
-  const std::string name = readable(column.column.name);
-  if (mark == ',' && has_fractions) {
-    notes.push_back(fmt::format("column '{}' is read with decimal commas", name));
-  } else if (const auto& grouped = survey.ambiguous[1 - index]; grouped.count > 0) {
-    notes.push_back(
-        fmt::format("column '{}' is read with thousands separators, as in {} on line {}", name,
-                    grouped.first, grouped.first_line));
-  }
-  if (numbers == survey.filled) {
-    column.column.kind = has_fractions ? ColumnKind::number : ColumnKind::integer;
-  } else if (survey.other.count > 0) {
-    notes.push_back(fmt::format("column '{}' is text, because '{}' on line {} is not a number",
-                                name, survey.other.first, survey.other.first_line));
-  }
-}
-
-void decide_dates(const ColumnSurvey& survey, DateOrder given, CsvColumn& column,
-                  std::vector<std::string>& notes) {
-  const bool by_day = survey.day_first == survey.filled && given != DateOrder::month_first;
-  const bool by_month = survey.month_first == survey.filled && given != DateOrder::day_first;
-  if (!by_day && !by_month && survey.year_first < survey.filled) return;
-  const std::string name = readable(column.column.name);
-  if (by_day && by_month) {
-    notes.push_back(fmt::format(
-        "column '{}' is text, because its dates may begin with the day or the month (see --dates)",
-        name));
-    return;
-  }
-  column.column.kind = ColumnKind::date;
-  if (by_day) column.dates = DateOrder::day_first;
-  if (by_month) column.dates = DateOrder::month_first;
-  if (survey.iso_dates < survey.filled && given == DateOrder::unknown) {
-    const char* const first = by_day ? "day" : by_month ? "month" : "year";
-    notes.push_back(
-        fmt::format("column '{}' is read as dates that begin with the {}", name, first));
-  }
-}
+};
 
 }  // namespace
 
-bool looks_like_data(std::string_view cell) {
-  return number_in_cell(cell, '.') || number_in_cell(cell, ',') || is_code_cell(cell) ||
-         date_in_cell(cell, DateOrder::unknown) || date_in_cell(cell, DateOrder::day_first) ||
-         date_in_cell(cell, DateOrder::month_first);
-}
-
-void ColumnSurvey::add(std::string_view cell, uint64_t line) {
-  ++filled;
-  if ((cell[0] | 0x20) >= 'a' && (cell[0] | 0x20) <= 'z') {  // most text needs no closer look
-    const std::string word = booleans + 1 == filled ? in_lower_case(cell.substr(0, 6)) : "";
-    if (word == "true" || word == "false") ++booleans;
-    return count_cell(other, cell, line);
+ColumnKind CsvColumn::kind() const {
+  switch (rule) {
+    case CellRule::empty:
+      return ColumnKind::empty;
+    case CellRule::text:
+      return ColumnKind::text;
+    case CellRule::boolean:
+      return ColumnKind::boolean;
+    case CellRule::year_first:
+    case CellRule::day_first:
+    case CellRule::month_first:
+      return ColumnKind::date;
+    case CellRule::either_mark:
+      return ColumnKind::number;
+    case CellRule::plain_number:
+    case CellRule::decimal_point:
+    case CellRule::decimal_comma:
+      break;
   }
-  const std::optional<CellNumber> by_point = number_in_cell(cell, '.');
-  const bool has_point = cell.find('.') != cell.npos, has_comma = cell.find(',') != cell.npos;
-  const std::optional<CellNumber> by_comma =
-      has_point || has_comma ? number_in_cell(cell, ',') : by_point;
-  if (has_point && !by_point && is_ipv4_address(cell)) ++addresses;
-  if (by_point && !by_point->is_integer) ++fractions[point];
-  if (by_comma && !by_comma->is_integer) ++fractions[comma];
-  if (by_point && by_comma) {
-    if (has_point || has_comma) return count_cell(ambiguous[has_point ? point : comma], cell, line);
-    ++(by_point->group_separator == " " ? spaced : plain);
-  } else if (by_comma && !has_comma) {
-    ++dotted;
-  } else if (by_point || by_comma) {
-    count_cell(certain[by_point ? point : comma], cell, line);
-  } else if (is_code_cell(cell)) {
-    ++codes;
-  } else {
-    count_cell(other, cell, line);
-    if (date_in_cell(cell, DateOrder::unknown)) {
-      ++year_first;
-      if (cell.size() == 10 && cell[4] == '-') ++iso_dates;
-      return;
-    }
-    if (date_in_cell(cell, DateOrder::day_first)) ++day_first;
-    if (date_in_cell(cell, DateOrder::month_first)) ++month_first;
-  }
-}
-
-uint64_t ColumnSurvey::possible_numbers() const {
-  return plain + spaced + dotted + certain[point].count + certain[comma].count +
-         ambiguous[point].count + ambiguous[comma].count;
+  return survey.fractions[mark_index_of(rule)] > 0 ? ColumnKind::number : ColumnKind::integer;
 }
 
 void CsvColumn::append_value(std::string& json, std::string_view cell) const {
-  if (column.kind == ColumnKind::boolean) {
+  const ColumnKind type = kind();
+  if (type == ColumnKind::boolean) {
     json += (cell[0] | 0x20) == 't' ? "true" : "false";
-  } else if (const auto number =
-                 decimal_mark != 0 ? number_in_cell(cell, decimal_mark) : std::nullopt) {
-    // Among other text, a number is a string too, but in the notation that every sink understands.
-    if (column.kind == ColumnKind::text) return append_json_bytes(json, number->json);
+  } else if (type == ColumnKind::integer || type == ColumnKind::number) {
+    auto number = number_in_cell(cell, rule == CellRule::decimal_comma ? ',' : '.');
+    if (!number && rule == CellRule::either_mark) number = number_in_cell(cell, ',');
+    if (!number) return append_json_bytes(json, cell);
     json += number->json;
-  } else if (const auto date =
-                 column.kind == ColumnKind::date && (cell.size() != 10 || cell[4] != '-')
-                     ? date_in_cell(cell, dates)
-                     : std::nullopt) {
+  } else if (type == ColumnKind::date && (cell.size() != 10 || cell[4] != '-')) {
+    auto date = date_in_cell(cell, DateOrder::unknown);
+    if (!date)
+      date = date_in_cell(
+          cell, rule == CellRule::day_first ? DateOrder::day_first : DateOrder::month_first);
+    if (!date) return append_json_bytes(json, cell);
     json += fmt::format("\"{:04}-{:02}-{:02}\"", static_cast<int>(date->year()),
                         static_cast<unsigned>(date->month()), static_cast<unsigned>(date->day()));
   } else {
@@ -282,30 +190,24 @@ void CsvColumn::append_value(std::string& json, std::string_view cell) const {
   }
 }
 
-Result<void> decide_csv_columns(std::span<const ColumnSurvey> surveys, char separator,
-                                const CsvOptions& options, std::span<CsvColumn> columns,
-                                std::vector<std::string>& notes) {
+CsvColumn& CsvColumns::named(const std::string& name) {
+  const auto [entry, is_new] = indexes_.try_emplace(name, columns_.size());
+  if (is_new) columns_.push_back({name});
+  return columns_[entry->second];
+}
+
+Result<void> CsvColumns::decide(const CsvOptions& options, std::vector<std::string>& notes) {
   std::array<bool, 2> marks = {};
-  for (size_t i = 0; i < columns.size(); ++i) {
-    if (columns[i].is_verbatim || !is_mostly_numbers(surveys[i])) continue;
+  for (const CsvColumn& column : columns_) {
+    const ColumnSurvey& survey = column.survey;
+    if (column.is_verbatim || !survey.is_mostly_numbers() || survey.may_be_lists()) continue;
     for (const size_t mark : {ColumnSurvey::point, ColumnSurvey::comma})
-      marks[mark] = marks[mark] || surveys[i].certain[mark].count > 0;
+      marks[mark] |= survey.certain[mark].count > 0;
   }
-  for (size_t i = 0; i < columns.size(); ++i) {
-    const ColumnSurvey& survey = surveys[i];
-    if (columns[i].is_verbatim) continue;
-    if (survey.filled == 0) {
-      columns[i].column.kind = ColumnKind::empty;
-    } else if (survey.booleans == survey.filled) {
-      columns[i].column.kind = ColumnKind::boolean;
-    } else if (!is_mostly_numbers(survey)) {
-      decide_dates(survey, options.dates, columns[i], notes);
-    } else if (options.decimal_mark != 0) {
-      decide_numbers(survey, options.decimal_mark, columns[i], notes);
-    } else {
-      COTERIE_TRY(mark, decimal_mark_of(survey, columns[i].column.name, separator, marks));
-      decide_numbers(survey, mark, columns[i], notes);
-    }
+  for (CsvColumn& column : columns_) {
+    const RuleChooser chooser{column, options, marks, notes};
+    COTERIE_TRY(rule, chooser.choose());
+    column.rule = rule;
   }
   return {};
 }

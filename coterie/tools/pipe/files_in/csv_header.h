@@ -1,5 +1,6 @@
-// Finds the separator and the header of a CSV file in its first rows. Titles and export details above
-// the table are narrower than the table. Where two readings are equally good, the user has to choose.
+// Finds the dialect and the header of a CSV file in its first rows. Titles and export details above
+// the table are narrower than the table, or read like prose. Where two readings are equally good,
+// the user has to choose.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +14,10 @@
 namespace coterie::pipe {
 
 struct CsvHeader {
-  char separator = ',';
+  CsvDialect dialect = {};
   std::vector<std::string> names = {};  // as written, so they may be empty or repeated
-  uint64_t line = 0;                    // 0: the names come from the options
   uint64_t data_line = 1;               // the first that may hold data
-  uint64_t title_lines = 0;             // above the header and not empty
+  std::vector<std::string> notes = {};  // what was guessed
 };
 
 // `text` is the beginning of the file, or with `is_all` the whole file. Fault::invalid: the message

@@ -3,49 +3,45 @@
 
 #include <algorithm>
 #include <charconv>
-#include <filesystem>
+#include <map>
 #include <set>
+#include <unordered_map>
 
 #include <fmt/format.h>
-#include <glob.h>
 
+#include "coterie/base/closest_name.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/readable.h"
+#include "coterie/tools/pipe/files_in/earlier_rules.h"
+#include "coterie/tools/pipe/files_in/input_file.h"
 #include "coterie/tools/pipe/files_in/row_reader.h"
 
 namespace coterie::pipe {
 
 namespace {
 
-constexpr size_t file_notes_max = 20;
-
-std::string about_file(const std::string& path, std::string_view message) {
-  return fmt::format("{}: {}", readable(path, 4096), message);
-}
-
-tl::unexpected<Error> error_in_file(const std::string& path, const Error& error) {
-  return fail(error.fault, about_file(path, error.message));
-}
-
-// A pattern without a match stays, so that opening it names it.
-std::vector<std::string> paths_of_files(const std::vector<std::string>& patterns) {
-  std::vector<std::string> paths;
-  std::set<std::filesystem::path> seen;
-  for (const std::string& pattern : patterns) {
-    std::vector<std::string> matches = {pattern};
-    std::error_code ignored;
-    glob_t found = {};
-    if (!std::filesystem::exists(pattern, ignored) &&
-        ::glob(pattern.c_str(), GLOB_NOSORT, nullptr, &found) == 0)
-      matches.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
-    ::globfree(&found);
-    std::ranges::sort(matches);
-    for (std::string& match : matches) {
-      if (seen.insert(std::filesystem::absolute(match, ignored).lexically_normal()).second)
-        paths.push_back(std::move(match));
-    }
+// Thousands of files may have the same oddity, which must not hide a note of another kind.
+class FileNotes {
+ public:
+  void add(const InputFile& file, const std::string& text) {
+    std::string kind = text.substr(0, text.find('\''));
+    std::erase_if(kind, [](char byte) { return byte >= '0' && byte <= '9'; });
+    const size_t count = ++counts_[kind];
+    if (count > alike_max) return;
+    lines_.push_back(
+        fmt::format("{}: {}{}", file.name, text,
+                    count == alike_max ? "; further notes like this are left out" : ""));
   }
-  return paths;
+  const std::vector<std::string>& lines() const { return lines_; }
+
+ private:
+  static constexpr size_t alike_max = 10;
+  std::map<std::string, size_t> counts_;
+  std::vector<std::string> lines_;
+};
+
+tl::unexpected<Error> error_in_file(const InputFile& file, const Error& error) {
+  return fail(error.fault, file.name + ": " + error.message);
 }
 
 // By the name's extension, or else by the first characters. FileFormat::unknown: the file is empty.
@@ -57,8 +53,9 @@ Result<FileFormat> format_of_file(const std::string& path, const FileOptions& op
   text.remove_prefix(std::min(text.find_first_not_of(" \t\n"), text.size()));
   if (text.empty() && file->window_reaches_end()) return FileFormat::unknown;
   if (options.format != FileFormat::unknown) return options.format;
-  const std::string extension = in_lower_case(std::filesystem::path(path).extension().string());
-  if (extension == ".jsonl" || extension == ".ndjson" || extension == ".json")
+  std::string name = in_lower_case(path);
+  if (name.ends_with(".gz")) name.resize(name.size() - 3);
+  if (name.ends_with(".jsonl") || name.ends_with(".ndjson") || name.ends_with(".json"))
     return FileFormat::json_lines;
   for (const std::string_view opening : {"{\"", "{ \"", "{\n", "[{", "[\n"}) {
     if (text.starts_with(opening)) return FileFormat::json_lines;
@@ -68,7 +65,7 @@ Result<FileFormat> format_of_file(const std::string& path, const FileOptions& op
 
 // What the first pass has left of a file. The file is closed, since there may be thousands.
 struct SurveyedFile {
-  std::string path;
+  InputFile input;
   FileFormat format = FileFormat::unknown;
   std::unique_ptr<RowReader> reader = {};
   std::string version = {};
@@ -79,7 +76,7 @@ struct SurveyedFile {
 
 Result<std::unique_ptr<TextFile>> open_text_of(const SurveyedFile& file,
                                                const FileOptions& options) {
-  COTERIE_TRY(text, TextFile::open(file.path, options.encoding, options.stop));
+  COTERIE_TRY(text, TextFile::open(file.input.path, options.encoding, options.stop));
   // JSON is UTF-8 by its standard, so a line in another encoding is a damaged record.
   if (file.format == FileFormat::json_lines) text->rewind_as_utf8();
   return text;
@@ -89,44 +86,79 @@ uint32_t checksum_so_far(const SurveyedFile& file, const TextFile& text) {
   return crc32c(fmt::format("{} {}", text.offset(), text.checksum()), file.checksum_before);
 }
 
-Result<FileSurvey> survey_file(SurveyedFile& file, const FileOptions& options) {
+Result<void> survey_file(SurveyedFile& file, const FileOptions& options, CsvColumns& columns,
+                         FileNotes& notes) {
   COTERIE_TRY(text, open_text_of(file, options));
-  file.reader =
-      file.format == FileFormat::csv ? make_csv_reader(options.csv) : make_json_lines_reader();
-  FileSurvey survey;
-  COTERIE_CHECK(file.reader->survey(*text, survey));
+  file.reader = file.format == FileFormat::csv
+                    ? make_csv_reader(options.csv, columns, file.input.name)
+                    : make_json_lines_reader();
+  std::vector<std::string> found;
+  COTERIE_CHECK(file.reader->survey(*text, found));
   if (text->was_guessed_windows_1252())
-    survey.notes.emplace_back("the file is not UTF-8 and is read as Windows-1252 (see --encoding)");
+    found.emplace_back("the file is not UTF-8 and is read as Windows-1252 (see --encoding)");
+  if (file.input.may_be_cut_off)
+    found.emplace_back("the last line has no line end, so check that it is complete");
+  for (const std::string& note : found) notes.add(file.input, note);
   file.version = text->version();
   file.bytes = text->file_bytes();
   file.checksum_after = checksum_so_far(file, *text);
-  return survey;
+  return {};
 }
 
-void add_columns_of_file(std::vector<Column>& all, const std::vector<Column>& columns) {
-  if (all.empty() || all == columns) {
-    all = columns;
-    return;
+Result<void> decide_csv_columns(CsvColumns& columns, std::span<const SurveyedFile> files,
+                                CsvOptions options, std::vector<std::string>& notes) {
+  std::vector<std::string> names(columns.all().size());
+  std::ranges::transform(columns.all(), names.begin(), &CsvColumn::name);
+  for (const std::string& name : options.text_columns) {
+    if (name == "*" || names.empty() || std::ranges::count(names, name) > 0) continue;
+    return fail(Fault::invalid, fmt::format("--text: no file has a column '{}'{}", readable(name),
+                                            readable(did_you_mean(name, names))));
   }
-  for (const Column& column : columns) {
-    const auto known = std::ranges::find(all, column.name, &Column::name);
-    if (known == all.end()) {
-      all.push_back(column);
-    } else {
-      known->kind = kind_for_both(known->kind, column.kind);
+  std::set<std::string> strings;  // in JSON lines, which make their column text in CSV files too
+  for (const SurveyedFile& file : files) {
+    if (file.format == FileFormat::csv) continue;
+    for (const Column& column : file.reader->columns()) {
+      if (column.kind == ColumnKind::text) strings.insert(column.name);
     }
   }
+  options.declared = [&strings, by_sink = options.declared](const std::string& name) {
+    const ColumnKind kind = by_sink ? by_sink(name) : ColumnKind::empty;
+    return kind == ColumnKind::empty && strings.contains(name) ? ColumnKind::text : kind;
+  };
+  return columns.decide(options, notes);
+}
+
+RowShape shape_of_files(std::span<const SurveyedFile> files) {
+  RowShape shape{.is_csv =
+                     std::ranges::count(files, FileFormat::json_lines, &SurveyedFile::format) == 0};
+  std::unordered_map<std::string, size_t> indexes;
+  for (const SurveyedFile& file : files) {
+    const std::vector<Column> columns = file.reader->columns();
+    for (const Column& column : columns) {
+      const auto [entry, is_new] = indexes.try_emplace(column.name, shape.columns.size());
+      if (is_new) shape.columns.push_back(column);
+      ColumnKind& kind = shape.columns[entry->second].kind;
+      kind = kind_for_both(kind, column.kind);
+    }
+    if (columns.empty() || (!shape.is_csv && shape.columns.size() > json_columns_max))
+      return {.is_csv = shape.is_csv};
+  }
+  return shape;
 }
 
 class FileSource final : public Source {
  public:
-  FileSource(FileOptions options, std::vector<SurveyedFile> files)
-      : options_(std::move(options)), files_(std::move(files)) {}
+  FileSource(FileOptions options, std::unique_ptr<CsvColumns> columns,
+             std::vector<SurveyedFile> files)
+      : options_(std::move(options)), columns_(std::move(columns)), files_(std::move(files)) {}
 
   Result<void> seek(const std::string& position) override {
-    if (Result<void> found = move_to(position); !found)
-      return error_in_file(files_[index_].path, found.error());
-    return {};
+    const size_t end =
+        std::ranges::count(position, ':') > 3 ? position.rfind(':') : position.size();
+    if (Result<void> found = move_to(position.substr(0, end)); !found)
+      return error_in_file(files_[index_].input, found.error());
+    rules_ = position.substr(end);
+    return position.empty() ? Result<void>() : compare_rules();
   }
 
   Result<Batch> read(Duration /*wait*/) override {
@@ -134,7 +166,7 @@ class FileSource final : public Source {
     for (size_t rows = 0, bytes = 0; rows < batch_records_max && bytes < batch_bytes_max; ++rows) {
       FileRow row;
       const Result<bool> found = next_row(row);
-      if (!found) return error_in_file(files_[index_].path, found.error());
+      if (!found) return error_in_file(files_[index_].input, found.error());
       if (!*found) {
         batch.caught_up = batch.is_last = true;
         break;
@@ -147,7 +179,9 @@ class FileSource final : public Source {
         batch.rejected.push_back(make_rejected(origin, row.problem, row.value));
       }
     }
-    batch.position = position_here();
+    if (!batch.records.empty() && !columns_->all().empty())
+      rules_ = ':' + letters_of_rules(*columns_);
+    batch.position = position_here() + rules_;
     batch.lag.bytes = text_->bytes_unread() + text_->window().size();
     for (size_t i = index_ + 1; i < files_.size(); ++i) *batch.lag.bytes += files_[i].bytes;
     return batch;
@@ -162,7 +196,7 @@ class FileSource final : public Source {
     COTERIE_TRY(text, open_text_of(file, options_));
     if (text->version() != file.version) return tl::unexpected(file_changed_while_read());
     text_ = std::move(text);
-    origin_prefix_ = readable(file.path, 4096) + ':';
+    origin_prefix_ = file.input.name + ':';
     return {};
   }
 
@@ -209,8 +243,32 @@ class FileSource final : public Source {
                     index > 0 ? ", or a file before it has changed" : ""));
   }
 
+  Result<void> compare_rules() {
+    std::set<std::string> notes;
+    if (!rules_.empty())
+      COTERIE_CHECK(compare_with_stored_rules(*columns_, rules_.substr(1), notes));
+    for (size_t i = 0; rules_.empty() && i <= index_; ++i) {
+      if (files_[i].format != FileFormat::csv) continue;
+      COTERIE_TRY(text, open_text_of(files_[i], options_));
+      CsvColumns of_file;
+      CsvOptions csv = options_.csv;
+      csv.data_line = std::max<uint64_t>(csv.data_line, 1);  // the first row is known to be data
+      std::vector<std::string> unsaid;
+      const Result<void> surveyed =
+          make_csv_reader(csv, of_file, "", i < index_ ? UINT64_MAX : text_->offset())
+              ->survey(*text, unsaid);
+      // If none of these rows is valid, there is nothing to compare.
+      if (surveyed) compare_with_rules_of_file(*columns_, of_file, csv, notes);
+      if (!surveyed && surveyed.error().fault != Fault::invalid) return surveyed;
+    }
+    if (options_.say) std::ranges::for_each(notes, options_.say);
+    return {};
+  }
+
   FileOptions options_;
-  std::vector<SurveyedFile> files_;  // not empty
+  std::unique_ptr<CsvColumns> columns_;  // the readers refer to them
+  std::string rules_;                    // of the latest records, as the end of a position
+  std::vector<SurveyedFile> files_;      // not empty
   size_t index_ = 0;
   std::unique_ptr<TextFile> text_;
   std::string origin_prefix_;
@@ -219,37 +277,30 @@ class FileSource final : public Source {
 }  // namespace
 
 Result<OpenedFiles> open_file_source(const FileOptions& options) {
-  const std::vector<std::string> paths = paths_of_files(options.paths);
-  OpenedFiles opened;
-  opened.shape.is_csv = true;
+  COTERIE_TRY(inputs, find_input_files(options.paths, options.stop));
+  auto columns = std::make_unique<CsvColumns>();
   std::vector<SurveyedFile> files;
-  bool fits_table = true;
-  const auto note = [&](const std::string& path, std::string_view text) {
-    if (opened.notes.size() < file_notes_max) opened.notes.push_back(about_file(path, text));
-    if (opened.notes.size() == file_notes_max)
-      opened.notes.emplace_back("further notes are left out");
-  };
-  for (const std::string& path : paths) {
-    const Result<FileFormat> format = format_of_file(path, options);
-    if (!format) return error_in_file(path, format.error());
+  FileNotes notes;
+  for (InputFile& input : inputs) {
+    const Result<FileFormat> format = format_of_file(input.path, options);
+    if (!format) return error_in_file(input, format.error());
     if (*format == FileFormat::unknown) {
-      note(path, "the file is empty");
+      notes.add(input, "the file is empty");
       continue;
     }
     const uint32_t checksum = files.empty() ? 0 : files.back().checksum_after;
-    files.push_back({.path = path, .format = *format, .checksum_before = checksum});
-    const Result<FileSurvey> survey = survey_file(files.back(), options);
-    if (!survey) return error_in_file(path, survey.error());
-    for (const std::string& text : survey->notes) note(path, text);
-    add_columns_of_file(opened.shape.columns, survey->columns);
-    opened.shape.is_csv = opened.shape.is_csv && *format == FileFormat::csv;
-    fits_table = fits_table && !survey->columns.empty() &&
-                 (opened.shape.is_csv || opened.shape.columns.size() <= json_columns_max);
-    if (!fits_table) opened.shape.columns.clear();
+    files.push_back({.input = std::move(input), .format = *format, .checksum_before = checksum});
+    if (const Result<void> surveyed = survey_file(files.back(), options, *columns, notes);
+        !surveyed)
+      return error_in_file(files.back().input, surveyed.error());
   }
   if (files.empty())
-    return fail(Fault::invalid, paths.size() == 1 ? opened.notes[0] : "all files are empty");
-  opened.source = std::make_unique<FileSource>(options, std::move(files));
+    return fail(Fault::invalid, inputs.size() == 1 ? notes.lines()[0] : "all files are empty");
+  OpenedFiles opened;
+  opened.notes = notes.lines();
+  COTERIE_CHECK(decide_csv_columns(*columns, files, options.csv, opened.notes));
+  opened.shape = shape_of_files(files);
+  opened.source = std::make_unique<FileSource>(options, std::move(columns), std::move(files));
   return opened;
 }
 

@@ -4,19 +4,22 @@
 // types, so that a file that cannot be understood is refused before anything is written, and a value
 // late in the file counts as much as the first one. The second pass delivers the rows.
 //
-// A position is "file:INDEX:BYTES:CRC": the number of the file, the length of its decoded text so far,
-// and a CRC32C of all text before the position. So lines and files may be added at the end between two
-// runs, and any other change to what was read is noticed.
+// A position is "file:INDEX:BYTES:CRC:RULES": the number of the file, the length of its decoded text so
+// far, a CRC32C of all text before the position, and how the CSV columns were read. So lines and files
+// may be added at the end between two runs, and any other change to what was read is noticed.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
 #include "coterie/base/result.h"
 #include "coterie/tools/pipe/column.h"
+#include "coterie/tools/pipe/files_in/csv_row.h"
 #include "coterie/tools/pipe/source.h"
 
 namespace coterie::pipe {
@@ -32,15 +35,23 @@ struct CsvOptions {
   std::vector<std::string> names = {};         // of the columns of a file without a header
   std::vector<std::string> text_columns = {};  // their cells stay as they are written; "*": all
   bool pads_short_rows = false;
+  std::optional<char> quote = {};  // 0: no cell is quoted
+  std::optional<CsvEscapes> escapes = {};
+  std::vector<std::string> nulls = {};  // how null is written; none: as an empty cell
+  std::string key_column = {};
+  DeclaredKinds declared = {};  // by the sink
 };
 
 struct FileOptions {
   // Read in this order. A name that no file has is a pattern of the shell, whose matches are sorted.
+  // "-" is standard input.
   std::vector<std::string> paths;
   FileFormat format = FileFormat::unknown;
   std::string encoding = {};  // a name that iconv knows; empty: it is detected
   CsvOptions csv = {};
   std::stop_token stop = {};  // a request ends a long pass, with Fault::timed_out
+  // Gets a note from seek() if earlier runs have read a column in another way.
+  std::function<void(const std::string&)> say = {};
 };
 
 struct OpenedFiles {

@@ -93,7 +93,13 @@ TEST(CsvFile, AColumnIsDecidedByAllItsCells) {
   EXPECT_EQ(second("0,5", "1.234"), "1234");
   EXPECT_EQ(second("0.5", "1,234"), "1234");
   EXPECT_EQ(second("1", "1,234", {.decimal_mark = ','}), "1.234");
-  EXPECT_EQ(second("n/a", "-1.234,5"), R"("-1234.5")");
+  EXPECT_EQ(second("n/a", "-1.234,5"), R"("-1.234,5")");
+  EXPECT_EQ(second("n/a", "-1.234,5", {.nulls = {"n/a"}}), "-1234.5");
+  EXPECT_EQ(second("n/a", "1,234"), R"("1,234")");
+  EXPECT_EQ(second("104", "101,102,103"), R"("101,102,103")");
+  EXPECT_EQ(second("104", "101,102,103", {.decimal_mark = '.'}), "101102103");
+  EXPECT_EQ(second("1.5", "2,5", {.decimal_mark = ','}), R"("2,5")");
+  EXPECT_EQ(second("1.1", "1.10", {.key_column = "v"}), R"("1.10")");
   EXPECT_EQ(second("1", " 1,5", {.text_columns = {"v"}}), R"(" 1,5")");
   EXPECT_EQ(second("false", "TRUE"), "true");
   EXPECT_EQ(second("31/01/2024", "01/02/2024"), R"("2024-02-01")");
@@ -133,7 +139,7 @@ TEST(CsvFile, BadRowsAreSetAside) {
             R"({"a":"x","b":"5\" disk"}
 3: the row has only 1 of 2 cells (see --short-rows)
 4: the row has 3 cells, but the header has 2
-5: text follows a closing quote; a quote inside a quoted cell must be doubled
+5: text follows a closing quote; a quote inside a quoted cell must be doubled (see --quote none and --escape)
 6: the row repeats the header
 7: the row is not UTF-8
 )");
@@ -144,6 +150,28 @@ TEST(CsvFile, EveryColumnGetsItsOwnName) {
   EXPECT_EQ(csv_rows("a,,a,a_3,\n1,2,3,4,\n"), "{\"a\":1,\"column_2\":2,\"a_3_\":3,\"a_3\":4}\n");
   EXPECT_EQ(csv_rows("title\n1,2\n", {.data_line = 2, .names = {"a", "b"}}), "{\"a\":1,\"b\":2}\n");
   EXPECT_EQ(csv_rows("2023,2024\n1,2\n", {.header_line = 1}), "{\"2023\":1,\"2024\":2}\n");
+}
+
+TEST(CsvFile, AHeaderIsNotTakenForATitle) {
+  EXPECT_EQ(csv_rows("#a,b\nx,y\n"), "{\"#a\":\"x\",\"b\":\"y\"}\n");
+  for (const std::string rows : {"x, y\nz, 1\n", "x,NA\nz,1\n", "x,\nz,1\n", "x,y\nz,w\n", "x,1\n"})
+    EXPECT_THAT(csv_rows("a, b\n" + rows), HasSubstr(R"({"a":"x")"));
+  EXPECT_THAT(csv_rows("Ann,2001,2004\nTim,1990,1999\n"), HasSubstr("looks like a value"));
+}
+
+TEST(CsvFile, ARowIsSplitAlikeWhereverTheWindowEnds) {
+  const std::string_view text = "a\\,\\\nb,'c\\'\n''d\\\\',e\\\\\n";
+  const CsvDialect dialect{',', '\'', CsvEscapes::backslash};
+  CsvRow row;
+  for (size_t size = 0; size < text.size(); ++size) {
+    split_csv_row(text.substr(0, size), false, dialect, row);
+    EXPECT_EQ(row.bytes, 0u) << size;
+  }
+  split_csv_row(text, false, dialect, row);
+  std::string cells, scratch;
+  for (const CsvCell& cell : row.cells)
+    cells.append(cell.unquoted(cell.written, dialect, scratch)) += '|';
+  EXPECT_EQ(cells, "a,\nb|c'\n'd\\|e\\|");
 }
 
 TEST(JsonLinesFile, OnlyObjectsPass) {

@@ -59,9 +59,14 @@ std::string problem_of_json_line(std::string_view line) {
                      json_nesting_max);
 }
 
+// As opposed to a line of a log, such as "[INFO] started".
+bool opens_json_array(std::string_view line) {
+  return line == "[" || (line.starts_with('[') && without_blanks(line.substr(1)).starts_with('{'));
+}
+
 class JsonLinesReader final : public RowReader {
  public:
-  Result<void> survey(TextFile& file, FileSurvey& found) override {
+  Result<void> survey(TextFile& file, std::vector<std::string>& /*notes*/) override {
     MemberSurvey members;
     FileRow row, first;
     bool has_object = false;
@@ -70,12 +75,12 @@ class JsonLinesReader final : public RowReader {
       if (!more) break;
       if (first.line == 0) {
         first = row;
-        if (row.value.starts_with('[') || row.value == "{") break;
+        if (opens_json_array(row.value) || row.value == "{") break;
       }
       has_object = has_object || row.problem.empty();
       for (const JsonMember& member : members_) members.add(member);
     }
-    found.columns = members.columns();
+    columns_ = members.columns();
     if (has_object) return {};
     if (first.line == 0) return fail(Fault::invalid, "the file is empty");
     const std::string cause =
@@ -85,6 +90,8 @@ class JsonLinesReader final : public RowReader {
     return fail(Fault::invalid,
                 fmt::format("each line must be one JSON object. Line {}: {}", first.line, cause));
   }
+
+  std::vector<Column> columns() const override { return columns_; }
 
   Result<bool> next(TextFile& file, FileRow& row) override {
     members_.clear();
@@ -127,6 +134,7 @@ class JsonLinesReader final : public RowReader {
     }
   }
 
+  std::vector<Column> columns_;
   std::vector<JsonMember> members_;  // of the latest row
 };
 

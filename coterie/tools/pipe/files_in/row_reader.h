@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/tools/pipe/files_in/csv_column.h"
 #include "coterie/tools/pipe/files_in/file_source.h"
 #include "coterie/tools/pipe/files_in/text_file.h"
 
@@ -20,23 +21,22 @@ struct FileRow {
 // Objects with more different names than this are kept whole, instead of being split into columns.
 inline constexpr size_t json_columns_max = 400;
 
-struct FileSurvey {
-  std::vector<Column> columns;  // empty: the rows do not fit into a table
-  std::vector<std::string> notes;
-};
-
 class RowReader {
  public:
   virtual ~RowReader() = default;
 
   // The first pass, from the file's beginning.
-  virtual Result<void> survey(TextFile& file, FileSurvey& found) = 0;
+  virtual Result<void> survey(TextFile& file, std::vector<std::string>& notes) = 0;
+  // Empty: the rows do not fit into a table. REQUIRES: survey(), and for CSV CsvColumns::decide()
+  virtual std::vector<Column> columns() const = 0;
   // Consumes the next row, and the lines before it that hold no data. False: the file has ended.
-  // REQUIRES: survey() has succeeded, and the window is at the beginning or after a row
+  // REQUIRES: the same, and the window is at the beginning or after a row
   virtual Result<bool> next(TextFile& file, FileRow& row) = 0;
 };
 
-std::unique_ptr<RowReader> make_csv_reader(const CsvOptions& options);
+// Its survey adds the rows in the first `bytes` of text to `columns`, which outlive the reader.
+std::unique_ptr<RowReader> make_csv_reader(const CsvOptions& options, CsvColumns& columns,
+                                           std::string file_name, uint64_t bytes = UINT64_MAX);
 std::unique_ptr<RowReader> make_json_lines_reader();
 
 // For FileRow::value: enough of `text` for make_rejected() to see whether it has to be cut.

@@ -32,6 +32,8 @@ Result<bool> begins_as_utf16(std::string_view first_block) {
   for (const auto& [signature, advice] : binary_formats) {
     if (first_block.starts_with(signature)) return fail(Fault::invalid, std::string(advice));
   }
+  if (first_block.size() > 262 && first_block[99] == 0 && first_block.substr(257, 5) == "ustar")
+    return fail(Fault::invalid, "this is a tar archive: unpack it with tar first");
   TextDecoder probe;
   std::string text;
   // The decoder names a line unless it has recognized another format.
@@ -93,6 +95,7 @@ void TextFile::rewind_as_utf8() {
 
 void TextFile::rewind() {
   if (converter_) ::iconv(*converter_, nullptr, nullptr, nullptr, nullptr);
+  gzip_.reset();
   decoder_ = TextDecoder();
   unconverted_.clear();
   text_.clear();
@@ -138,8 +141,7 @@ bool TextFile::was_guessed_windows_1252() const {
   return mode_ == Mode::detected && decoder_.encoding() == TextDecoder::Encoding::windows_1252;
 }
 
-Result<void> TextFile::read_block() {
-  if (stop_.stop_requested()) return fail(Fault::timed_out, "reading was interrupted");
+Result<std::string_view> TextFile::read_stored() {
   block_.resize(text_block_bytes);
   const ssize_t count = system_call([&] {
     return ::pread(descriptor_, block_.data(), block_.size(), static_cast<off_t>(file_offset_));
@@ -149,12 +151,28 @@ Result<void> TextFile::read_block() {
   if (::fstat(descriptor_, &now) != 0) return fail(Fault::io, std::strerror(errno));
   if (version_of_file(now) != version()) return tl::unexpected(file_changed_while_read());
   const std::string_view bytes(block_.data(), std::min(static_cast<size_t>(count), bytes_unread()));
-  if (file_offset_ == 0 && mode_ != Mode::converted) {
+  file_offset_ += bytes.size();
+  return bytes;
+}
+
+Result<std::string_view> TextFile::read_unpacked() {
+  if (gzip_) return gzip_->next();
+  COTERIE_TRY(bytes, read_stored());
+  if (file_offset_ > bytes.size() || !bytes.starts_with(gzip_signature)) return bytes;
+  file_offset_ = 0;
+  return gzip_.emplace([this] { return read_stored(); }, "this", text_block_bytes).next();
+}
+
+Result<void> TextFile::read_block() {
+  if (stop_.stop_requested()) return fail(Fault::timed_out, "reading was interrupted");
+  const bool is_first = file_offset_ == 0;
+  COTERIE_TRY(bytes, read_unpacked());
+  if (is_first && mode_ != Mode::converted) {
     COTERIE_TRY(is_utf16, begins_as_utf16(bytes));
     if (prefers_utf8_ && !is_utf16) mode_ = Mode::unchecked;
   }
-  file_offset_ += bytes.size();
-  ended_ = bytes.empty() || bytes_unread() == 0;
+  has_seen_return_ = has_seen_return_ || bytes.find('\r') != bytes.npos;
+  ended_ = gzip_ ? bytes.size() < text_block_bytes : bytes.empty() || bytes_unread() == 0;
   return decode(bytes);
 }
 
@@ -174,15 +192,16 @@ Result<void> TextFile::decode(std::string_view bytes) {
 
 Result<void> TextFile::convert(std::string_view bytes) {
   unconverted_ += bytes;
+  converted_.resize(text_block_bytes);
   char* in = unconverted_.data();
   size_t in_left = unconverted_.size();
   int problem = E2BIG;
   while (problem == E2BIG) {
-    char* out = block_.data();
-    size_t out_left = block_.size();
+    char* out = converted_.data();
+    size_t out_left = converted_.size();
     const bool failed = ::iconv(*converter_, &in, &in_left, &out, &out_left) == SIZE_MAX;
     problem = failed ? errno : 0;
-    append_with_plain_line_ends({block_.data(), block_.size() - out_left});
+    append_with_plain_line_ends({converted_.data(), converted_.size() - out_left});
   }
   unconverted_.erase(0, unconverted_.size() - in_left);
   if (problem == 0 || (problem == EINVAL && !ended_)) return {};  // the next block has the rest

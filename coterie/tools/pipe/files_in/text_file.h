@@ -1,5 +1,5 @@
 // A window that moves over the text of a file. The text is UTF-8 with '\n' as line end and without a
-// byte order mark, whatever the file's encoding.
+// byte order mark, whatever the file's encoding. gzip is unpacked.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/written_text.h"
+#include "coterie/tools/gzip/gzip_reader.h"
 
 namespace coterie::pipe {
 
@@ -56,11 +57,14 @@ class TextFile {
   std::string version() const;
   bool is_unchecked() const { return mode_ == Mode::unchecked; }
   bool was_guessed_windows_1252() const;
+  bool has_seen_return() const { return has_seen_return_; }  // a CR, which has become LF
 
  private:
   enum class Mode : uint8_t { detected, unchecked, converted };
 
   TextFile() = default;
+  Result<std::string_view> read_stored();
+  Result<std::string_view> read_unpacked();
   Result<void> read_block();
   Result<void> decode(std::string_view bytes);
   Result<void> convert(std::string_view bytes);
@@ -74,12 +78,13 @@ class TextFile {
   Mode mode_ = Mode::detected;
   bool prefers_utf8_ = false;
 
+  std::optional<GzipReader> gzip_;
   TextDecoder decoder_;
-  std::string block_, unconverted_, text_;
+  std::string block_, converted_, unconverted_, text_;
   size_t begin_ = 0;
   uint64_t file_offset_ = 0, offset_ = 0, line_ = 1;
   uint32_t checksum_before_ = 0;  // of the text before text_
-  bool ended_ = false, after_return_ = false;
+  bool ended_ = false, after_return_ = false, has_seen_return_ = false;
 };
 
 }  // namespace coterie::pipe

@@ -170,6 +170,13 @@ class PostgresSink final : public Sink {
     return fail(Fault::timed_out, "PostgreSQL is read-only");
   }
 
+  Result<DeclaredKinds> declared_kinds() override {
+    COTERIE_TRY(exists, table_exists(options_.table));
+    if (!exists) return DeclaredKinds();
+    COTERIE_TRY(description, describe_table(*connection_, in_schema(options_.table)));
+    return TableLayout::kinds_in(std::move(description));
+  }
+
   Result<void> remove() override {
     if (!has_bookkeeping_) return {};
     COTERIE_CHECK(allow_published_deletes());

@@ -23,6 +23,7 @@ struct PostgresOptions {
   // Read from the first begin() on, so the source may be opened after the sink was made.
   std::shared_ptr<const RowShape> shape = std::make_shared<RowShape>();
   bool ignores_extra_columns = false;  // those of the shape that the table does not have
+  bool refuses_loss = false;           // see CellFit; otherwise a loss only gets a note
   DateOrder dates = DateOrder::unknown;
   std::function<void(const std::string&)> note = {};  // tells the user what was created or changed
 };

@@ -8,6 +8,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/tools/pipe/json_parts.h"
+#include "coterie/tools/pipe/postgres/cell_fit.h"
 #include "coterie/tools/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
@@ -68,16 +69,73 @@ std::string sql_array_of(std::span<const std::string_view> elements) {
   return array + '}';
 }
 
+bool may_have_nul(std::string_view json) { return json.find("\\u0000") != json.npos; }
+
+void append_bytes_for_jsonb(std::string& json, std::string_view bytes) {
+  if (bytes.find('\0') == bytes.npos) return append_json_bytes(json, bytes);
+  append_as_base64(json, bytes);
+}
+
+// jsonb cannot hold NUL, so such strings and names are written like those that are not UTF-8 (record.h).
+// The deepest of them are the pairs in the entries of a stream.
+std::string without_nul(std::string_view json, int levels = 5) {
+  if (levels == 0 || !may_have_nul(json)) return std::string(json);
+  std::string text;
+  if (const auto elements = elements_of(json)) {
+    for (const std::string_view element : *elements)
+      text += (text.empty() ? "" : ",") + without_nul(element, levels - 1);
+    return '[' + text + ']';
+  }
+  const auto members = members_of(json);
+  if (!members) {
+    const auto bytes = bytes_of(json);
+    if (bytes) append_bytes_for_jsonb(text, *bytes);
+    return bytes ? text : std::string(json);
+  }
+  const bool as_pairs = std::ranges::any_of(
+      *members, [](const JsonMember& member) { return !is_sql_text(member.name); });
+  for (const JsonMember& member : *members) {
+    if (!text.empty()) text += as_pairs ? "],[" : ",";
+    append_bytes_for_jsonb(text, member.name);
+    text += (as_pairs ? ',' : ':') + without_nul(member.value, levels - 1);
+  }
+  return as_pairs ? "[[" + text + "]]" : '{' + text + '}';
+}
+
+// In a document, {"base64": ...} could be the user's own object, so PostgreSQL is left to refuse NUL.
+void append_whole_json(std::string& line, const TableColumn& column, std::string_view json,
+                       const Record& record, const RowShape& shape) {
+  const bool has_bytes = shape.is_stream_entry || (!record.type.empty() && record.type != "json");
+  if (has_bytes && may_have_nul(json) && column.base_type == "jsonb")
+    return append_copy_text(line, without_nul(json));
+  append_copy_text(line, json);
+}
+
+// Those without a default, unless the source has announced them.
+std::vector<std::string> columns_to_be_filled(const TableLayout& layout, const RowShape& shape) {
+  std::vector<std::string> names(layout.columns().size());
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (layout.role(i) == ColumnRole::field && layout.columns()[i].default_value.empty())
+      names[i] = layout.columns()[i].name;
+  }
+  for (const Column& column : shape.columns) {
+    if (const auto index = layout.column_named(column.name)) names[*index].clear();
+  }
+  return names;
+}
+
 }  // namespace
 
 RowEncoder::RowEncoder(const TableLayout& layout, const PostgresOptions& options)
     : layout_(layout),
       options_(options),
       has_fields_(layout.has(ColumnRole::field)),
-      keeps_whole_values_(layout.has(ColumnRole::value)) {}
+      keeps_whole_values_(layout.has(ColumnRole::value)),
+      unfilled_(columns_to_be_filled(layout, *options.shape)) {}
 
 Result<void> RowEncoder::append_row(std::string& line, const Record& record) {
   COTERIE_CHECK(find_fields(record));
+  for (size_t i = 0; i < fields_.size(); ++i) unfilled_.note(i, !fields_[i].empty());
   const size_t before = line.size();
   const std::vector<TableColumn>& columns = layout_.columns();
   for (size_t i = 0; i < columns.size(); ++i) {
@@ -94,7 +152,7 @@ Result<void> RowEncoder::append_row(std::string& line, const Record& record) {
   return {};
 }
 
-Result<void> RowEncoder::append_key(std::string& line, std::string_view key) const {
+Result<void> RowEncoder::append_key(std::string& line, std::string_view key) {
   std::string cell;
   COTERIE_CHECK(append_key_cell(cell, key));
   const std::vector<TableColumn>& columns = layout_.columns();
@@ -135,18 +193,22 @@ void RowEncoder::match_fields(std::span<const JsonMember> members) {
   }
 }
 
-Result<void> RowEncoder::append_cell(std::string& line, size_t column, const Record& record) const {
+Result<void> RowEncoder::append_cell(std::string& line, size_t column, const Record& record) {
   const TableColumn& target = layout_.columns()[column];
   switch (layout_.role(column)) {
     case ColumnRole::key:
       return append_key_cell(line, record.key);
     case ColumnRole::field:
       if (fields_[column].empty() || fields_[column] == "null") break;
+      // An empty cell is text only where the table takes text.
+      if (options_.shape->is_csv && fields_[column] == R"("")" &&
+          target.family != ColumnFamily::text)
+        break;
       return append_json_cell(line, target, fields_[column], record);
     case ColumnRole::value:
       if (target.family != ColumnFamily::json)
         return append_json_cell(line, target, record.value, record);
-      append_copy_text(line, record.value);
+      append_whole_json(line, target, record.value, record, *options_.shape);
       return {};
     case ColumnRole::type:
       if (record.type.empty()) break;
@@ -165,7 +227,7 @@ Result<void> RowEncoder::append_cell(std::string& line, size_t column, const Rec
   return {};
 }
 
-Result<void> RowEncoder::append_key_cell(std::string& line, std::string_view key) const {
+Result<void> RowEncoder::append_key_cell(std::string& line, std::string_view key) {
   if (key.size() > postgres_key_bytes_max) {
     return fail(Fault::invalid,
                 fmt::format("the key has {} bytes, and PostgreSQL's index has room for {}",
@@ -175,13 +237,13 @@ Result<void> RowEncoder::append_key_cell(std::string& line, std::string_view key
 }
 
 Result<void> RowEncoder::append_json_cell(std::string& line, const TableColumn& column,
-                                          std::string_view json, const Record& record) const {
+                                          std::string_view json, const Record& record) {
   const bool is_string = json.starts_with('"');
   const bool holds_text =
       record.type == "hash" || record.type == "string" || options_.shape->is_stream_entry;
   if (column.family == ColumnFamily::json &&
       !(is_string && (holds_text || options_.shape->is_csv))) {
-    append_copy_text(line, json);
+    append_whole_json(line, column, json, record, *options_.shape);
     return {};
   }
   if (is_string && json.find('\\') == json.npos)
@@ -199,7 +261,7 @@ Result<void> RowEncoder::append_json_cell(std::string& line, const TableColumn& 
 }
 
 Result<void> RowEncoder::append_text_cell(std::string& line, const TableColumn& column,
-                                          std::string_view text) const {
+                                          std::string_view text) {
   if (column.family == ColumnFamily::bytes) {
     constexpr std::string_view hex = "0123456789abcdef";
     line += "\\\\x";
@@ -214,8 +276,24 @@ Result<void> RowEncoder::append_text_cell(std::string& line, const TableColumn& 
                                            "comes first",
                                            readable(text, 40)));
   }
+  COTERIE_CHECK(check_fit(column, text));
   append_copy_text(line,
                    column.family == ColumnFamily::integer ? without_zero_fraction(text) : text);
+  return {};
+}
+
+Result<void> RowEncoder::check_fit(const TableColumn& column, std::string_view text) {
+  const bool is_key = layout_.key() == static_cast<size_t>(&column - layout_.columns().data());
+  const CellFit fit = fit_of_cell(column, is_key, text);
+  const bool is_refused = fit.is_loss && options_.refuses_loss;
+  if (fit.effect.empty() || (!is_refused && !told_effects_.emplace(&column, fit.effect).second))
+    return {};
+  const std::string what =
+      fmt::format("column '{}' has the type {}, which {} '{}'", readable(column.name),
+                  column.base_type, fit.effect, readable(text, 40));
+  if (is_refused)
+    return fail(Fault::invalid, what + ": change the type with ALTER TABLE, or see --cast");
+  if (options_.note) options_.note(what);
   return {};
 }
 

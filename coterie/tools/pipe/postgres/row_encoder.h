@@ -2,6 +2,7 @@
 // and then one for each column with a default, which says whether the record lacks that field.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "coterie/tools/pipe/json_parts.h"
 #include "coterie/tools/pipe/postgres/table.h"
 #include "coterie/tools/pipe/record.h"
+#include "coterie/tools/pipe/unfilled_columns.h"
 
 namespace coterie::pipe {
 
@@ -26,22 +28,27 @@ class RowEncoder {
   // cannot take the record, and leaves `line` as it was.
   Result<void> append_row(std::string& line, const Record& record);
   // The same for a line that has nothing but the key. After an error, no row can have this key.
-  Result<void> append_key(std::string& line, std::string_view key) const;
+  Result<void> append_key(std::string& line, std::string_view key);
+  // After a batch.
+  void tell_of_unfilled_columns() { unfilled_.tell(options_.note); }
 
  private:
+  Result<void> check_fit(const TableColumn& column, std::string_view text);
   Result<void> find_fields(const Record& record);
   void match_fields(std::span<const JsonMember> members);
-  Result<void> append_cell(std::string& line, size_t column, const Record& record) const;
-  Result<void> append_key_cell(std::string& line, std::string_view key) const;
+  Result<void> append_cell(std::string& line, size_t column, const Record& record);
+  Result<void> append_key_cell(std::string& line, std::string_view key);
   Result<void> append_json_cell(std::string& line, const TableColumn& column, std::string_view json,
-                                const Record& record) const;
+                                const Record& record);
   Result<void> append_text_cell(std::string& line, const TableColumn& column,
-                                std::string_view text) const;
+                                std::string_view text);
 
   const TableLayout& layout_;
   const PostgresOptions& options_;
   bool has_fields_, keeps_whole_values_;
   std::vector<std::string_view> fields_;  // by column, of the current record; empty: it lacks it
+  UnfilledColumns unfilled_;
+  std::set<std::pair<const TableColumn*, std::string_view>> told_effects_;
 };
 
 }  // namespace coterie::pipe

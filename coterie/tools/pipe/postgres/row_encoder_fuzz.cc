@@ -22,10 +22,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   const TableDescription table{{{.name = "key", .is_unique = true},
                                 {.name = "t", .default_value = "''"},
-                                {.name = "j", .family = Family::json},
+                                {.name = "j", .base_type = "jsonb", .family = Family::json},
                                 {.name = "b", .family = Family::bytes},
                                 {.name = "i", .family = Family::integer},
-                                {.name = "d", .family = Family::date},
+                                {.name = "n", .family = Family::number, .scale = 2},
+                                {.name = "d", .base_type = "date", .family = Family::date},
                                 {.name = "a", .family = Family::array}}};
   const PostgresOptions options{};
   const TableLayout layout = TableLayout::of(table, {.name = "p", .keyed = true}, options).value();
@@ -35,6 +36,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return 0;
   }
   COTERIE_ASSERT(is_sql_text(line) && line.find_first_of("\r\n") == line.npos);
-  COTERIE_ASSERT(std::ranges::count(line, '\t') == 7);
+  COTERIE_ASSERT(std::ranges::count(line, '\t') == 8);
   return 0;
 }

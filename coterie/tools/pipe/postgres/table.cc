@@ -34,7 +34,9 @@ SELECT attname, format_type(base.oid, -1), base.typcategory = 'A', fill.expressi
        fill.expression !~ $$^(\(?-?[0-9.]+\)?|true|false|NULL|'([^']|'')*')(::[^']*)?$$ ,
        attidentity = 'a', attnotnull,
        EXISTS (SELECT FROM pg_index WHERE indrelid = $1 AND indisunique AND indimmediate
-               AND indisvalid AND indnkeyatts = 1 AND indkey[0] = attnum AND indpred IS NULL)
+               AND indisvalid AND indnkeyatts = 1 AND indkey[0] = attnum AND indpred IS NULL),
+       substring(format_type(base.oid, greatest(atttypmod,
+                   (SELECT typtypmod FROM pg_type WHERE oid = atttypid))) FROM '^numeric.*,([0-9]+)')
 FROM pg_attribute,
   LATERAL (WITH RECURSIVE types AS (
              SELECT oid, typbasetype, typcategory FROM pg_type WHERE oid = atttypid
@@ -57,6 +59,8 @@ TableColumn::Family family_of_type(std::string_view type) {
   if (type == "json" || type == "jsonb") return Family::json;
   if (type == "bytea") return Family::bytes;
   if (type == "smallint" || type == "integer" || type == "bigint") return Family::integer;
+  if (type == "numeric" || type == "real" || type == "double precision") return Family::number;
+  if (type == "boolean") return Family::boolean;
   return type == "date" || type.starts_with("timestamp") ? Family::date : Family::other;
 }
 
@@ -120,7 +124,8 @@ Result<TableDescription> describe_table(PostgresConnection& connection, const st
   for (const std::vector<std::string>& row : rows) {
     description.columns.push_back(
         {row[0], row[1], row[2] == "t" ? TableColumn::Family::array : family_of_type(row[1]),
-         row[3], row[4] == "t", row[5] == "t", row[6] == "t", row[7] == "t"});
+         row[3], row[4] == "t", row[5] == "t", row[6] == "t", row[7] == "t",
+         number_of<size_t>(row[8])});
   }
   return description;
 }
@@ -142,8 +147,12 @@ Result<std::string> create_table_statement(const std::string& table, const SinkO
           fmt::format("PostgreSQL does not allow the name '{}', so the column is called '{}'",
                       readable(column.name), readable(name)));
     }
-    definitions.push_back(fmt::format("{} {}{}", sql_name(name), sql_type_for(column.kind),
-                                      column.name == sink.key_field ? " PRIMARY KEY" : ""));
+    // As numbers, the keys 1.1 and 1.10 would be the same.
+    const bool is_key = column.name == sink.key_field;
+    const char* const type =
+        is_key && column.kind == ColumnKind::number ? "text" : sql_type_for(column.kind);
+    definitions.push_back(
+        fmt::format("{} {}{}", sql_name(name), type, is_key ? " PRIMARY KEY" : ""));
   }
   if (!sink.key_field.empty() && !source_has_column(options, sink.key_field)) {
     definitions = {sql_name(name_for_new_column(sink.key_field)) + " text PRIMARY KEY",
@@ -161,18 +170,36 @@ Result<std::string> create_table_statement(const std::string& table, const SinkO
   return fmt::format("CREATE TABLE {} ({})", table, fmt::join(definitions, ", "));
 }
 
-Result<TableLayout> TableLayout::of(TableDescription description, const SinkOptions& sink,
-                                    const PostgresOptions& options) {
-  TableLayout layout;
-  layout.description_ = std::move(description);
-  const std::vector<TableColumn>& columns = layout.columns();
-  layout.roles_.assign(columns.size(), Role::field);
-  for (size_t i = 0; i < columns.size(); ++i) {
-    layout.by_name_[columns[i].name] = i;
+TableLayout::TableLayout(TableDescription description)
+    : description_(std::move(description)), roles_(columns().size(), Role::field) {
+  for (size_t i = 0; i < columns().size(); ++i) {
+    by_name_[columns()[i].name] = i;
     const auto [entry, is_new] =
-        layout.by_loose_name_.try_emplace(loose_column_name(columns[i].name), i);
+        by_loose_name_.try_emplace(loose_column_name(columns()[i].name), i);
     if (!is_new) entry->second.reset();
   }
+}
+
+DeclaredKinds TableLayout::kinds_in(TableDescription description) {
+  const auto layout = std::make_shared<TableLayout>(TableLayout(std::move(description)));
+  return [layout](const std::string& field) {
+    using Family = TableColumn::Family;
+    const std::optional<size_t> index = layout->column_named(field);
+    if (!index) return ColumnKind::empty;
+    const Family family = layout->columns()[*index].family;
+    const std::string& type = layout->columns()[*index].base_type;
+    if (family == Family::integer || family == Family::number || type == "money")
+      return ColumnKind::number;
+    if (family == Family::text || family == Family::bytes || type == "bpchar" || type == "citext")
+      return ColumnKind::text;
+    return family == Family::date ? ColumnKind::date : ColumnKind::empty;
+  };
+}
+
+Result<TableLayout> TableLayout::of(TableDescription description, const SinkOptions& sink,
+                                    const PostgresOptions& options) {
+  TableLayout layout(std::move(description));
+  const std::vector<TableColumn>& columns = layout.columns();
   // In any other table, `type` and `value` are more likely the names of the user's own fields.
   const std::optional<size_t> value = layout.column_named("value");
   const bool keeps_whole_values =

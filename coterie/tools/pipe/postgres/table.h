@@ -17,7 +17,7 @@ namespace coterie::pipe {
 
 struct TableColumn {
   // The types for which a value needs more than being written as text.
-  enum class Family : uint8_t { text, json, bytes, integer, date, array, other };
+  enum class Family : uint8_t { text, json, bytes, integer, number, boolean, date, array, other };
 
   std::string name;
   // Without a domain or a length, because an explicit cast to varchar(5) would cut a longer value,
@@ -28,7 +28,8 @@ struct TableColumn {
   bool default_is_computed = false;  // such as now() or a sequence
   bool is_always_identity = false;
   bool is_not_null = false;
-  bool is_unique = false;  // by itself, and in a way that ON CONFLICT can use
+  bool is_unique = false;            // by itself, and in a way that ON CONFLICT can use
+  std::optional<size_t> scale = {};  // the digits after the point to which a number is rounded
 
   bool operator==(const TableColumn&) const = default;
 };
@@ -59,6 +60,9 @@ class TableLayout {
   static Result<TableLayout> of(TableDescription description, const SinkOptions& sink,
                                 const PostgresOptions& options);
 
+  // For a source of files, before it has decided how to read its columns.
+  static DeclaredKinds kinds_in(TableDescription description);
+
   const TableDescription& description() const { return description_; }
   const std::vector<TableColumn>& columns() const { return description_.columns; }
   Role role(size_t column) const { return roles_[column]; }
@@ -70,6 +74,8 @@ class TableLayout {
   std::optional<size_t> column_named(const std::string& field) const;
 
  private:
+  explicit TableLayout(TableDescription description);
+
   Result<void> find_key(const SinkOptions& sink);
   Result<void> check_source_columns(const PostgresOptions& options) const;
 

@@ -35,6 +35,7 @@ Result<std::vector<Refusal>> TableWriter::write(std::span<const Record> records)
     }
   }
   COTERIE_CHECK(apply_lines(records, refusals));
+  encoder_.tell_of_unfilled_columns();
   // The encoder's reason comes first, if the removal of that record's row was refused too.
   std::ranges::stable_sort(refusals, {}, &Refusal::index);
   const auto is_same = [](const Refusal& one, const Refusal& other) {
