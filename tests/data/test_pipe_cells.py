@@ -103,6 +103,10 @@ class Reading(CellTest):
         self.assertIn("empty", self.run_pipe("--from", "-", *flags, code=65))
         self.assertIn("TMPDIR", self.run_pipe("--from", "-", *flags, code=74, TMPDIR=str(self.folder / "absent")))
 
+    def test_json_lines_need_no_name(self):
+        self.run_pipe("--from", "-", "--to", "out", given=b'# exported\n{"a":1,"b":2}\n{"a":3,"b":4}\n')
+        self.assertEqual(self.column("a"), [1, 3])
+
     def test_a_named_pipe_is_read_to_its_end_or_not_at_all(self):
         os.mkfifo(self.folder / "t.csv")
         for interrupts, code, count in [(True, 75, 0), (False, 0, 1)]:
@@ -126,7 +130,7 @@ class LaterRuns(CellTest):
         self.assertEqual(self.column("zip"), [70173, "04109"])
 
     def test_pipes_of_a_released_version_continue(self):
-        """For each NAME, 1be5b37b has run `coterie pipe --from 'NAME/*.tsv' --to NAME/out`. The files have the columns k and v."""
+        """For each NAME, the pipe as of 1be5b37b has run with `--from 'NAME/*.tsv' --to NAME/out`. The files have the columns k and v."""
         with tarfile.open(RELEASED) as archive:
             archive.extractall(self.folder)
         for name, cell, values, earlier in [("plain", "3,5", [1.5, 2, 3.5], None),

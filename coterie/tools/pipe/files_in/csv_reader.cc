@@ -26,12 +26,12 @@ bool is_word_for_totals(std::string_view cell) {
   return std::ranges::count(words, in_lower_case(cell.substr(0, 12))) > 0;
 }
 
-// Whether `text` has several lines, each with the separators of a whole row.
+// Whether `text` has several lines with the separators of a whole row.
 bool has_whole_rows(std::string_view text, char separator, size_t columns) {
   size_t lines = 0;
-  for (; !text.empty(); ++lines) {
+  while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find('\n'));
-    if (static_cast<size_t>(std::ranges::count(line, separator)) + 1 != columns) return false;
+    if (static_cast<size_t>(std::ranges::count(line, separator)) + 1 == columns) ++lines;
     text.remove_prefix(std::min(line.size() + 1, text.size()));
   }
   return lines > 1;

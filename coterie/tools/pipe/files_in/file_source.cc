@@ -15,6 +15,7 @@
 #include "coterie/tools/pipe/files_in/earlier_rules.h"
 #include "coterie/tools/pipe/files_in/input_file.h"
 #include "coterie/tools/pipe/files_in/row_reader.h"
+#include "coterie/tools/pipe/json_parts.h"
 
 namespace coterie::pipe {
 
@@ -44,7 +45,18 @@ tl::unexpected<Error> error_in_file(const InputFile& file, const Error& error) {
   return fail(error.fault, file.name + ": " + error.message);
 }
 
-// By the name's extension, or else by the first characters. FileFormat::unknown: the file is empty.
+bool has_mostly_objects(std::string_view text) {
+  size_t lines = 0, objects = 0;
+  while (!text.empty() && lines < 20) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    if (!line.empty()) ++lines;
+    if (members_of(line)) ++objects;
+  }
+  return objects > 0 && 2 * objects >= lines;
+}
+
+// By the name's extension, or else by the first lines. FileFormat::unknown: the file is empty.
 Result<FileFormat> format_of_file(const std::string& path, const FileOptions& options) {
   COTERIE_TRY(file, TextFile::open(path, options.encoding, options.stop));
   file->rewind_as_utf8();
@@ -60,7 +72,9 @@ Result<FileFormat> format_of_file(const std::string& path, const FileOptions& op
   for (const std::string_view opening : {"{\"", "{ \"", "{\n", "[{", "[\n"}) {
     if (text.starts_with(opening)) return FileFormat::json_lines;
   }
-  return FileFormat::csv;
+  // A comment or a line of a log may precede the objects. In CSV, they would be quoted.
+  const bool is_named_csv = name.ends_with(".csv") || name.ends_with(".tsv");
+  return !is_named_csv && has_mostly_objects(text) ? FileFormat::json_lines : FileFormat::csv;
 }
 
 // What the first pass has left of a file. The file is closed, since there may be thousands.
