@@ -351,9 +351,10 @@ int exit_code_of_load(const PipeSetting& setting, const pipe::PipeState& state) 
     setting.say(
         "nothing arrived, because every record was set aside. --rejected lists them, and --restart "
         "reads the whole source again");
-    return state.rejected > 0 ? exit_code_for(Fault::invalid) : exit_done;
+    return reads_files || state.rejected > 0 ? exit_code_for(Fault::invalid) : exit_done;
   }
-  if (!reads_files || state.continues || !setting.given.command.empty()) return exit_done;
+  if (!reads_files || state.committed.records > 0 || !setting.given.command.empty())
+    return exit_done;
   setting.say("nothing arrived, because the files have no rows");
   return exit_code_for(Fault::invalid);
 }

@@ -166,7 +166,7 @@ class LaterRuns(CellTest):
         self.sql("CREATE TABLE t (n int)")
         self.assertIn("nothing arrived", self.pipe("t", *self.file("t.csv", "n\n"), code=65))
         self.assertIn("nothing arrived", self.pipe("t", *self.file("t.csv", "n\nx\n"), code=65))
-        self.assertIn("--restart", self.pipe("t", "--from", "t.csv"))
+        self.assertIn("--restart", self.pipe("t", "--from", "t.csv", code=65))  # a retry does not turn it into a success
         self.pipe("t", *self.file("t.csv", "n\nx\n1\n"))
         self.pipe("t", "--from", "t.csv")
         self.assertIn('"run_rejected":1', self.pipe("t", *self.file("t.csv", "n\nx\n1\ny\n"), "--json", code=65))
