@@ -15,14 +15,14 @@ TEST(Everything, AnyTwoFeaturesMeetUnlessEvictionWouldTakeTheirData) {
     const auto features = features_of(draw_plan(options));
     for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
   }
-  EXPECT_EQ(met.size(), 19u);
+  EXPECT_EQ(met.size(), 20u);
   std::string apart;
   for (const auto& [one, others] : met) {
     for (auto other = met.upper_bound(one); other != met.end(); ++other) {
       if (!others.contains(other->first)) apart.append(one).append("+").append(other->first) += ' ';
     }
   }
-  EXPECT_EQ(apart, "eventual+eviction eviction+recipes ");
+  EXPECT_EQ(apart, "dependent-jobs+eviction eventual+eviction eviction+recipes ");
 }
 
 TEST(Everything, KeepsWhatWasAskedFor) {

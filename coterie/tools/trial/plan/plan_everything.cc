@@ -44,6 +44,7 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
   plan.restricted = count(options.restricted, 0.3, 8);
   plan.eventual = count(options.eventual, evicts ? 0 : 0.3, 3);
   plan.recipes = count(options.recipes, evicts ? 0 : 0.2, 8);
+  plan.dependent_jobs |= plan.recipes > 0 && Random(mix_seed(options.seed, 4'021)).chance(0.4);
   plan.feeds = count(options.feeds, has_generated_clients(plan) ? 0.45 : 0.15, 2);
   plan.sites = random.chance(0.25) || options.sites;
   plan.logins = random.chance(0.3);
@@ -100,6 +101,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
   const std::pair<std::string_view, bool> all[] = {
       {"ambushes", plan.ambushes},
       {"contenders", has_client_of(plan, Kind::contender)},
+      {"dependent-jobs", plan.dependent_jobs},
       {"documents", has_client_of(plan, Kind::documents)},
       {"encryption", plan.encryption},
       {"eventual", plan.eventual > 0},
