@@ -36,7 +36,7 @@ async def measure(queue: coterie.asyncio.Queue, jobs: int, load: dict[str, int])
     start = time.monotonic()
     await add(queue, jobs, load)
     added = time.monotonic()
-    await coterie.asyncio.Worker(queue, handle, concurrency=load["concurrency"]).run(until_empty=True)
+    await coterie.asyncio.Worker(queue, handle, concurrency=load["concurrency"], prefetch=load["prefetch"]).run(until_empty=True)
     end = time.monotonic()
     state = await queue.inspect()
     return {"add_s": added - start, "work_s": end - added, "left": state.waiting + state.delayed + state.running + state.dead, "results": state.done}

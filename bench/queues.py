@@ -26,10 +26,11 @@ class Case(NamedTuple):
     batch: int  # jobs in one request of the producer. With 1, `concurrency` requests are under way
     concurrency: int
     share: float  # of --jobs, so that the slow cases do not take much longer
+    prefetch: int = 0  # only on Coterie's side
 
 
 CASES = {"bulk-100": Case(1000, 100, 1), "bulk-10": Case(1000, 10, 0.5), "bulk-1": Case(1000, 1, 0.1), "single-100": Case(1, 100, 0.5),
-         "single-10": Case(1, 10, 0.25)}
+         "single-10": Case(1, 10, 0.25), "bulk-1-prefetch": Case(1000, 1, 0.1, prefetch=3)}
 
 
 def install_bullmq(folder: pathlib.Path) -> None:
@@ -49,7 +50,7 @@ def measure(program: list[str], server: servers.Server, case: Case, arguments: a
     with redis.Redis("127.0.0.1", port) as client:
         client.flushall()
     load = {"port": port, "jobs": jobs, "batch": case.batch, "concurrency": case.concurrency, "payload_bytes": arguments.payload_bytes,
-            "results": arguments.results}
+            "results": arguments.results, "prefetch": case.prefetch}
     environment = {**os.environ, "NODE_PATH": str(arguments.npm_folder.resolve() / "node_modules")}
     figures = json.loads(subprocess.run([*program, json.dumps(load)], env=environment, stdout=subprocess.PIPE, check=True, timeout=600).stdout)
     if figures["left"] != 0 or figures["results"] != min(jobs, arguments.results):

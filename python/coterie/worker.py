@@ -1,7 +1,7 @@
 """Runs a handler for the jobs of a queue, several at a time. See docs/recipes/queue.md.
 
-One request reports all the jobs that have ended, and takes as many new ones. A worker holds no job that it is not working on. Failed attempts are logged
-to the logger "coterie".
+One request reports all the jobs that have ended, and takes as many new ones. Without `prefetch`, a worker holds no job that it is not working on.
+Failed attempts are logged to the logger "coterie".
 """
 
 from __future__ import annotations
@@ -23,6 +23,9 @@ from .errors import Cancelled, Error, OutcomeUnknown, ReplyError, Timeout
 from .objects import new_owner
 from .queue import AsyncJob, AsyncQueue, Job, Queue
 from .steps import FOLLOW_UP, NEVER, NEXT_TURN, Duration, Event, Steps, ahead, clean_up, now, run, run_async, sleep_until
+
+# A prefetched job that has not started after this time is given back, and no outcome is held back for longer.
+_PREFETCH_TIME = 0.05
 
 
 class _Report(NamedTuple):
@@ -58,6 +61,8 @@ class _Run:
         self._until_empty = until_empty
         self._jobs_left = math.inf if max_jobs is None else max_jobs
         self._running: set[Attempt] = set()
+        self._unstarted: collections.deque[Attempt] = collections.deque()
+        self._start_by = -NEVER
         self._returned: collections.deque[tuple[Attempt, _Report]] = collections.deque()
         self._ended: list[tuple[Attempt, _Report]] = []
         self._changed = Event()
@@ -86,7 +91,7 @@ class _Run:
         finally:
             if self._listener:
                 self._listener.set()
-            for job in [*self._running, *(job for job, _ in self._ended)]:
+            for job in [*self._running, *self._unstarted, *(job for job, _ in self._ended)]:
                 job._lose()
         if self._causes:
             raise self._causes[0]
@@ -100,6 +105,12 @@ class _Run:
     def _step(self, start: Callable[[Attempt], object], patience: int) -> Steps[bool]:
         self._changed = changed = Event()
         next_timeout = self._collect(gives_up=len(self._causes) > patience)
+        if self._unstarted:
+            if self._start_jobs(start, is_late=now() >= self._start_by):
+                yield NEXT_TURN
+            else:
+                yield from sleep_until(min(self._start_by, next_timeout), changed, *self._stops)
+            return True
         is_stopping = self._is_stopping()
         if is_stopping and not self._has_left:
             yield from self._leave()
@@ -113,6 +124,19 @@ class _Run:
         else:
             yield from sleep_until(min(next_request, next_timeout), changed, *(() if is_stopping else self._stops))
         return True
+
+    def _start_jobs(self, start: Callable[[Attempt], object], is_late: bool = False) -> bool:
+        """Fills the free slots, or gives the jobs back. False: there was nothing to do."""
+        before, gives_back = len(self._unstarted), is_late or self._is_stopping()
+        while self._unstarted and (gives_back or len(self._running) < self._worker._concurrency):
+            job = self._unstarted.popleft()
+            if gives_back or not job.valid():
+                self._ended.append((job, _Report(b"RELEASE")))
+            else:
+                self._jobs_left -= 1
+                self._running.add(job)
+                start(job)
+        return len(self._unstarted) < before
 
     def _collect(self, gives_up: bool) -> float:
         """Frees the slots of handlers that have returned or are left behind. Returns the time of the next timeout."""
@@ -156,20 +180,18 @@ class _Run:
             words += (report.verb, *job._words, report.text)
             size, sent = size + len(report.text), sent + 1
         count, self._was_woken = self._free_slots() if sent == len(self._ended) else 0, False
+        if count and self._worker._prefetch and now() < self._start_by:  # the last jobs were short
+            count = int(min(count + self._worker._prefetch, self._jobs_left, BATCH_MAX))
         try:
             jobs, wait, states = yield from undisturbed(ahead(self._queue.exchange(self._name, self._worker._ttl, count, words), FOLLOW_UP), self._causes)
         except Error as error:
             return self._try_again_later(error)
         reports, self._ended = self._ended[:sent], self._ended[sent:]
         self._was_answered, self._take_at = True, now() + wait
-        is_stopping = self._is_stopping()
-        for job in jobs:
-            if is_stopping or not job.valid():
-                self._ended.append((job, _Report(b"RELEASE")))
-            else:
-                self._jobs_left -= 1
-                self._running.add(job)
-                start(job)
+        if jobs:
+            self._unstarted.extend(jobs)
+            self._start_by = now() + _PREFETCH_TIME
+            self._start_jobs(start)
         for (job, report), state in zip(reports, states):
             job._close()
             if state == b"lost":
@@ -222,7 +244,9 @@ class _Run:
 
 
 class _BaseWorker:
-    def __init__(self, logic: QueueLogic, handler: Callable[[Any], object], concurrency: int, ttl: Duration) -> None:
+    def __init__(self, logic: QueueLogic, handler: Callable[[Any], object], concurrency: int, ttl: Duration, prefetch: int) -> None:
+        if not isinstance(prefetch, int) or not 0 <= prefetch <= BATCH_MAX:
+            raise ValueError(f"prefetch is from 0 to {BATCH_MAX}, not {prefetch!r}")
         if not isinstance(concurrency, int) or not 1 <= concurrency <= BATCH_MAX:
             raise ValueError(f"the concurrency is from 1 to {BATCH_MAX}, not {concurrency!r}")
         # A handler that cannot be called would fail every job of the queue.
@@ -232,7 +256,7 @@ class _BaseWorker:
             raise TypeError(f"a handler is called with one argument, the job: {error}") from None
         except ValueError:
             pass  # some built-in functions have no signature
-        self._logic, self._concurrency, self._ttl = logic, concurrency, checked_ttl(ttl)
+        self._logic, self._concurrency, self._ttl, self._prefetch = logic, concurrency, checked_ttl(ttl), prefetch
         self._stop = Event()
 
     def stop(self) -> None:
@@ -244,12 +268,14 @@ class Worker(_BaseWorker):
     """Calls the handler on threads of its own. What it returns is the job's result, and an exception fails the attempt.
 
     A thread cannot be stopped. After its job's timeout, `job.lost` is set, the attempt fails, and another thread takes its place.
+    While its jobs are short, it takes `prefetch` more than it can start, which saves requests.
     """
 
-    def __init__(self, queue: Queue, handler: Callable[[Job], object], *, concurrency: int = 1, ttl: Duration = 15.0) -> None:
+    def __init__(self, queue: Queue, handler: Callable[[Job], object], *, concurrency: int = 1, ttl: Duration = 15.0,
+                 prefetch: int = 0) -> None:
         if not isinstance(queue, Queue):
             raise TypeError("coterie.Worker needs a coterie.Queue. For a coterie.asyncio.Queue, use coterie.asyncio.Worker")
-        super().__init__(queue._logic, handler, concurrency, ttl)
+        super().__init__(queue._logic, handler, concurrency, ttl, prefetch)
         if inspect.iscoroutinefunction(handler):
             raise TypeError("an `async def` handler needs coterie.asyncio.Worker")
         self._handler = handler
@@ -297,10 +323,11 @@ class Worker(_BaseWorker):
 class AsyncWorker(_BaseWorker):
     """The same as Worker, with a task for each job. That task is cancelled after the job's timeout, or when its lease is lost."""
 
-    def __init__(self, queue: AsyncQueue, handler: Callable[[AsyncJob], Awaitable[object]], *, concurrency: int = 1, ttl: Duration = 15.0) -> None:
+    def __init__(self, queue: AsyncQueue, handler: Callable[[AsyncJob], Awaitable[object]], *, concurrency: int = 1, ttl: Duration = 15.0,
+                 prefetch: int = 0) -> None:
         if not isinstance(queue, AsyncQueue):
             raise TypeError("coterie.asyncio.Worker needs a coterie.asyncio.Queue. For a coterie.Queue, use coterie.Worker")
-        super().__init__(queue._logic, handler, concurrency, ttl)
+        super().__init__(queue._logic, handler, concurrency, ttl, prefetch)
         self._handler = handler
 
     async def run(self, stop: Event | None = None, *, until_empty: bool = False, max_jobs: int | None = None) -> None:

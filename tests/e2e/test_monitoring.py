@@ -12,7 +12,7 @@ import redis
 from certificates import Authority
 from harness import SHIM, ClusterTest, wait_until
 from logins import basic, get
-from metrics_page import metrics, metrics_text
+from metrics_page import every_metric, metrics, metrics_text
 
 SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", "."))
 
@@ -69,8 +69,7 @@ class Metrics(ClusterTest):
         for path in ("/metrics", "/console", "/console.json"):
             self.assertEqual(get(node, path, context=authority.client_context())[0], 403, "without a client certificate")
         self.assertNotRegex(metrics_text(node), "coterie_(group|shard)_")
-        node.client().execute_command("COTERIE SHARD ADD")
-        served = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", metrics_text(node), re.M))
+        served = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", every_metric(node), re.M))
         page = (SOURCE / "docs/reference/metrics.md").read_text()
         rows = re.findall(r"^\| (`.*?`) \| (gauge|counter|histogram) \|", page, re.M)
         self.assertEqual({name: kind for names, kind in rows for name in re.findall(r"`(\w+)", names)}, served)

@@ -9,8 +9,8 @@ import subprocess
 import unittest
 
 from certificates import Authority
-from harness import BINARY, ClusterTest, wait_until
-from metrics_page import metrics_text
+from harness import BINARY, ClusterTest
+from metrics_page import every_metric
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HELP_COLUMN = 34  # where --help begins the description of a flag
@@ -171,10 +171,7 @@ class Reference(ClusterTest):
         cluster.connect_with_tls(authority, identity)
         node = cluster.start()[1]
         node.client().set("k", "v")
-        node.client().execute_command("FUNCTION LOAD", subprocess.check_output([BINARY, "recipes", "source", "queue"]))
-        node.client().execute_command("FCALL", "coterie_queue_v1_put", 1, "coterie:queue:{mail}", "PAYLOAD", "x")
-        node.client().execute_command("COTERIE SHARD ADD")
-        served = wait_until(lambda: "coterie_queue_jobs" in (text := metrics_text(node)) and text, "the queue to be counted")
+        served = every_metric(node)
         unlisted = dict(re.findall(r"^# TYPE coterie_(\w+) (\w+)$", served, re.M))
 
         def with_labels(name, documented=""):

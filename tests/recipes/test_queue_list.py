@@ -1,19 +1,14 @@
 """All queues with their depths: in Python, in the shell, in the metrics and in the console's data."""
 
-import base64
 import json
 import subprocess
 import unittest
 
 from base import RecipeTest, coterie, harness
-from logins import get
+from logins import basic, get
 from metrics_page import metrics
 
 STATES = "waiting", "delayed", "blocked", "running", "dead"
-
-
-def basic(login):
-    return "Basic " + base64.b64encode(login.encode()).decode()
 
 
 def depths(node, authorization=None):
@@ -75,10 +70,10 @@ class AllQueues(RecipeTest):
         self.assertEqual(list(coterie.Queue.inspect_all(self.enterContext(coterie.Client(url)))), ["shop-a"])
         self.assertEqual([one["name"] for one in json.loads(self.listed(url, "--json"))["queues"]], ["shop-a"])
         admin.execute_command("ACL SETUSER default -scan")
-        for login in None, basic("watcher:secret"), basic("shop:wrong"):
+        for login in None, basic("watcher", "secret"), basic("shop", "wrong"):
             self.assertEqual((depths(node, login), metrics(node, login)['queues{group="1"}']), ({}, 2))
-            self.assertNotIn("bank-a", str(json.loads(get(node, "/console.json", login and basic("watcher:secret"))[1])["queues"]))
-        self.assertEqual(len(depths(node, basic("shop:secret"))), 10)
+            self.assertNotIn("bank-a", str(json.loads(get(node, "/console.json", login and basic("watcher", "secret"))[1])["queues"]))
+        self.assertEqual(len(depths(node, basic("shop", "secret"))), 10)
 
     def test_a_sharded_cluster(self):
         node = self.cluster(1, ["--fsync", "never"], shards=2)[1]

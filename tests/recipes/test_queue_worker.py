@@ -6,6 +6,7 @@ import os
 import signal
 import threading
 import unittest
+import unittest.mock
 
 from base import RecipeTest, coterie, harness
 
@@ -101,6 +102,27 @@ class Threads(WorkerTest):
         coterie.Worker(self.queue, handle, ttl=600).run(until_empty=True)
         self.assertEqual((self.errors(), self.queue.result(other)), ({b"hangs": "the attempt took longer than its timeout of 50 ms"}, b""))
         harness.wait_until(lambda: [job.lost.is_set() for job in hung] == [True, True], "both attempts to be lost")
+
+    def test_prefetched_jobs_run_singly_and_in_order_and_are_given_back_at_a_stop(self):
+        self.enterContext(unittest.mock.patch("coterie.worker._PREFETCH_TIME", 600))
+        ids, seen = self.queue.put_many(["x"] * 10), []
+
+        def handle(job):
+            seen.append((job.id, self.queue.inspect().running))
+            if len(seen) == 6:
+                worker.stop()
+
+        worker = coterie.Worker(self.queue, handle, ttl=600, prefetch=3)
+        worker.run()
+        self.assertEqual(seen, list(zip(ids, [1, 4, 4, 4, 4, 4])))
+        self.assertEqual([job.attempt for job in self.queue.jobs("waiting")], [0] * 4)
+
+    def test_a_slow_job_holds_back_neither_prefetched_jobs_nor_results(self):
+        may_end = threading.Event()
+        self.queue.put_many(["x", "x", "slow", "x", "x"])
+        self.start(lambda job: job.payload == b"slow" and may_end.wait(), prefetch=9)
+        self.addCleanup(may_end.set)
+        harness.wait_until(lambda: self.queue.inspect()[:5] == (2, 0, 1, 0, 2), "the worker to hold only the slow job")
 
     def test_it_runs_one_suspect_at_a_time(self):
         ids = self.queue.put_many(["x", "x"])
