@@ -119,6 +119,8 @@ class _Run:
             return False
         has_news = self._ended or self._was_woken and not is_stopping
         next_request = max(0.0 if has_news else self._take_at if self._free_slots() else NEVER, self._paused_until)
+        if self._worker._prefetch and not is_stopping and not self._free_slots():  # the outcomes can go with the next take
+            next_request = max(next_request, self._start_by)
         if now() >= next_request:
             yield from self._exchange(start)
         else:
