@@ -56,6 +56,9 @@ struct Scanner {
 
   Verdict read(uint64_t offset, Record& record) const;
   std::optional<Payload> body_at(uint64_t offset) const;
+  RecordKind kind_at(uint64_t offset) const {
+    return static_cast<RecordKind>(load_le<uint16_t>(at(offset) + 12) & ~record_encrypted);
+  }
   bool is_encrypted(uint64_t offset) const {
     return (load_le<uint16_t>(at(offset) + 12) & record_encrypted) != 0;
   }
@@ -106,6 +109,7 @@ std::string_view Scanner::key_in_opening() const {
   constexpr uint64_t offset = segment_header_bytes;
   constexpr uint64_t key_at = record_ciphertext_at + opening_body_bytes;
   if (!good_header(offset) || !claims(offset) || !good_ciphertext(offset)) return {};
+  if (kind_at(offset) != RecordKind::opening) return {};
   if (load_le<uint32_t>(at(offset)) != key_at + wrapped_key_bytes) return {};
   return {at(offset) + record_header_bytes + key_at, wrapped_key_bytes};
 }
@@ -125,7 +129,7 @@ Verdict Scanner::read(uint64_t offset, Record& record) const {
     return Verdict::bad;
   }
   const auto length = load_le<uint32_t>(at(offset));
-  record.kind = static_cast<RecordKind>(load_le<uint16_t>(at(offset) + 12) & ~record_encrypted);
+  record.kind = kind_at(offset);
   record.offset = offset;
   record.end = offset + record_bytes(length);
   const auto flags = load_le<uint16_t>(at(offset) + 14);
