@@ -57,6 +57,7 @@ Result<AnyMessage> decode_frame(const Payload& frame) {
     if (!rest.empty()) return fail(Fault::corrupt, "bytes behind a message");
     return AnyMessage{std::move(message)};
   }
+  if (!append->entries.empty()) return fail(Fault::corrupt, "entries inside a message's head");
   while (!rest.empty()) {
     // The record's own CRC is checked where the entry is taken in, by Entry::from_bytes; here only
     // its extent.
