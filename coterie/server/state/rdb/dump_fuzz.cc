@@ -1,6 +1,7 @@
 // Any bytes as a payload of RESTORE, under a checksum that is right: an error, or a value that a
 // snapshot can hold and that comes back from its own dump.
 #include "coterie/base/assert.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/rdb/dump.h"
 
 namespace coterie::state {
@@ -45,5 +46,6 @@ void check(std::string_view body) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   coterie::state::check({reinterpret_cast<const char*>(data), size});
+  coterie::state::reclaim_all();
   return 0;
 }

@@ -2,6 +2,7 @@
 // are where they say and that cost the same in a copy. RE2 takes every pattern that is translated.
 #include "coterie/base/assert.h"
 #include "coterie/base/utf8.h"
+#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/json/path/path.h"
 #include "coterie/server/state/json/path/pattern.h"
 #include "coterie/server/state/json/text.h"
@@ -47,5 +48,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view line = input.substr(0, input.find('\n'));
   coterie::state::json::try_as_pattern(line);
   coterie::state::json::try_as_path(line, input.substr(line.size()));
+  coterie::state::reclaim_all();
   return 0;
 }
