@@ -17,7 +17,7 @@ from harness import BINARY
 from pipe_postgres import ENVIRONMENT, LONG_PATIENCE_S, PipeTest
 from postgres import PROGRAMS, skip_without_postgres
 
-RELEASED = Path(__file__).parents[1] / "released/1be5b37b/file_pipes.tar.xz"
+RELEASED = Path(__file__).parents[1] / "released/8722409/file_pipes.tar.xz"  # its pipes store the same as those of version 0.3
 
 
 class CellTest(PipeTest):
