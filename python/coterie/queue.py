@@ -1,7 +1,7 @@
 """A work queue whose jobs are leased, so that they outlive their workers. worker.py has the workers. See docs/recipes/queue.md.
 
 Times are seconds or timedeltas. A wait without a timeout lasts for as long as it takes. Other refusals than those named are ReplyErrors, with the codes
-INVALID, NOTFOUND (no such job, or its result is no longer kept) and LOST (the attempt had already ended, and nothing was changed).
+INVALID, NOTFOUND (no such job, and no kept result) and LOST (the attempt had already ended, and nothing was changed).
 """
 
 from __future__ import annotations

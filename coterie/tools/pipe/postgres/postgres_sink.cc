@@ -250,7 +250,7 @@ class PostgresSink final : public Sink {
     return connection_->run("COMMIT");
   }
 
-  // For a table that an earlier version has created.
+  // An existing coterie_unseen may lack the replica identity that a publication requires.
   Result<void> allow_published_deletes() {
     const std::string unseen = in_schema("coterie_unseen");
     COTERIE_TRY(rows, connection_->query(fmt::format(unseen_needs_identity, sql_literal(unseen))));
@@ -303,8 +303,8 @@ class PostgresSink final : public Sink {
     return writer_->set_up();
   }
 
-  // Of two pipes that begin together, the second waits here and then sees the first. Pipes that an
-  // earlier version has let into one table go on until one would remove the other's rows.
+  // Of two pipes that begin together, the second waits here and then sees the first. Pipes that
+  // already share a table keep their checkpoints, and go on until one would remove the other's rows.
   Result<void> claim_table(const std::string& checkpoint) {
     const bool begins = sink_.may_replace_rows ||
                         decode_checkpoint(checkpoint).value_or(Checkpoint()).position.empty();
