@@ -27,7 +27,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     COTERIE_ASSERT(again && again->op == change->op &&
                    (change->op != Op::put || *again == *change));
     FormulaGuard guard;
-    COTERIE_ASSERT(csv_line(*change, csv_columns_of(*change), false, guard));
+    UnfilledColumns unfilled;
+    COTERIE_ASSERT(csv_line(*change, csv_columns_of(*change, {}), false, guard, unfilled));
     COTERIE_ASSERT(command_for_entry("stream", *change));
     const auto commands = commands_for_put("key", *change, false);
     COTERIE_ASSERT(!commands || !commands->empty());
