@@ -33,6 +33,11 @@ TEST_F(DiskMutants, ALogThatTakesTheReserveCannotRecover) {
   EXPECT_THAT(crash_beside_other_files(1), ::testing::StartsWith("no way out"));
 }
 
+TEST_F(DiskMutants, AnOlderSnapshotThatStaysPreventsRecovery) {
+  ASSERT_TRUE(choose_mutant("disk-older-snapshot-holds-the-room"));
+  EXPECT_THAT(crash_between_two_snapshots(1), ::testing::StartsWith("no way out"));
+}
+
 TEST_F(DiskMutants, RefusedDeletionsLeaveNoWayOut) {
   ASSERT_TRUE(choose_mutant("disk-full-refuses-deletions"));
   EXPECT_THAT(way_out_of_full_disks(1, 500'000, 1), ::testing::StartsWith("no way out"));

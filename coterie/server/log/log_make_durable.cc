@@ -49,9 +49,19 @@ void Log::Impl::make_recovered_durable() {
   if (end_may_be_lost()) {
     COTERIE_COVERAGE_MARK("last segment made anew");
     const LiveSegment& last = segments.live().back();
+    const std::string copy = unfinished_segment_name(last.sequence);
+    if (rewrite_has_waited && !found.older_snapshots.empty() &&
+        !COTERIE_MUTANT("disk-older-snapshot-holds-the-room")) {
+      // An older snapshot may go only once the newer one's name is durable. Creating a file syncs the
+      // directory.
+      steps.push_back(removal(disk, copy));
+      steps.push_back(
+          [this, copy](world::Disk::Done done) { disk.create(copy, 0, std::move(done)); });
+      for (const std::string& name : found.older_snapshots) steps.push_back(removal(disk, name));
+    }
     add_file_rewrite(disk, weak_from_this(), steps,
-                     {segment_name(last.sequence), unfinished_segment_name(last.sequence),
-                      last.size_bytes, found.log.end.offset, *found.log.prefix_crc});
+                     {segment_name(last.sequence), copy, last.size_bytes, found.log.end.offset,
+                      *found.log.prefix_crc});
   }
   if (steps.empty()) return write_state_anew();
   run_steps(weak_from_this(), std::move(steps), [this](Result<void> result) {

@@ -137,6 +137,7 @@ Result<void> recover_snapshot(const std::vector<world::FileInfo>& files, const F
     const std::optional<Index> index = snapshot_index(file->name);
     if (!index) continue;
     if (out.recovery.snapshot) {
+      out.older_snapshots.push_back(file->name);
       out.useless.push_back(file->name);
       out.leftovers.push_back(file->name);
       continue;

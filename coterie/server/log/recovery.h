@@ -33,8 +33,9 @@ struct RecoveredDirectory {
   uint32_t sequence_max = 0;           // of all segments that are there or were
   std::vector<std::string> all_files;  // of the log
   std::vector<std::string> useless;    // temporary files, bad snapshots, and those that are older
-  std::vector<std::string> leftovers;  // see Log::leftovers()
-  Index snapshot_missing;              // of the newest snapshot that cannot be used; 0: none
+  std::vector<std::string> older_snapshots;  // than the one that was loaded
+  std::vector<std::string> leftovers;        // see Log::leftovers()
+  Index snapshot_missing;                    // of the newest snapshot that cannot be used; 0: none
 };
 
 // A piece of a file that was listed.

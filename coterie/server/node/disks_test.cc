@@ -82,6 +82,10 @@ TEST(SlowDisks, ALeaderWhoseDiskAloneHangsGivesWay) {
   EXPECT_TRUE(run.cluster.run_until(is_replaced, milliseconds(1'400)));
 }
 
+TEST(FullDisks, AnOlderSnapshotMakesRoomForRecovery) {
+  EXPECT_EQ(crash_between_two_snapshots(1), "");
+}
+
 TEST(FullDisks, DeletingLeadsOutWhateverTheirSize) {
   for (uint64_t kib = 256; kib <= 1'000; kib += 71) {
     EXPECT_EQ(way_out_of_full_disks(1, kib << 10, kib), "") << kib;

@@ -117,6 +117,33 @@ inline std::string way_out_of_full_disks(uint64_t nodes, uint64_t capacity_bytes
   return {};
 }
 
+// A node crashes while it has both a new snapshot and the old one, and too little room beside them to copy
+// a segment.
+inline std::string crash_between_two_snapshots(uint64_t seed) {
+  DisksRun run(1, seed);
+  if (!run.start() || !run.write(200, 40).empty()) return "no start";
+  sim::SimDisk& disk = run.cluster.disk(1);
+  const auto newest_snapshot = [&] {
+    run.cluster.simulation.run_for(seconds(2));
+    std::vector<std::string> names = disk.names();
+    std::erase_if(names, [](const std::string& name) { return !name.ends_with(".snap"); });
+    return names.at(0);
+  };
+  const std::string older = newest_snapshot();
+  const Payload bytes = Payload::copy_of(disk.content(older));
+  if (!run.write(200, 40).empty() || newest_snapshot() == older) return "no second snapshot";
+  if (!run.cluster.set(1, "last", "1")) return "no write";
+  run.cluster.simulation.crash(NodeId(1), {.kind = sim::CrashKind::process});
+  disk.create(older, bytes.size(), [](const Result<void>&) {});
+  disk.write(older, 0, {bytes}, world::Sync::yes, [](const Result<void>&) {});
+  disk.run_completions();
+  run.set_capacities(disk.used_bytes() + DisksRun::segment_bytes / 2);
+  run.cluster.simulation.start(NodeId(1));
+  run.cluster.simulation.run_for(seconds(10));
+  std::string value = run.ask(1, "del", {"last"});
+  return value == ":1\r\n" ? "" : "no way out: " + value;
+}
+
 // Other files take all but the reserve, the log goes as far as it may, and the node crashes.
 inline std::string crash_beside_other_files(uint64_t seed) {
   DisksRun run(1, seed);
