@@ -38,6 +38,14 @@ TEST_F(DiskMutants, AnOlderSnapshotThatStaysPreventsRecovery) {
   EXPECT_THAT(crash_between_two_snapshots(1), ::testing::StartsWith("no way out"));
 }
 
+TEST_F(DiskMutants, ALogThatTakesFreedRoomLeavesNoneForASnapshot) {
+  ASSERT_TRUE(choose_mutant("disk-log-takes-freed-room"));
+  std::string found;
+  for (uint64_t seed = 1; seed <= 200 && found.empty(); ++seed)
+    found = way_out_of_full_disks(3, 398u << 10, seed);
+  EXPECT_THAT(found, ::testing::StartsWith("no way out"));
+}
+
 TEST_F(DiskMutants, RefusedDeletionsLeaveNoWayOut) {
   ASSERT_TRUE(choose_mutant("disk-full-refuses-deletions"));
   EXPECT_THAT(way_out_of_full_disks(1, 500'000, 1), ::testing::StartsWith("no way out"));

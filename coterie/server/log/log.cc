@@ -65,8 +65,8 @@ void Log::close(std::function<void()> done) { impl_->close(std::move(done)); }
 
 bool Log::full() const { return impl_->full(); }
 LogSpace Log::space() const { return impl_->space(); }
-void Log::keep_free(uint64_t bytes) {
-  if (reserve_bytes() > 0) impl_->segments.keep_free(reserve_bytes() + bytes);
+void Log::keep_free(uint64_t bytes, uint64_t size_bytes_max) {
+  if (reserve_bytes() > 0) impl_->segments.keep_free(reserve_bytes() + bytes, size_bytes_max);
 }
 uint64_t Log::reserve_bytes() const { return impl_->options.reserve_bytes; }
 Duration Log::recent_sync() const { return impl_->gauge.recent(); }

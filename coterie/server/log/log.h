@@ -187,8 +187,9 @@ class Log {
   // is tried again by flush().
   bool full() const;
   LogSpace space() const;
-  // The log leaves so much free beside LogOptions::reserve_bytes, if it has a reserve.
-  void keep_free(uint64_t bytes);
+  // The log leaves so much free beside LogOptions::reserve_bytes, and its segments do not grow beyond
+  // `size_bytes_max` in all. Both hold only if it has a reserve.
+  void keep_free(uint64_t bytes, uint64_t size_bytes_max = UINT64_MAX);
   uint64_t reserve_bytes() const;
   // How long recent syncs took, the one under way included (a moving maximum over some seconds), as
   // of the last flush().

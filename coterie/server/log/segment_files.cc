@@ -24,6 +24,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
 
   uint64_t bytes_on_disk() const;
   void measure();
+  uint64_t growth_allowed() const;
   bool needs_segment() const;
   void prepare(uint64_t size_bytes);
   void write_header(const LiveSegment& made);
@@ -57,6 +58,7 @@ struct SegmentFiles::Impl : std::enable_shared_from_this<SegmentFiles::Impl> {
   uint64_t refused_bytes = 0;  // the size for which there was no space; 0: none
   bool disk_refused = false;   // not the reserve; set until a segment has been prepared
   uint64_t kept_free_bytes = 0;
+  uint64_t size_bytes_max = UINT64_MAX;
   // Measured together, and never while a segment is being prepared.
   std::optional<uint64_t> free_bytes;
   uint64_t used_bytes = 0;
@@ -73,6 +75,12 @@ void SegmentFiles::Impl::measure() {
   if (kept_free_bytes == 0) return;
   free_bytes = disk.free_bytes();
   used_bytes = bytes_on_disk();
+}
+
+uint64_t SegmentFiles::Impl::growth_allowed() const {
+  if (!free_bytes) return UINT64_MAX;
+  return std::min(*free_bytes - std::min(*free_bytes, kept_free_bytes),
+                  size_bytes_max - std::min(size_bytes_max, used_bytes));
 }
 
 // Without another one nothing can be written, or the only one can never be removed.
@@ -96,7 +104,7 @@ world::Disk::Done SegmentFiles::Impl::step(const LiveSegment& made,
 void SegmentFiles::Impl::prepare(uint64_t size_bytes) {
   if (preparing || spare) return;
   measure();
-  const bool takes_reserve = free_bytes && *free_bytes < size_bytes + kept_free_bytes;
+  const bool takes_reserve = size_bytes > growth_allowed();
   if (takes_reserve && !(needs_segment() && size_bytes == segment_bytes) &&
       !COTERIE_MUTANT("disk-log-takes-the-reserve")) {
     disk_refused = false;
@@ -291,7 +299,10 @@ void SegmentFiles::retry() {
   if (impl_->refused_bytes > 0) impl_->prepare(impl_->refused_bytes);
 }
 
-void SegmentFiles::keep_free(uint64_t bytes) { impl_->kept_free_bytes = bytes; }
+void SegmentFiles::keep_free(uint64_t bytes, uint64_t size_bytes_max) {
+  impl_->kept_free_bytes = bytes;
+  impl_->size_bytes_max = size_bytes_max;
+}
 
 void SegmentFiles::watch_free_space(Instant now) {
   Impl& files = *impl_;
@@ -311,7 +322,7 @@ LogSpace SegmentFiles::space() const {
     space.room_bytes = prepared;
   } else if (files.free_bytes) {
     const uint64_t free = *files.free_bytes;
-    uint64_t segments = (free - std::min(free, files.kept_free_bytes)) / files.segment_bytes;
+    uint64_t segments = files.growth_allowed() / files.segment_bytes;
     if (files.preparing || (files.needs_segment() && free >= files.segment_bytes))
       segments = std::max<uint64_t>(segments, 1);
     space.room_bytes = prepared + segments * files.segment_bytes;

@@ -58,9 +58,10 @@ class SegmentFiles {
   bool preparing() const;
   bool no_space() const;  // the last attempt to prepare one found the disk full
   void retry();           // after no_space()
-  // A segment that would leave less than this free finds no space, unless the log needs it to go on
-  // at all. 0: the free space is never asked for.
-  void keep_free(uint64_t bytes);
+  // A segment finds no space if it would leave less than `bytes` free, or take the log beyond
+  // `size_bytes_max`, unless the log needs it to go on at all. With 0 `bytes`, the free space is never
+  // asked for.
+  void keep_free(uint64_t bytes, uint64_t size_bytes_max = UINT64_MAX);
   // In each turn. It asks the disk now and then, and prepares a segment that has become possible.
   void watch_free_space(Instant now);
   LogSpace space() const;

@@ -113,6 +113,8 @@ inline std::string way_out_of_full_disks(uint64_t nodes, uint64_t capacity_bytes
     std::string flushed = run.ask(nodes, "flushall");
     if (flushed != "+OK\r\n") return "no way out: " + flushed;
     if (!run.writes_again()) return "no way out: writes are still refused";
+    if (!run.cluster.run_until([&] { return run.cluster.whole(); }))
+      return "no way out: a node stays behind";
   }
   return {};
 }

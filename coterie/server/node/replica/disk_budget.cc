@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/base/mutant.h"
+
 namespace coterie::node {
 
 namespace {
@@ -65,17 +67,21 @@ uint64_t DiskBudget::snapshot_bytes() const {
 }
 
 // Room for the next snapshot, and afterwards for the one after it and the reserve. A disk that is too
-// small for the reserve may still hold a little.
+// small for the reserve may still hold a little. The margin is for the writes that are under way when
+// the data reach their limit: a snapshot must still fit beside a log of three segments.
 uint64_t DiskBudget::needed_bytes() const {
   const uint64_t next = snapshot_bytes();
-  return next + excess(next, newest_.snapshot_bytes) + std::min(reserve_bytes_, next * 4);
+  const uint64_t margin = space_.segment_bytes / 2;
+  return next + excess(next, newest_.snapshot_bytes) + std::min(reserve_bytes_ + margin, next * 4);
 }
 
 // What would be free if the log were as short as it can be.
 uint64_t DiskBudget::usable_bytes() const {
   const uint64_t bytes =
       excess(space_.free_bytes.value_or(0) + space_.used_bytes, space_.segment_bytes * 2);
-  return making_ || now_ < settled_at_ ? std::max(bytes, usable_at_rest_) : bytes;
+  if (!making_ && now_ >= settled_at_) return bytes;
+  // The free space may have been measured before the newest snapshot was written.
+  return std::max(excess(bytes, newest_.snapshot_bytes), usable_at_rest_);
 }
 
 bool DiskBudget::has_moved() const {
@@ -87,6 +93,15 @@ bool DiskBudget::has_moved() const {
 uint64_t DiskBudget::bytes_to_keep_free(uint64_t written_bytes) const {
   if (making_) return seemed_to_fit_ ? excess(attempt_.snapshot_bytes, written_bytes) : 0;
   return now_ >= settled_at_ && snapshot_fits() ? snapshot_bytes() : 0;
+}
+
+// While old files are being removed, the free space cannot limit the log: it would take the next
+// snapshot's room as fast as that is freed.
+uint64_t DiskBudget::log_bytes_max() const {
+  if (now_ >= settled_at_ || COTERIE_MUTANT("disk-log-takes-freed-room")) return UINT64_MAX;
+  const uint64_t beside_snapshot =
+      excess(usable_bytes() + space_.segment_bytes * 2, snapshot_bytes());
+  return usable_bytes() < snapshot_bytes() ? UINT64_MAX : excess(beside_snapshot, reserve_bytes_);
 }
 
 // The margin is for the writes that arrive while the snapshot is made.

@@ -37,6 +37,7 @@ class DiskBudget {
   uint64_t newest_snapshot_bytes() const { return newest_.snapshot_bytes; }
   // For Log::keep_free(). `written_bytes`: of the snapshot that is being made.
   uint64_t bytes_to_keep_free(uint64_t written_bytes) const;
+  uint64_t log_bytes_max() const;
   bool is_tight() const;  // the log should keep nothing that a snapshot holds
   bool wants_snapshot() const;
   bool is_outgrown() const;  // the data must not grow

@@ -13,7 +13,8 @@ constexpr uint64_t freed_bytes_a_second = 256u << 20;
 DiskRoom Replica::measure_room() {
   const store::LogSpace space = log_.space();
   disk_budget_.observe(space, state_.memory_bytes(), world_.now().monotonic);
-  log_.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()));
+  log_.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
+                 disk_budget_.log_bytes_max());
   const uint64_t room_bytes = space.room_bytes.value_or(DiskRoom::plenty);
   const bool full = room_bytes < space.segment_bytes / 2 || disk_budget_.is_outgrown();
   return DiskRoom::of(full, room_bytes, space.segment_bytes);
