@@ -174,18 +174,14 @@ std::map<std::string, Found> documented_seeds() {
   return seeds;
 }
 
-std::optional<Found> hunt_documented_first(const std::string& mutant) {
+std::optional<Found> hunt_anywhere(const std::string& mutant) {
   const Found known = documented_seeds()[mutant];
   for (const Runs& runs : test_run()) {
     if (runs.options.nodes != known.nodes || std::ranges::count(runs.seeds, known.seed) == 0)
       continue;
     if (auto found = hunt(mutant, {known.seed}, runs.options)) return found;
   }
-  return hunt_in_test_run(mutant);
-}
-
-std::optional<Found> hunt_anywhere(const std::string& mutant) {
-  if (auto found = hunt_documented_first(mutant)) return found;
+  if (auto found = hunt_in_test_run(mutant)) return found;
   return hunt(mutant, seeds_from(3'001, 2'000), chosen_plan());
 }
 

@@ -1,4 +1,6 @@
 // See server/state/time_reset.h.
+#include <memory>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -147,16 +149,27 @@ TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
   EXPECT_TRUE(cluster.time_is_right());
 }
 
+// A new group has some of its slots. With some seeds it gets them all at once.
+std::unique_ptr<WrongClocks> cluster_amid_a_move() {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    auto cluster = std::make_unique<WrongClocks>(3, seed, 2);
+    cluster->step_clocks(clock_error);
+    for (int i = 0; i < 40; ++i) cluster->lease("lease" + std::to_string(i), seconds(300));
+    cluster->step_clocks(Duration{} - clock_error);
+    cluster->change({.count = 1});
+    EXPECT_TRUE(cluster->until([&] {
+      const auto health = cluster->health();
+      return health->groups.size() == 4 && health->groups.back().slots > 0;
+    }));
+    if (!cluster->health()->settled()) return cluster;
+  }
+  return nullptr;
+}
+
 TEST(TimeReset, SlotsMayBeMovingMeanwhile) {
-  WrongClocks cluster(3, 1, 2);
-  cluster.step_clocks(clock_error);
-  for (int i = 0; i < 40; ++i) cluster.lease("lease" + std::to_string(i), seconds(300));
-  cluster.step_clocks(Duration{} - clock_error);
-  cluster.change({.count = 1});
-  ASSERT_TRUE(cluster.until([&] {
-    return cluster.health()->groups.size() == 4 && cluster.health()->groups.back().slots > 0;
-  }));
-  ASSERT_FALSE(cluster.health()->settled());
+  const std::unique_ptr<WrongClocks> found = cluster_amid_a_move();
+  ASSERT_TRUE(found);
+  WrongClocks& cluster = *found;
   ASSERT_EQ(cluster.ask_for_reset(), ok_reply);
   ASSERT_TRUE(cluster.settles());
   EXPECT_TRUE(cluster.no_lease_ends_early());

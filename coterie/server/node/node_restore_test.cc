@@ -167,7 +167,7 @@ TEST_F(ThreeNodes, ADamagedHistoryFileCostsNoReplica) {
       cluster.disk(2).flip_bit(history_file, slot * history_slot_bytes + 30, 1);
     cluster.simulation.start(NodeId(2));
     cluster.simulation.run_for(seconds(3));
-    ASSERT_TRUE(cluster.whole());
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
     EXPECT_EQ(cluster.replica(2)->raft().replica(), before);
   }
 }

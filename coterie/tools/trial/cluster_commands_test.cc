@@ -51,7 +51,9 @@ class ThreeNodes : public testing::Test {
   void start() {
     add_nodes();
     simulation.run_for(seconds(3));
-    call(connect(1), "CLUSTER FAILOVER");
+    // The leader hands over by itself, since an older one would ignore CLUSTER FAILOVER.
+    const NodeId leader(leader_at(2));
+    simulation.poke(leader, [&] { at(leader).node()->transfer_leadership(NodeId(1)); });
     simulation.run_for(seconds(1));
     ASSERT_EQ(leader_at(2), 1u);
   }
