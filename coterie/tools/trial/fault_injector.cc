@@ -76,6 +76,8 @@ bool FaultInjector::whole(NodeId node) const {
   if (members_ != nullptr ? !members_->has_its_place(node)
                           : !raft.may_vote() || raft.membership().voters() != nodes_.size())
     return false;
+  // A loss of power could still undo a promotion.
+  if (raft.membership_index() > raft.durable_index()) return false;
   const sim::SimDisk& disk = simulation_.disk(node);
   if (!damaged_.contains(node) || !disk.exists(store::state_file)) return true;
   // Until its disk knows that it is healed, a crash makes it damaged again.

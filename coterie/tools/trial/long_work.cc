@@ -15,6 +15,7 @@ namespace coterie::trial {
 namespace {
 
 constexpr std::string_view long_key = "the-entry-that-takes-long";
+constexpr Duration long_work_quiet_time = seconds(4);  // for the last effects of faults to pass
 constexpr Duration busy_limit = seconds(45);
 constexpr Duration outlasts_session = seconds(40);
 constexpr Duration failover_time = seconds(3);

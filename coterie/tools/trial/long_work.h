@@ -27,8 +27,6 @@ namespace coterie::trial {
 
 // The longest that an entry takes while faults strike.
 inline constexpr Duration slow_entry_max = milliseconds(800);
-// The checks first wait so long, for the last effects of faults to pass.
-inline constexpr Duration long_work_quiet_time = seconds(4);
 
 class LongWorkChecks {
  public:

@@ -77,5 +77,9 @@ class SiteClients {
   bool finished_ = false;
   std::optional<std::string> broken_;
 };
+// Undoes all drains and the preferred zone, so that the leader and the clients stay where they are.
+std::optional<std::string> end_maintenance(sim::Simulation& simulation, const Plan& plan,
+                                           const std::vector<NodeId>& voters,
+                                           const AwaitCondition& run_until);
 
 }  // namespace coterie::trial

@@ -27,6 +27,11 @@ class Maintenance {
     return broken_;
   }
 
+  std::optional<std::string> end() {
+    undo_all();
+    return broken_;
+  }
+
  private:
   using Words = std::vector<std::string>;
   struct Visitor {
@@ -166,6 +171,13 @@ class Maintenance {
 };
 
 }  // namespace
+
+std::optional<std::string> end_maintenance(sim::Simulation& simulation, const Plan& plan,
+                                           const std::vector<NodeId>& voters,
+                                           const AwaitCondition& run_until) {
+  if (!plan.sites) return std::nullopt;
+  return Maintenance(simulation, plan, voters, run_until).end();
+}
 
 std::optional<std::string> check_maintenance(sim::Simulation& simulation, const Plan& plan,
                                              const std::vector<NodeId>& voters,

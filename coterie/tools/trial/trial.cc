@@ -83,9 +83,8 @@ class Trial {
     for (auto& runner : runners_) runner->abandon();
     if (failure_ == Failure::none) audit_.finish();
     if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
-    const bool healthy =
-        failure_ == Failure::none && (plan_.changes_members() || check_long_work());
-    if (healthy && failure_ == Failure::none) check_sites();
+    if (failure_ == Failure::none && !plan_.changes_members()) check_long_work();
+    if (failure_ == Failure::none) check_sites();
     if (failure_ == Failure::none) check_removed_nodes();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
@@ -171,7 +170,6 @@ class Trial {
       if (raft == nullptr) continue;
       touched_.push_back(raft);
       if (ambushes_) ambushes_->look(*raft);
-      if (raft->hands_over()) handed_over_at_ = simulation_.now();
       if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
         newest_led_ = raft->term();
         ++leaders_;
@@ -496,13 +494,10 @@ class Trial {
     if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
   }
 
-  // These checks need a leader that stays, and a drain or a preferred zone may still move it. False:
-  // they have ended midway, and left their faults in place.
-  bool check_long_work() {
-    const Instant begin = simulation_.now() + long_work_quiet_time;
-    const auto reason = long_work_.check(waiter());
-    if (reason && !(plan_.sites && handed_over_at_ >= begin)) broken(Failure::not_live, *reason);
-    return !reason;
+  void check_long_work() {
+    auto reason = end_maintenance(simulation_, plan_, members_.voters(), waiter());
+    if (!reason) reason = long_work_.check(waiter());
+    if (reason) broken(Failure::not_live, *reason);
   }
 
   void check_sites() {
@@ -572,7 +567,6 @@ class Trial {
   std::vector<const raft::Raft*> touched_;
   Term newest_led_;
   uint64_t leaders_ = 0;
-  Instant handed_over_at_;
   size_t narrated_ = 0;
   Failure failure_ = Failure::none;
   bool promise_ = false;  // was broken

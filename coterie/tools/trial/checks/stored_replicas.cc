@@ -73,6 +73,8 @@ void StoredReplicas::took_effect(Directory& directory, const sim::DiskEffect& ef
 
 void StoredReplicas::wrote(Directory& directory, const sim::DiskEffect& effect) {
   const auto segment = store::segment_sequence(effect.name);
+  // A loss of power can bring a removed segment back, and a start may then use it.
+  if (segment) replicas_[directory.replica].removed_segments.erase(*segment);
   if (segment && effect.offset == 0) return read_key(directory, *segment, effect.parts[0].view());
   if (!directory.replica) return;
   if (effect.name == store::state_file && effect.durable) return read_state(directory);
