@@ -19,7 +19,7 @@ std::optional<std::string> MemberOperator::look(const std::vector<const raft::Ra
     const ClusterId cluster = node_of(simulation_, node)->belongs_to();
     if (!cluster_) cluster_ = cluster;
     if (cluster != cluster_) return fmt::format("node {} belongs to a second cluster", node);
-    newest_term_ = std::max(newest_term_, machine->term());
+    if (!holds_removed_data(node)) newest_term_ = std::max(newest_term_, machine->term());
     if (auto held = invariants_.observe(*machine); !held) return held.error().message;
     if (invariants_.committed() != committed_) follow_committed();
   }
@@ -34,6 +34,12 @@ void MemberOperator::follow_committed() {
     check_was_asked(member.node, false);
     removed_data_.insert(member.node);
     removals_.insert(member.node);
+    // It may have stood for election in a term that the others never hear of.
+    newest_term_ = {};
+    for (const NodeId node : members()) {
+      if (const raft::Raft* raft = raft_of(simulation_, node))
+        newest_term_ = std::max(newest_term_, raft->term());
+    }
   }
   for (const raft::Member& member : committed_.members) {
     const bool is_new = member.node.value > plan_.founders() || before.was_removed(member.node);
