@@ -363,14 +363,14 @@ TEST_F(ThreeNodes, AListedClientCanBeKilledFromAnyNode) {
   EXPECT_EQ(call(second, "CLIENT ID"), "2");
   EXPECT_EQ(call(third, "CLIENT ID"), "3");
   EXPECT_THAT(call(asker, "CLIENT LIST"),
-              AllOf(HasSubstr("id=2 "), HasSubstr("id=3 "), HasSubstr("id=4 ")));
+              AllOf(HasSubstr("id=1 "), HasSubstr("id=2 "), HasSubstr("id=3 ")));
   EXPECT_THAT(call(asker, "CLIENT LIST ID 3"), AllOf(StartsWith("id=3 "), Not(HasSubstr("id=2 "))));
   EXPECT_EQ(call(second, "CLIENT KILL TYPE normal"), "0") << "of its own node";
   EXPECT_EQ(call(asker, "CLIENT KILL ID 2"), "1");
   EXPECT_TRUE(second.closed && !third.closed);
-  EXPECT_EQ(call(asker, "CLIENT KILL 127.0.0.1:4"), "OK");
+  EXPECT_EQ(call(asker, "CLIENT KILL 127.0.0.1:3"), "OK");
   EXPECT_TRUE(third.closed);
-  EXPECT_THAT(call(asker, "CLIENT KILL 127.0.0.1:4"), HasSubstr("No such client"));
+  EXPECT_THAT(call(asker, "CLIENT KILL 127.0.0.1:3"), HasSubstr("No such client"));
 }
 
 TEST_F(ThreeNodes, WaitCountsOnlyNodesThatHaveWritten) {
