@@ -1,5 +1,7 @@
 // The planted bugs of read leases and of pipelined reads. Without them the same runs pass in
 // read_paths_test.cc.
+#include <algorithm>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -41,6 +43,12 @@ TEST(ReadMutants, AHolderThatIsBehindGivesStaleReads) {
 TEST(ReadMutants, APipelinedReadSeesALaterWriteAfterASnapshot) {
   ASSERT_TRUE(choose_mutant("pipelined-read-outlives-snapshot"));
   EXPECT_EQ(read_between_writes(true), "$1\r\n2\r\n");
+  choose_mutant("");
+}
+
+TEST(ReadMutants, AReadThatOvertakesMakesTheDataGoBackInTime) {
+  ASSERT_TRUE(choose_mutant("pipelined-read-overtakes"));
+  EXPECT_FALSE(std::ranges::is_sorted(reads_with_lost_rounds()));
   choose_mutant("");
 }
 

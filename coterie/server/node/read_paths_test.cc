@@ -1,4 +1,4 @@
-// Reads under a lease, and reads between the writes of a pipeline.
+// Reads by rounds, under a lease, and between the writes of a pipeline.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -6,6 +6,10 @@
 
 namespace coterie::node::testing {
 namespace {
+
+TEST(ReadRounds, ALostOneIsMadeUpForByTheNext) {
+  EXPECT_THAT(reads_with_lost_rounds(), ::testing::ElementsAre(0, 2, 2, 3, 4, 5, 7, 7, 8, 9));
+}
 
 TEST(ReadLeases, SaveRoundsAtEveryNodeAndOutliveAHandover) {
   LeaseRun run(1);

@@ -204,4 +204,32 @@ inline std::string read_between_writes(bool by_snapshot) {
   return pipeline.replies()[1];
 }
 
+// The lengths that successive reads at a follower see of a growing string, while some of its
+// requests for a read index are lost.
+inline std::vector<int> reads_with_lost_rounds() {
+  NodeCluster cluster(3);
+  cluster.simulation.run_for(seconds(3));
+  const uint64_t leader = cluster.leader(), follower = 1 + leader % 3;
+  sim::Link& link = cluster.simulation.link(NodeId(follower), NodeId(leader));
+  sim::LinkOptions options = link.options();
+  TestNode& reader = *cluster.at(follower);
+  const std::string_view key = "text";
+  std::vector<Ticket> tickets;
+  for (int i = 0; i < 10; ++i) {
+    options.loss_probability = i % 5 == 1 ? 1 : 0;
+    link.set_options(options);
+    cluster.simulation.poke(NodeId(follower), [&] {
+      tickets.push_back(reader.node()->read(*state::find_command("strlen"), 0, {&key, 1}, false));
+    });
+    cluster.simulation.run_for(milliseconds(20));
+    cluster.ask(leader, "append", {key, "x"});
+  }
+  std::vector<int> lengths;
+  for (const Ticket ticket : tickets) {
+    cluster.run_until([&] { return reader.replies.contains(ticket); });
+    lengths.push_back(std::stoi(reader.replies[ticket].substr(1)));
+  }
+  return lengths;
+}
+
 }  // namespace coterie::node::testing

@@ -127,12 +127,32 @@ void Reads::note_applied(uint64_t number, Now began) {
   complete_at_ = began;
 }
 
-void Reads::take_back(Round&& round) {
-  const auto by_ticket = [](const Read& a, const Read& b) { return a.ticket < b.ticket; };
-  waiting_.insert(waiting_.begin(), std::make_move_iterator(round.reads.begin()),
-                  std::make_move_iterator(round.reads.end()));
-  if (!std::is_sorted(waiting_.begin(), waiting_.end(), by_ticket))
-    std::sort(waiting_.begin(), waiting_.end(), by_ticket);
+void Reads::merge(List&& earlier, List& reads) {
+  reads.insert(reads.begin(), std::make_move_iterator(earlier.begin()),
+               std::make_move_iterator(earlier.end()));
+  if (!std::ranges::is_sorted(reads, {}, &Read::ticket))
+    std::ranges::sort(reads, {}, &Read::ticket);
+}
+
+// An earlier read may still wait, because its round was lost or got a higher index. It arrived
+// before `round` began, so the index of `round` is valid for it too.
+void Reads::adopt_earlier_reads(Round& round) {
+  if (round.stale || round.served > 0 || round.reads.empty() ||
+      COTERIE_MUTANT("pipelined-read-overtakes"))
+    return;
+  List earlier;
+  const auto take_from = [&](List& reads, size_t served) {
+    const auto first = reads.begin() + static_cast<ptrdiff_t>(served);
+    auto read = first;
+    for (; read != reads.end() && read->ticket < round.reads.back().ticket; ++read)
+      earlier.push_back(std::move(*read));
+    reads.erase(first, read);
+  };
+  take_from(waiting_, 0);
+  for (auto& [number, other] : rounds_) {
+    if (&other != &round && !other.stale) take_from(other.reads, other.served);
+  }
+  if (!earlier.empty()) merge(std::move(earlier), round.reads);
 }
 
 void Reads::refused(uint64_t number, Now now) {
@@ -253,7 +273,10 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
     return read.wanted && !state::is_known_at(*read.definition, level) &&
            state::is_known_at(*read.definition, level_to_come);
   };
-  if (!stale_.empty()) rounds_[next_round_++] = {std::exchange(stale_, {}), 0, Index(0), {}, false};
+  if (!stale_.empty()) {
+    rounds_[next_round_++] = {
+        .reads = std::exchange(stale_, {}), .index = Index(0), .asked = {}, .stale = true};
+  }
   if (granted_probe_ && granted_probe_->index <= state.applied()) {
     note_applied(granted_probe_->number, granted_probe_->began);
     granted_probe_.reset();
@@ -269,6 +292,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
       continue;
     }
     if (*round.index) note_applied(it->first, round.began);  // not of stale reads
+    adopt_earlier_reads(round);
     if (answers_.empty()) answers_.reserve(round.reads.size() - round.served);
     while (round.served < round.reads.size() && bytes < reply_bytes_a_turn) {
       if (round.served % state::State::prefetch_commands_max == 0)
@@ -292,7 +316,7 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
   if (state::Observer* observer = state.observer()) observer->clear_origin();
   if (args_.capacity() > arguments_kept) std::vector<std::string_view>().swap(args_);
   if (!early.empty()) {
-    take_back({std::move(early), 0, {}, now.monotonic, false});
+    merge(std::move(early), waiting_);
     retry_at_ = now.monotonic + retry_interval;
   }
   // The long reads take turns, so that a second one does not wait for all of the first.

@@ -1,9 +1,10 @@
 // Linearizable reads by ReadIndex (Ongaro's dissertation 2014, section 6.4): all that were asked in
 // one turn share one read index, which is confirmed by one round of the leader; then they are
 // served from this node's own state as soon as it has applied that far. Reads carry no number: when
-// a round fails they are asked again, until their time is over. Only so many bytes of replies are
-// made in a turn, so that those of a long pipeline leave while the next ones are made, and a client
-// that has too many unread is closed before the rest is made.
+// a round fails they are asked again, until their time is over. They are served in the order of
+// their tickets, so that a pipeline never sees the data go back in time. Only so many bytes of
+// replies are made in a turn, so that those of a long pipeline leave while the next ones are made,
+// and a client that has too many unread is closed before the rest is made.
 #pragma once
 
 #include <cstdint>
@@ -103,6 +104,7 @@ class Reads {
     Instant asked;
     bool probe = false;
     Now began = {};  // unlike `asked`, it is never moved
+    bool stale = false;
   };
   struct GrantedProbe {
     uint64_t number = 0;
@@ -111,7 +113,9 @@ class Reads {
   };
 
   void note_applied(uint64_t number, Now began);
-  void take_back(Round&& round);
+  static void merge(List&& earlier, List& reads);
+  void take_back(Round&& round) { merge(std::move(round.reads), waiting_); }
+  void adopt_earlier_reads(Round& round);
   template <class Container>
   static void prefetch(const Container& reads, const state::State& state);
   size_t serve_one(Read& read, const state::State& state);

@@ -116,6 +116,38 @@ TEST(Reads, ARoundWithoutAnAnswerIsAskedAgain) {
   EXPECT_TRUE(reads.begin_round(at(500)));
 }
 
+std::vector<Ticket> served(Reads& reads) {
+  reads.serve(state::State());
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, reply] : reads.take_answers()) tickets.push_back(ticket);
+  return tickets;
+}
+
+TEST(Reads, NoneOvertakesAnEarlierOne) {
+  for (const std::string_view fate : {"lost", "refused", "asked again", "granted higher"}) {
+    Reads reads(seconds(10));
+    ask(reads, 1);
+    const uint64_t first = reads.begin_round(at(0)).value_or(0);
+    ask(reads, 2);
+    const uint64_t second = reads.begin_round(at(0)).value_or(0);
+    ask(reads, 3);  // too late for the second round
+    if (fate == "granted higher") reads.granted(first, Index(1), at(0));
+    if (fate == "refused" || fate == "asked again") reads.refused(first, at(0));
+    if (fate == "asked again") reads.begin_round(at(20));
+    reads.granted(second, Index(0), at(20));
+    EXPECT_EQ(served(reads), (std::vector<Ticket>{1, 2})) << fate;
+    EXPECT_TRUE(reads.cancel(3)) << fate;
+    EXPECT_EQ(reads.pending_bytes(), 0u) << fate;
+  }
+}
+
+TEST(Reads, AStaleOneTakesNoEarlierOneAlong) {
+  Reads reads(seconds(10));
+  ask(reads, 1);
+  ask(reads, 2, 0, true);
+  EXPECT_EQ(served(reads), std::vector<Ticket>{2});
+}
+
 TEST(Reads, TimeRunsOut) {
   Reads reads(seconds(1));
   ask(reads, 1);
