@@ -8,7 +8,7 @@ if(COTERIE_LABS)
   coterie_move_to_tier(course TARGETS lab_digest)
   add_dependencies(lab_digest sim_digest)  # the tests of the two run together
 endif()
-if(NOT COTERIE_TESTS)
+if(NOT COTERIE_TESTS OR COTERIE_SANITIZE STREQUAL thread)  # a simulation has one thread
   return()
 endif()
 

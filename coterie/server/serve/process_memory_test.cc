@@ -9,6 +9,9 @@ namespace coterie::server {
 namespace {
 
 TEST(ProcessMemory, FollowsWhatIsAllocatedAndRemembersThePeak) {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  GTEST_SKIP() << "sanitizers hold on to freed memory";
+#endif
   constexpr size_t bytes = 64u << 20;
   ProcessMemory memory;
   const node::MemoryUse before = memory.use();
