@@ -32,6 +32,11 @@ TEST_F(MemberMutants, ARosterThatIsBelievedBeforeItsCommitIsFound) {
   EXPECT_FALSE(an_uncommitted_removal_stops_nobody(1));
 }
 
+TEST_F(MemberMutants, ANoticeOfRemovalThatIsIgnoredIsFound) {
+  ASSERT_TRUE(choose_mutant("removal-notice-ignored"));
+  EXPECT_FALSE(a_leaving_node_accepts_no_write_that_it_may_lose(1));
+}
+
 TEST_F(MemberMutants, ALateRequestThatIsObeyedIsFound) {
   ASSERT_TRUE(choose_mutant("late-member-request"));
   EXPECT_FALSE(a_late_request_undoes_nothing(1));

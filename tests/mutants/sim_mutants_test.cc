@@ -75,7 +75,8 @@ std::vector<std::string> within_reach() {
   // These need a schedule of their own: members_mutants_test.cc.
   for (const char* name :
        {"removed-node-goes-on", "removal-is-not-recorded", "old-data-take-the-new-seat",
-        "old-removal-bars-new-node", "uncommitted-roster-is-believed", "late-member-request"})
+        "old-removal-bars-new-node", "uncommitted-roster-is-believed", "late-member-request",
+        "removal-notice-ignored"})
     std::erase(names, name);
   // These are found among bare Raft machines: raft_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("asker-"); });
@@ -93,10 +94,6 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("pipe-"); });
   // These need a change of members: below, raft_mutants_test.cc and members_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("member-"); });
-  for (const char* name :
-       {"late-member-request", "old-data-take-the-new-seat", "old-removal-bars-new-node",
-        "removal-is-not-recorded", "removed-node-goes-on", "uncommitted-roster-is-believed"})
-    std::erase(names, name);
   // These have runs of their own: read_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("lease-") || name.starts_with("pipelined-read-");

@@ -40,6 +40,8 @@ Ticket EventualWrites::accept(const Replica* replica, const state::CommandDefini
     return ticket;
   };
   if (stopping_) return refuse("TRYAGAIN not stored: this node is stopping");
+  if (world_.now().monotonic < paused_until_)
+    return refuse("TRYAGAIN not stored: this node is about to be removed. Use another node");
   if (replica == nullptr) return refuse("LOADING not stored: this node is not in a cluster yet");
   if (!has_level_of_eventual(*replica)) {
     return refuse(

@@ -42,6 +42,8 @@ class EventualWrites {
   Ticket await(std::optional<Duration> timeout);
   // Ends a wait, with or without its reply. False: the ticket is not that of a wait.
   bool end_wait(Ticket ticket, const Replica* replica, bool answers);
+  // Until then nothing is accepted, because the node is about to be removed.
+  void pause_until(Instant end) { paused_until_ = end; }
   // From now on nothing is accepted or sent.
   void stop() { stopping_ = true; }
 
@@ -75,6 +77,7 @@ class EventualWrites {
   std::map<Ticket, Wait> waits_;
   std::set<std::pair<Instant, Ticket>> deadlines_;  // of the waits
   Ticket request_ = 0;                              // 0: none is under way
+  Instant paused_until_{INT64_MIN};
   Instant send_from_{0};
   Instant save_from_{0};
   std::string last_error_;  // of the last request

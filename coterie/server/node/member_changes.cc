@@ -198,8 +198,17 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
                              "be lost: run `coterie drain {0}` first",
                              request.change.node));
   }
-  verdict = request.change.dry_run ? raft.check_change(**planned, world_.now())
-                                   : replica_.change_membership(**planned);
+  verdict = raft.check_change(**planned, world_.now());
+  if (!request.change.dry_run) {
+    if (request.change.kind == MemberChange::Kind::remove &&
+        verdict.outcome == RaftOutcome::accepted &&
+        !notices_.is_ready_to_leave(request.change.node)) {
+      return reply(MemberOutcome::wait,
+                   fmt::format("node {} has not confirmed yet that its EVENTUAL writes are applied",
+                               request.change.node));
+    }
+    verdict = replica_.change_membership(**planned);
+  }
   if (verdict.outcome == RaftOutcome::accepted)
     return reply(MemberOutcome::accepted, "the change is not committed yet");
   const bool refused = verdict.outcome == RaftOutcome::refused;
@@ -349,9 +358,11 @@ void MemberChanges::tend(const Hello& hello) {
 void MemberChanges::record(NodeId node, const std::string& stated) {
   Roster next = next_roster();
   if (next.version != members_.committed().version + 1) return;  // a change is under way
-  Seat& seat = *next.find(node);
-  if (!seat.stated.empty() || seat.address.empty()) seat.address = stated;
-  seat.stated = stated;
+  // A leader that has been replaced may have heard of another roster with the version of its own.
+  Seat* seat = next.find(node);
+  if (seat == nullptr) return;
+  if (!seat->stated.empty() || seat->address.empty()) seat->address = stated;
+  seat->stated = stated;
   replica_.change_membership(with_roster(RaftChange::Kind::set_context, {}, next));
 }
 

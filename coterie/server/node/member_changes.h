@@ -18,6 +18,7 @@
 #include "coterie/server/node/members.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/removal_notices.h"
 #include "coterie/server/node/replica/replica.h"
 
 namespace coterie::node {
@@ -32,9 +33,16 @@ class MemberChanges {
     Duration request_timeout = seconds(10);
     Duration election_patience = seconds(2);  // without a leader for so long, a request fails
   };
-  // `world`, `members` and `replica` outlive it.
-  MemberChanges(world::World& world, Members& members, Replica& replica, Options options)
-      : world_(world), members_(members), replica_(replica), options_(std::move(options)) {}
+  // `world`, `members`, `replica` and `eventual` outlive it.
+  MemberChanges(world::World& world, Members& members, Replica& replica, EventualWrites& eventual,
+                Options options)
+      : world_(world),
+        members_(members),
+        replica_(replica),
+        options_(std::move(options)),
+        notices_(world, eventual, options_.election_patience / 4) {}
+
+  RemovalNotices& notices() { return notices_; }
 
   // See Gateway::change_members.
   void ask(Ticket ticket, const MemberChange& change);
@@ -87,6 +95,7 @@ class MemberChanges {
   Members& members_;
   Replica& replica_;
   const Options options_;
+  RemovalNotices notices_;
   std::map<Ticket, Open> open_;
   // What the nodes have said of their addresses before there was a roster.
   Members::Addresses stated_{{options_.node, options_.peer_address}};

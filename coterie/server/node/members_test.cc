@@ -41,6 +41,27 @@ TEST(Members, AnIdReturnsWithoutItsOldData) { EXPECT_TRUE(an_id_returns_without_
 TEST(Members, AnUncommittedRemovalStopsNobody) {
   EXPECT_TRUE(an_uncommitted_removal_stops_nobody(1));
 }
+// Its own removal of a node is not committed, and its successor has given that version to another roster.
+TEST(Members, AReplacedLeaderSurvivesAnotherRosterOfItsVersion) {
+  ChangingCluster cluster(3, 1);
+  const uint64_t leader = cluster.leader(), needed = leader % 3 + 1, stays = needed % 3 + 1;
+  ASSERT_EQ(cluster.change(leader, MemberAction::add, 4), ":1\r\n");
+  cluster.simulation.run_for(seconds(2));
+  Roster other = cluster.at(leader)->node()->roster();
+  ++other.version;
+  other.find(NodeId(stays))->stated.clear();
+  const raft::Raft& raft = cluster.replica(leader)->raft();
+  cluster.simulation.stall_disk(NodeId(needed));
+  cluster.begin(leader, MemberAction::remove, stays);
+  ASSERT_TRUE(cluster.run_until([&] { return raft.membership().voters() == 2; }));
+  cluster.simulation.poke(NodeId(leader), [&] {
+    cluster.at(leader)->on_frame(NodeId(needed), encode_frame(NodeMessage{RosterNotice{other}})[0]);
+  });
+  cluster.simulation.run_for(seconds(1));
+  ASSERT_TRUE(cluster.simulation.running(NodeId(leader)));
+  EXPECT_TRUE(cluster.at(leader)->node()->roster() == other);
+}
+
 // The leader refuses while the other follower is down, and accepts a copy that comes after its return.
 TEST(Members, AChangeThatHappensIsNotAnsweredAsRefused) {
   ChangingCluster cluster(3, 1);
@@ -151,13 +172,35 @@ TEST(Members, ARemovedNodeAnswersTheReadsThatItHasTaken) {
   for (const Ticket ticket : tickets) EXPECT_EQ(node.replies[ticket], "$5\r\nvalue\r\n");
 }
 
-// The reply comes to `replies` of that node.
-void count_eventually(ChangingCluster& cluster, uint64_t id) {
-  cluster.simulation.poke(NodeId(id), [&cluster, id] {
-    const std::string_view key = "count";
-    cluster.at(id)->node()->write_eventually(*state::find_command("incr"), 0, {&key, 1}, {},
-                                             "default");
-  });
+TEST(Members, ALeavingNodeAcceptsNoWriteThatItMayLose) {
+  for (uint64_t seed = 1; seed <= 5; ++seed)
+    EXPECT_TRUE(a_leaving_node_accepts_no_write_that_it_may_lose(seed)) << seed;
+}
+
+TEST(Members, ANodeThatDoesNotAnswerItsNoticeIsRemoved) {
+  ChangingCluster cluster(3, 1);
+  cluster.simulation.run_for(seconds(1));
+  const uint64_t leader = cluster.leader(), leaving = leader % 3 + 1;
+  cluster.simulation.pause(NodeId(leaving));
+  const Instant began = cluster.simulation.now();
+  EXPECT_EQ(cluster.change(leader, MemberAction::remove, leaving), ":1\r\n");
+  EXPECT_LT(cluster.simulation.now() - began, seconds(1));
+}
+
+TEST(Members, ANodeAcceptsEventualAgainIfNoRemovalFollowsItsNotice) {
+  ChangingCluster cluster(3, 1);
+  cluster.simulation.run_for(seconds(1));
+  const uint64_t leader = cluster.leader(), stays = leader % 3 + 1;
+  cluster.begin(leader, MemberAction::remove, stays);
+  cluster.simulation.run_for(milliseconds(10));
+  cluster.simulation.crash(NodeId(leader));
+  for (const std::string_view start : {"-TRYAGAIN", "$"}) {
+    cluster.at(stays)->replies.clear();
+    count_eventually(cluster, stays);
+    cluster.simulation.run_for(seconds(6));
+    ASSERT_EQ(cluster.at(stays)->replies.size(), 1u);
+    EXPECT_EQ(cluster.at(stays)->replies.begin()->second.substr(0, start.size()), start);
+  }
 }
 
 TEST(Members, ARemovedNodeDeliversTheWritesOfEventualThatItHasAcknowledged) {

@@ -118,6 +118,32 @@ inline ::testing::AssertionResult an_uncommitted_removal_stops_nobody(uint64_t s
   return verdict(cluster.simulation.running(NodeId(leaving)), "it has left before the commit");
 }
 
+// The reply comes to `replies` of that node.
+inline void count_eventually(ChangingCluster& cluster, uint64_t id) {
+  cluster.simulation.poke(NodeId(id), [&cluster, id] {
+    const std::string_view key = "count";
+    cluster.at(id)->node()->write_eventually(*state::find_command("incr"), 0, {&key, 1}, {},
+                                             "default");
+  });
+}
+
+// A write arrives just after the leader has begun the removal, and the node reaches nobody again.
+inline ::testing::AssertionResult a_leaving_node_accepts_no_write_that_it_may_lose(uint64_t seed) {
+  ChangingCluster cluster(3, seed);
+  cluster.simulation.run_for(seconds(1));
+  const uint64_t leader = cluster.leader(), leaving = leader % 3 + 1;
+  cluster.begin(leader, ChangingCluster::Kind::remove, leaving);
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.replica(leader)->raft().membership().voters() == 2; }));
+  cluster.simulation.partition({NodeId(leaving)});
+  auto& replies = cluster.at(leaving)->replies;
+  replies.clear();
+  count_eventually(cluster, leaving);
+  return verdict(cluster.run_until([&] { return !replies.empty(); }) &&
+                     replies.begin()->second.starts_with("-TRYAGAIN not stored"),
+                 "the write is not refused");
+}
+
 inline ::testing::AssertionResult a_late_request_undoes_nothing(uint64_t seed) {
   ChangingCluster cluster(3, seed);
   const uint64_t leader = cluster.leader(), asked = leader % 3 + 1;

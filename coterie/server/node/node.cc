@@ -66,6 +66,8 @@ void Node::on_message(NodeId from, NodeMessage&& message) {
   if (auto* request = std::get_if<MemberRequest>(&message))
     return member_changes_->on_request(from, *request);
   if (auto* reply = std::get_if<MemberReply>(&message)) return member_changes_->on_reply(*reply);
+  if (auto* notice = std::get_if<RemovalNotice>(&message))
+    return member_changes_->notices().on_message(from, *notice);
   if (auto* lease = std::get_if<LeaseMessage>(&message)) return replica_->on_lease(from, *lease);
   if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
   if (auto* forward = std::get_if<Forward>(&message))
@@ -160,6 +162,7 @@ void Node::on_hello(NodeId from, const Hello& hello) {
   if (awake() && stops_for(history_->conflict(hello, replica_->raft()))) return;
   members_->heard(hello);
   if (replica_) replica_->on_hello(hello, members_->admits(hello));
+  if (replica_ && !is_data_group()) member_changes_->notices().on_hello(hello);
   if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
 }
 

@@ -234,7 +234,7 @@ void Node::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsho
   divergence_.set_replica(identity_.replica);
   phase_ = Phase::running;
   member_changes_ = std::make_unique<MemberChanges>(
-      world_, *members_, *replica_,
+      world_, *members_, *replica_, *eventual_,
       MemberChanges::Options{options_.node, identity_.cluster, options_.peer_address,
                              options_.default_peer_address, options_.replica.request_timeout,
                              in_proportion(member_change_patience)});

@@ -130,6 +130,10 @@ struct NodeWords {
   MessageName operator()(const node::LeaseMessage& lease) const {
     return {"lease", fmt::format("lease t{}", lease.term), true};
   }
+  MessageName operator()(const node::RemovalNotice& notice) const {
+    const bool is_answer = notice.kind != node::RemovalNotice::Kind::notice;
+    return {"removal notice", is_answer ? "answer to the notice" : "notice of removal", false};
+  }
   MessageName operator()(const node::MemberReply& reply) const {
     return {"member change reply", fmt::format("roster is {}", reply.version), false};
   }

@@ -203,9 +203,17 @@ struct LeaseMessage {
   Index membership;       // of a lease: the index of the leader's membership
 };
 
-using NodeMessage =
-    std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress, ProgressWanted,
-                 KeysRead, Busy, RosterNotice, MemberRequest, MemberReply, LeaseMessage>;
+// Sent only to nodes whose Hello names this level or a higher one. See removal_notices.h.
+inline constexpr uint16_t feature_level_of_removal_notices = 11;
+struct RemovalNotice {
+  enum class Kind : uint8_t { notice, delivering, ready };
+  Kind kind = Kind::notice;
+  int64_t given_ns = 0;  // by the leader's monotonic clock. The answer repeats it
+};
+
+using NodeMessage = std::variant<Hello, Forward, ForwardRefused, Question, Answer, LogProgress,
+                                 ProgressWanted, KeysRead, Busy, RosterNotice, MemberRequest,
+                                 MemberReply, LeaseMessage, RemovalNotice>;
 
 std::vector<Payload> encode_frame(const NodeMessage& message);
 std::vector<Payload> encode_frame(const raft::Message& message);
