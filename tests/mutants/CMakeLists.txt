@@ -37,7 +37,7 @@ set(all_bugs raft_with_bugs node_with_bugs)
 
 add_executable(mutants_table mutants_table.cc)
 target_link_libraries(mutants_table PRIVATE ${all_bugs})
-coterie_test(sim_mutants_test SOURCES sim_mutants_test.cc USES ${all_bugs} TIMEOUT 900)
+coterie_test(sim_mutants_test SOURCES sim_mutants_test.cc USES ${all_bugs} coterie_encryption TIMEOUT 900)
 coterie_test(restore_mutants_test SOURCES restore_mutants_test.cc members_mutants_test.cc USES ${all_bugs})
 coterie_test(import_mutants_test SOURCES import_mutants_test.cc USES ${all_bugs})
 coterie_test(encryption_mutants_test SOURCES encryption_mutants_test.cc USES ${all_bugs} coterie_encryption)

@@ -48,7 +48,7 @@ TEST(ReadMutants, APipelinedReadSeesALaterWriteAfterASnapshot) {
 
 TEST(ReadMutants, AReadThatOvertakesMakesTheDataGoBackInTime) {
   ASSERT_TRUE(choose_mutant("pipelined-read-overtakes"));
-  EXPECT_FALSE(std::ranges::is_sorted(reads_with_lost_rounds()));
+  EXPECT_FALSE(std::ranges::is_sorted(reads_with_late_rounds()));
   choose_mutant("");
 }
 

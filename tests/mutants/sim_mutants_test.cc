@@ -12,6 +12,8 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
+#include "coterie/server/encryption/cryptography.h"
+#include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/scenario.h"
 #include "coterie/tools/trial/trial.h"
@@ -152,6 +154,7 @@ TEST(Mutants, AreAbsentUntilChosen) {
 
 // What shrinking has left of a failing seed: it fails as it says with the bug, and passes without.
 TEST(Scenarios, FailWithTheirBugAndOnlyWithIt) {
+  use_cryptography(encryption::openssl_cryptography());
   size_t scenarios = 0;
   for (const auto& file : std::filesystem::directory_iterator(source_path("tests/golden/sim"))) {
     if (file.path().extension() != ".txt") continue;

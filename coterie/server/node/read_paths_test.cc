@@ -7,8 +7,10 @@
 namespace coterie::node::testing {
 namespace {
 
-TEST(ReadRounds, ALostOneIsMadeUpForByTheNext) {
-  EXPECT_THAT(reads_with_lost_rounds(), ::testing::ElementsAre(0, 2, 2, 3, 4, 5, 7, 7, 8, 9));
+TEST(ReadRounds, ALateOneIsMadeUpForByTheNext) {
+  const std::vector<int> lengths = reads_with_late_rounds();
+  EXPECT_THAT(lengths, ::testing::WhenSorted(lengths));
+  EXPECT_LT(lengths.front(), lengths.back());
 }
 
 TEST(ReadLeases, SaveRoundsAtEveryNodeAndOutliveAHandover) {

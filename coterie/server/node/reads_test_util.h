@@ -11,6 +11,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/node/node_test_util.h"
+#include "coterie/server/node/replica/reads.h"
 
 namespace coterie::node::testing {
 
@@ -204,9 +205,9 @@ inline std::string read_between_writes(bool by_snapshot) {
   return pipeline.replies()[1];
 }
 
-// The lengths that successive reads at a follower see of a growing string, while some of its
-// requests for a read index are lost.
-inline std::vector<int> reads_with_lost_rounds() {
+// The lengths that successive reads at a follower see of a growing string. The first rounds are
+// answered too late and are asked again, behind later ones that are answered just in time.
+inline std::vector<int> reads_with_late_rounds() {
   NodeCluster cluster(3);
   cluster.simulation.run_for(seconds(3));
   const uint64_t leader = cluster.leader(), follower = 1 + leader % 3;
@@ -215,8 +216,9 @@ inline std::vector<int> reads_with_lost_rounds() {
   TestNode& reader = *cluster.at(follower);
   const std::string_view key = "text";
   std::vector<Ticket> tickets;
-  for (int i = 0; i < 10; ++i) {
-    options.loss_probability = i % 5 == 1 ? 1 : 0;
+  for (int i = 0; i < 60; ++i) {
+    const Duration delay = Reads::usual_round_patience + milliseconds(i == 0 ? 100 : -100);
+    options.delay = sim::Delay::constant(delay);
     link.set_options(options);
     cluster.simulation.poke(NodeId(follower), [&] {
       tickets.push_back(reader.node()->read(*state::find_command("strlen"), 0, {&key, 1}, false));
