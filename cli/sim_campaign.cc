@@ -70,32 +70,44 @@ void tell_features(const trial::CampaignResults& results) {
   if (!text.empty()) fmt::print("runs with each feature: {}\n", text);
 }
 
-// A failed assertion in a simulated node ends the whole campaign. This then says which seed it was.
+// A failed assertion or a crash in a simulated node ends the whole campaign. This then says which
+// seed it was.
 class AbortNotice {
  public:
-  explicit AbortNotice(const trial::CampaignOptions& options)
-      : options_(options), before_(std::signal(SIGABRT, print)) {
+  explicit AbortNotice(const trial::CampaignOptions& options) : options_(options) {
     next_is(options.first_seed + options.shard - 1);
+    struct sigaction action = {};
+    action.sa_handler = print;
+    for (size_t i = 0; i < std::size(signals); ++i) ::sigaction(signals[i], &action, &before[i]);
   }
   AbortNotice(const AbortNotice&) = delete;
   AbortNotice& operator=(const AbortNotice&) = delete;
-  ~AbortNotice() { std::signal(SIGABRT, before_); }
+  ~AbortNotice() { restore(); }
 
   void next_is(uint64_t seed) const {
-    text = fmt::format("seed {0} FAILED (assertion)\n  replay: coterie sim --seed {0}{1}\n", seed,
-                       options_.flags);
+    const auto line = [&](std::string_view cause) {
+      return fmt::format("seed {0} FAILED ({2})\n  replay: coterie sim --seed {0}{1}\n", seed,
+                         options_.flags, cause);
+    };
+    assertion_text = line("assertion");
+    crash_text = line("crash");
   }
 
  private:
-  static void print(int) {
+  static void restore() {
+    for (size_t i = 0; i < std::size(signals); ++i) ::sigaction(signals[i], &before[i], nullptr);
+  }
+  static void print(int signal) {
+    const std::string& text = signal == SIGABRT ? assertion_text : crash_text;
     [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
-    std::signal(SIGABRT, SIG_DFL);
-    std::raise(SIGABRT);
+    restore();
+    std::raise(signal);
   }
 
-  static inline std::string text;
+  static constexpr int signals[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL};
+  static inline struct sigaction before[std::size(signals)];
+  static inline std::string assertion_text, crash_text;
   const trial::CampaignOptions& options_;
-  void (*before_)(int);
 };
 
 }  // namespace

@@ -1,5 +1,8 @@
 """Bad input: one line that says what to do, a code as in sysexits, and nothing damaged. Files as people save them: the same as clean ones."""
 
+import os
+import re
+import signal
 import socket
 import subprocess
 import tempfile
@@ -45,6 +48,19 @@ class BadInput(ClusterTest):
         self.refused(run("fly"), 64, "fly")
         self.refused(run("sim", "--seeds", "banana"), 64, "--seeds")
         self.refused(run("serve", "--fsync", "sometimes"), 64, "fsync")
+
+    @unittest.skipIf(os.environ.get("COTERIE_SANITIZER"), "a sanitizer would report the crash")
+    def test_a_campaign_that_crashes_names_its_seed(self):
+        def catches_crashes():
+            caught = re.search(r"SigCgt:\s*(\w+)", Path(f"/proc/{campaign.pid}/status").read_text())[1]
+            return int(caught, 16) >> (signal.SIGSEGV - 1) & 1
+
+        campaign = subprocess.Popen([BINARY, "sim", "--seeds", "1..1000"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        self.addCleanup(campaign.kill)
+        wait_until(catches_crashes, "the campaign to begin")
+        campaign.send_signal(signal.SIGSEGV)
+        self.assertRegex(campaign.communicate(timeout=20)[1], r"seed (\d+) FAILED \(crash\)\n  replay: coterie sim --seed \1")
+        self.assertEqual(campaign.returncode, -signal.SIGSEGV)
 
     def test_a_cluster_that_does_not_name_the_node(self):
         one, two = free_ports(2)
