@@ -78,7 +78,7 @@ bool writes(Services& services, const CommandDefinition& command, Words args) {
     return false;
   if (command.kind == CommandClass::read) return command.has(flag_paused_as_write);
   if (command.kind == CommandClass::blocking) return command.has(flag_write);
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   return state == nullptr || !state::is_read_only_script(*state, command, args);
 }
 
@@ -104,7 +104,7 @@ std::string rollback_error(Services& services, const Transaction& transaction,
     if (!same_word(args[0], "rollback")) return "ERR syntax error: the command is ONERROR ROLLBACK";
     if (transaction.commands() > 0) return std::string(state::misplaced_onerror);
     // At an older feature level the others would be executed without it.
-    const state::State* state = services.gateway().local_state();
+    const state::State* state = services.view().local_state();
     if (state == nullptr || !state::is_known_at(command, state->feature_level()))
       return "TRYAGAIN 'onerror' can be used when all nodes run this version, and this one has "
              "caught up";
@@ -116,7 +116,7 @@ std::string rollback_error(Services& services, const Transaction& transaction,
 
 // Not if room has been made, and the leader is about to say so.
 bool is_out_of_memory(Services& services) {
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   return state != nullptr && state::is_out_of_memory(state->data()) &&
          state::counted_bytes(state->data()) > state::data_limit_bytes(state->data());
 }
@@ -129,7 +129,7 @@ Admission admit_to_transaction(Services& services, Client& client, const Command
   if (!error.empty()) return refused(client, error);
   if (is_out_of_memory(services) && state::needs_memory(command, args)) {
     return rejected(services, client, command,
-                    state::out_of_memory_error(services.gateway().local_state()->data()));
+                    state::out_of_memory_error(services.view().local_state()->data()));
   }
   return {Verdict::queue, &command};
 }

@@ -37,12 +37,12 @@ class ShardedGateway final : public FakeGateway, public node::Shards {
         {.id = GroupId(4), .slots = {{10'000, 16'383}}, .nodes = {three, one, two}}};
   }
 
-  node::Ticket read_for(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
-                        std::span<const std::string_view> args, bool stale,
-                        state::Caller caller) override {
+  node::Ticket read(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
+                    std::span<const std::string_view> args, bool stale,
+                    state::Caller caller) override {
     direct = asker.direct;
     shown.assign(asker.shown.begin(), asker.shown.end());
-    return read(definition, db, args, stale, caller);
+    return FakeGateway::read(asker, definition, db, args, stale, caller);
   }
   node::Freshness freshness() const override { return {.complete_at = complete_at}; }
   node::Shards* shards() override { return this; }

@@ -21,7 +21,7 @@ class Hub final : public node::ClientSink, public Services {
  public:
   explicit Hub(Settings settings);
 
-  // Before the first connection. The gateway outlives all connections.
+  // Before the first connection. None of the interfaces is null, and they outlive all connections.
   using Services::attach;
 
   // A client has connected from `remote` (address:port). Not null; when the client is not welcome,

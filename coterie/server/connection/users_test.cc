@@ -59,7 +59,7 @@ class UsersBehind : public ::testing::Test {
   }
   // As if it had come through another node.
   void change_elsewhere(const std::vector<std::string_view>& args) {
-    node.gateway.write(*state::command_by_number(state::number::change_users), 0, args,
+    node.gateway.write({}, *state::command_by_number(state::number::change_users), 0, args,
                        {0, state::Caller::confirmed});
   }
   // The node has been restarted with its data, and hears of a leader.

@@ -12,8 +12,8 @@
 
 #include "coterie/server/connection/clients/protection.h"
 #include "coterie/server/connection/clients/traffic.h"
-#include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/shard_health.h"
+#include "coterie/server/node/messages/status.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/memory_limits.h"
 

@@ -82,16 +82,16 @@ void BoundedReads::command_done(Client& client) {
 }
 
 BoundedReads::Finding BoundedReads::examine(const Reader& reader) const {
-  const node::Gateway& gateway = services_.gateway();
+  const node::NodeView& view = services_.view();
   const ReadBounds& bounds = reader.bounds;
-  const state::State* state = gateway.local_state();
-  const std::optional<Duration> staleness = staleness_at(*reader.asked, gateway.freshness());
+  const state::State* state = view.local_state();
+  const std::optional<Duration> staleness = staleness_at(*reader.asked, view.freshness());
   const bool behind = state == nullptr ? bool{bounds.after} : state->applied() < bounds.after;
   const bool too_stale = bounds.staleness && (!staleness || *staleness > *bounds.staleness);
   if (!behind && !too_stale) return Finding::serve;
   // A token names a committed entry, and the node has all that were committed when it was given.
   if (behind && staleness == Duration()) return Finding::false_token;
-  if (gateway.now().monotonic - reader.asked->monotonic < bounds.timeout) return Finding::wait;
+  if (view.now().monotonic - reader.asked->monotonic < bounds.timeout) return Finding::wait;
   return behind ? Finding::behind_token : Finding::too_stale;
 }
 
@@ -110,7 +110,7 @@ std::optional<Outcome> BoundedReads::stop_read(Client& client) {
   ClientInfo& info = client.info();
   if (!info.bounded_reads || !info.stale_reads) return std::nullopt;
   Reader& reader = readers_.at(info.id);
-  if (!reader.asked) reader.asked = services_.gateway().now();
+  if (!reader.asked) reader.asked = services_.view().now();
   const Finding finding = examine(reader);
   if (finding == Finding::wait) {
     info.awaits_catch_up = true;
@@ -120,7 +120,7 @@ std::optional<Outcome> BoundedReads::stop_read(Client& client) {
   }
   if (const auto bound = reader.bounds.staleness) {
     // In good time, so that a busy reader never waits.
-    const auto staleness = staleness_at(*reader.asked, services_.gateway().freshness());
+    const auto staleness = staleness_at(*reader.asked, services_.view().freshness());
     if (!staleness || *staleness > *bound / 2) want_refresh();
   }
   if (finding == Finding::serve) return std::nullopt;
@@ -141,8 +141,8 @@ void BoundedReads::want_refresh() {
 void BoundedReads::turn() {
   if (!std::exchange(refresh_wanted_, false) || refresh_ != 0) return;
   const std::string_view any_key[] = {""};
-  refresh_ = services_.gateway().read(*state::command_by_number(state::number::revisions), 0,
-                                      any_key, false);
+  refresh_ = services_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
+                                      any_key, false, {});
 }
 
 // Some may have come after it began.

@@ -32,7 +32,7 @@ void Client::leave() {
   disconnected_ = true;
   if (Audit* audit = services_.settings().audit) audit->left(*this);
   pipeline_.withdraw_all();
-  if (info_.reads_backup) services_.gateway().end_backup(info_.id);
+  if (info_.reads_backup) services_.durability().end_backup(info_.id);
   services_.logins().log_out(*this);
   services_.tracking().stop(*this);
   subscriptions_.abandon();

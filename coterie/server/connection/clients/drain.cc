@@ -37,7 +37,7 @@ void Drain::turn() {
   if (now < look_at_) return;
   look_at_ = now + drain_look_interval;
   if (now >= forget_at_) forget_former_members();
-  if (const auto grace = services_.gateway().drain_grace()) return move_clients(*grace, now);
+  if (const auto grace = services_.view().drain_grace()) return move_clients(*grace, now);
   if (!std::exchange(began_, std::nullopt)) return;
   since_.clear();
   services_.failovers().end_moving();
@@ -53,7 +53,7 @@ void Drain::move_clients(Duration grace, Instant now) {
     if (should_leave(*client)) since_.emplace(id, now);
   }
   if (since_.empty()) return;
-  const node::NodeStatus status = services_.gateway().status();
+  const node::NodeStatus status = services_.view().status();
   const auto takes_clients = [](const auto& member) { return member.healthy && !member.draining; };
   if (std::ranges::none_of(status.members, takes_clients)) return;
   services_.failovers().move_clients();
@@ -89,9 +89,9 @@ node::DrainProgress Drain::progress() const {
 void Drain::forget_former_members() {
   forget_at_ = services_.now().monotonic + forget_interval;
   const state::Drains& drains = services_.cluster_settings().drains;
-  node::Gateway& gateway = services_.gateway();
-  if (drains.empty() || gateway.leader() != services_.node()) return;
-  const node::NodeStatus status = gateway.status();
+  const node::NodeView& view = services_.view();
+  if (drains.empty() || view.leader() != services_.node()) return;
+  const node::NodeStatus status = view.status();
   for (const auto& [target, grace] : drains.grace_seconds) {
     const auto is_target = [&wanted = target](const node::MemberStatus& member) {
       return std::to_string(member.node.value) == wanted;
@@ -100,7 +100,8 @@ void Drain::forget_former_members() {
         !state::parse_integer(target) || std::ranges::any_of(status.members, is_target);
     if (exists && drains.cluster == status.cluster) continue;
     const std::string_view args[] = {"undrain", status.cluster, target};
-    gateway.write(*state::command_by_number(state::change_drains_number), 0, args);
+    services_.gateway().write({}, *state::command_by_number(state::change_drains_number), 0, args,
+                              {});
     return;
   }
 }

@@ -51,7 +51,7 @@ Payload failover_message(bool begins, int64_t number, Duration patience) {
 }  // namespace
 
 void Failovers::turn() {
-  const NodeId leader = services_.gateway().leader();
+  const NodeId leader = services_.view().leader();
   if (leader) lost_at_.reset();
   if (!leader && !lost_at_) lost_at_ = services_.now().monotonic;
   if (leader != leader_) {
@@ -76,8 +76,8 @@ void Failovers::turn() {
 }
 
 bool Failovers::electing() const {
-  return !services_.gateway().leader() && (!lost_at_ || services_.now().monotonic - *lost_at_ <
-                                                            services_.settings().election_patience);
+  return !services_.view().leader() && (!lost_at_ || services_.now().monotonic - *lost_at_ <
+                                                         services_.settings().election_patience);
 }
 
 bool Failovers::majority_lost() const {

@@ -196,7 +196,7 @@ std::string Logins::log_in(Client& client, const SharedAccount& account, LoginMe
   if (has_users()) info.account = account;
   info.caller = {account->id, users().serial()};
   const bool refreshed = info.refresh == ClientInfo::Refresh::done;
-  info.login_round = refreshed ? 0 : services_.gateway().freshness().next_round;
+  info.login_round = refreshed ? 0 : services_.view().freshness().next_round;
   return {};
 }
 
@@ -217,7 +217,7 @@ state::Caller Logins::caller_of(const ClientInfo& client, const Account& account
 }
 
 void Logins::follow_users() {
-  const state::State* state = services_.gateway().local_state();
+  const state::State* state = services_.view().local_state();
   if (state == nullptr || state->users() == users_) return;
   users_ = state->users();
   for (const auto& [id, client] : services_.clients().all()) follow(*client);

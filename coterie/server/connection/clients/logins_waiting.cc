@@ -46,23 +46,22 @@ bool Logins::awaits_file() const {
 }
 
 bool Logins::users_pending() const {
-  return starting_ && (awaits_file() || services_.gateway().freshness().users_pending);
+  return starting_ && (awaits_file() || services_.view().freshness().users_pending);
 }
 
 bool Logins::guards_start() const {
   const Settings& settings = services_.settings();
   if (!starting_ || !settings.guards_start) return false;
   if (has_users() || users_pending()) return true;
-  return settings.password.empty() &&
-         (began_empty_ || services_.gateway().local_state() == nullptr);
+  return settings.password.empty() && (began_empty_ || services_.view().local_state() == nullptr);
 }
 
 bool Logins::is_catching_up() const {
   if (!guards_start()) return false;
-  const node::Gateway& gateway = services_.gateway();
-  if (gateway.local_state() != nullptr) return static_cast<bool>(gateway.leader());
+  const node::NodeView& view = services_.view();
+  if (view.local_state() != nullptr) return static_cast<bool>(view.leader());
   // A node with an empty disk hears of no leader until it has been taken in.
-  return std::ranges::any_of(gateway.status().members, [&](const node::MemberStatus& member) {
+  return std::ranges::any_of(view.status().members, [&](const node::MemberStatus& member) {
     return member.connected && member.node != services_.node();
   });
 }
@@ -80,7 +79,7 @@ bool Logins::can_refresh() const {
 }
 
 bool Logins::is_never_behind() const {
-  return !starting_ && (services_.nodes() == 1 || services_.gateway().freshness().next_round == 0);
+  return !starting_ && (services_.nodes() == 1 || services_.view().freshness().next_round == 0);
 }
 
 bool Logins::awaits_refresh(Client& client) {
@@ -114,7 +113,7 @@ Progress Logins::readiness(Client& client, const state::CommandDefinition& comma
 // In this order: a login is confirmed only if it has outlasted the changes that were applied with it.
 void Logins::end_of_applying() {
   follow_users();
-  const node::Freshness freshness = services_.gateway().freshness();
+  const node::Freshness freshness = services_.view().freshness();
   const bool caught_up = freshness.applied_round > 0 || freshness.next_round == 0;
   if (starting_ && caught_up && !awaits_file()) starting_ = false;
   confirmed_round_ = !starting_ && services_.nodes() == 1 ? UINT64_MAX : freshness.applied_round;
@@ -122,7 +121,7 @@ void Logins::end_of_applying() {
 }
 
 void Logins::turn() {
-  if (starting_ && services_.gateway().local_state() == nullptr) began_empty_ = true;
+  if (starting_ && services_.view().local_state() == nullptr) began_empty_ = true;
   const Instant now = services_.now().monotonic;
   if (caught_up_ && now >= announce_at_) announce_start();
   if (!refreshing_.empty()) {
@@ -135,8 +134,8 @@ void Logins::turn() {
 // One at a time, so all clients together cost the leader as much as one that reads.
 void Logins::begin_refresh() {
   const std::string_view any_key[] = {""};
-  refresh_ = services_.gateway().read(*state::command_by_number(state::number::revisions), 0,
-                                      any_key, false);
+  refresh_ = services_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
+                                      any_key, false, {});
   refreshed_ = false;
   refresh_until_ = services_.now().monotonic + services_.settings().election_patience;
   refreshing_.swap(next_refresh_);
@@ -193,9 +192,9 @@ void Logins::announce_start() {
   }
   announce_at_ = services_.now().monotonic + announce_users_interval;
   const state::CommandDefinition& change = *state::command_by_number(state::number::change_users);
-  node::Gateway& gateway = services_.gateway();
-  if (gateway.leader() && state::is_known_at(change, gateway.local_state()->feature_level()))
-    gateway.write(change, 0, args);
+  const node::NodeView& view = services_.view();
+  if (view.leader() && state::is_known_at(change, view.local_state()->feature_level()))
+    services_.gateway().write({}, change, 0, args, {});
 }
 
 void Logins::want_turn() const {

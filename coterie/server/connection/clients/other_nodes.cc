@@ -233,11 +233,11 @@ struct OtherNodes::Question {
 
   // A node that is linked to this one and has not answered is busy, and its subscribers are there.
   void stand_in_for_busy_nodes(const Services& services, const std::set<NodeId>& answered) {
-    const state::State* state = services.gateway().local_state();
+    const state::State* state = services.view().local_state();
     if (rule->counted == nullptr || state == nullptr || answered.size() + 1 >= services.nodes())
       return;
     const auto& counts = state->subscriber_counts().by_session();
-    for (const node::MemberStatus& member : services.gateway().status().members) {
+    for (const node::MemberStatus& member : services.view().status().members) {
       if (member.node == services.node() || !member.connected || answered.contains(member.node))
         continue;
       for (const SessionId session : state->sessions_of(member.node)) {
@@ -264,7 +264,7 @@ void OtherNodes::add(ReplyId id, size_t place, const MergeRule* rule,
                      std::vector<std::string> words) {
   auto found = of_this_turn_.find(words);
   if (found == of_this_turn_.end()) {
-    const node::Ticket ticket = services_.gateway().ask_others(
+    const node::Ticket ticket = services_.administration().ask_others(
         words, rule->purpose == Purpose::publish ? node::question_timeout_min : answer_timeout);
     auto question = std::make_shared<Question>(Question{rule, words});
     if (ticket == 0) {
@@ -362,7 +362,7 @@ std::optional<std::vector<std::string>> OtherNodes::inquire(ClientId client,
     }
     return texts;
   }
-  const node::Ticket ticket = services_.gateway().ask_others(words, answer_timeout);
+  const node::Ticket ticket = services_.administration().ask_others(words, answer_timeout);
   if (ticket == 0) return texts;
   open_[ticket] = inquiries_[client] =
       std::make_shared<Question>(Question{.words = words, .inquirer = client});

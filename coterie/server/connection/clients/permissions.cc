@@ -119,7 +119,7 @@ bool may_monitor(const Services& services, const Account& account) {
 // An entry is being applied, and the clients follow its users only afterwards. So this asks the state.
 bool may_see_in_monitor(const Services& services, const ClientInfo& monitor,
                         const state::CommandDefinition& command, Words args) {
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   if (state == nullptr || state->users() == nullptr) return true;
   const Account* account = state->users()->find(monitor.caller.user);
   if (account == nullptr ||

@@ -36,7 +36,7 @@ node::Asker asker_of(const Services& services, const ClientInfo& client) {
 // Bounds and tokens speak of the control group's log alone. A linearizable read keeps every bound.
 bool may_read_stale(Services& services, const ClientInfo& client) {
   if (!client.bounded_reads) return true;
-  const node::Shards* shards = services.gateway().shards();
+  const node::Shards* shards = services.administration().shards();
   return shards == nullptr || shards->map() == nullptr;
 }
 
@@ -73,9 +73,9 @@ void Pipeline::decide_reads(Route route) {
     rest = rest.subspan(read.words_count);
     const node::Ticket ticket =
         route == Route::log
-            ? services_.gateway().write_for(asker, *read.command, read.db, args, read.caller)
-            : services_.gateway().read_for(asker, *read.command, read.db, args, read.stale,
-                                           read.caller);
+            ? services_.gateway().write(asker, *read.command, read.db, args, read.caller)
+            : services_.gateway().read(asker, *read.command, read.db, args, read.stale,
+                                       read.caller);
     expect(read.sequence, ticket, route);
   }
   reads.clear();
@@ -117,7 +117,7 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
   if (plan != nullptr) replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = services_.logins().caller(client_.info());
   const node::Asker asker = asker_of(services_, client_.info());
-  expect(sequence, services_.gateway().write_for(asker, command, db, args, caller), Route::log);
+  expect(sequence, services_.gateway().write(asker, command, db, args, caller), Route::log);
 }
 
 void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
@@ -129,8 +129,7 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
   const state::Caller caller = services_.logins().caller(client_.info());
   const node::Asker asker = asker_of(services_, client_.info());
   stale = stale && may_read_stale(services_, client_.info());
-  expect(sequence, services_.gateway().read_for(asker, command, db, args, stale, caller),
-         Route::read);
+  expect(sequence, services_.gateway().read(asker, command, db, args, stale, caller), Route::read);
 }
 
 uint64_t Pipeline::answer_later(node::Ticket ticket) {

@@ -67,7 +67,7 @@ std::string gap_text(const std::vector<Safeguard>& lacking);
 // "Restart it with the same --requirepass-file and --audit-log as the others"
 std::string gap_advice(const std::vector<Safeguard>& lacking);
 
-// What a node knows of the protection of all nodes. They exchange it in questions (Gateway::ask_others):
+// What a node knows of the protection of all nodes. They exchange it in questions (ask_others):
 // both a question and its answer tell that of their sender. Versions before feature level 10 tell nothing.
 class ProtectionBoard {
  public:

@@ -47,15 +47,15 @@ void deliver_lists(Client& receiver, std::string_view lists) {
 }  // namespace
 
 void Redirects::look_up(Client& client, ClientId id, Found found) {
-  const state::State* state = services_.gateway().local_state();
+  const state::State* state = services_.view().local_state();
   if (state == nullptr || state->feature_level() < feature_level_of_redirects) {
     return client.pipeline().answer(reply_error(
         fmt::format("ERR client ID {} belongs to another node: REDIRECT reaches other nodes when "
                     "all run this version, and this one has caught up",
                     id)));
   }
-  const node::Ticket ticket =
-      services_.gateway().ask_others({"redirect-target", std::to_string(id)}, redirect_timeout);
+  const node::Ticket ticket = services_.administration().ask_others(
+      {"redirect-target", std::to_string(id)}, redirect_timeout);
   if (ticket == 0) return client.pipeline().answer(no_answer_error(id));
   look_ups_.emplace(
       ticket, LookUp{client.info().id, client.pipeline().answer_later(), id, std::move(found)});
@@ -85,7 +85,7 @@ void Redirects::start_deliveries() {
   std::vector<RedirectTarget> unreachable;
   for (auto& [target, delivery] : deliveries_) {
     if (delivery.ticket != 0 || services_.now().monotonic < delivery.retry_at) continue;
-    delivery.ticket = services_.gateway().ask_others(
+    delivery.ticket = services_.administration().ask_others(
         {"invalidate", std::to_string(target.id), std::to_string(target.token),
          std::exchange(delivery.waiting, {})},
         redirect_timeout);

@@ -42,10 +42,10 @@ Services::Services(Settings settings, const state::CommandTable& commands)
 
 Services::~Services() = default;
 
-void Services::attach(node::Gateway& gateway) {
-  gateway_ = &gateway;
-  gateway.set_parameters(parameters_of_node(settings_));
-  const node::NodeStatus status = gateway.status();
+void Services::attach(const node::Interfaces& interfaces) {
+  interfaces_ = interfaces;
+  administration().set_parameters(parameters_of_node(settings_));
+  const node::NodeStatus status = view().status();
   node_ = status.node;
   nodes_ = std::max<size_t>(status.members.size(), 1);
   ClientId first = 1;
@@ -56,7 +56,7 @@ void Services::attach(node::Gateway& gateway) {
 }
 
 void Services::follow_cluster_size() {
-  const node::ClusterSize size = gateway_->cluster_size();
+  const node::ClusterSize size = view().cluster_size();
   if (!size.may_change) return;
   nodes_ = size.nodes;
   clients_.number_by_node(node_);
@@ -64,13 +64,14 @@ void Services::follow_cluster_size() {
 
 void Services::change_settings(Settings settings) {
   settings_ = std::move(settings);
-  if (gateway_ != nullptr) gateway_->set_parameters(parameters_of_node(settings_));
+  if (interfaces_.administration != nullptr)
+    administration().set_parameters(parameters_of_node(settings_));
   recorder_->settings_changed();
   tenants_->settings_changed();
 }
 
 const state::ClusterSettings& Services::cluster_settings() const {
-  const state::State* state = gateway_->local_state();
+  const state::State* state = view().local_state();
   return state != nullptr ? state->settings() : state::default_cluster_settings();
 }
 

@@ -15,7 +15,7 @@
 #include "coterie/server/connection/clients/subscription_reports.h"
 #include "coterie/server/connection/clients/subscriptions.h"
 #include "coterie/server/connection/clients/traffic.h"
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/interfaces.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/execution/command_table.h"
 
@@ -41,7 +41,11 @@ class Services {
   void change_settings(Settings settings);
   const state::ClusterSettings& cluster_settings() const;  // as far as this node has applied
 
-  node::Gateway& gateway() const { return *gateway_; }
+  node::Gateway& gateway() const { return *interfaces_.gateway; }
+  const node::NodeView& view() const { return *interfaces_.view; }
+  node::Administration& administration() const { return *interfaces_.administration; }
+  node::Durability& durability() const { return *interfaces_.durability; }
+  node::EventualGateway& eventual() const { return *interfaces_.eventual; }
   NodeId node() const { return node_; }    // this one
   size_t nodes() const { return nodes_; }  // of the cluster
   HostProcess& process() const;
@@ -84,7 +88,7 @@ class Services {
   Services(Settings settings, const state::CommandTable& commands);
   ~Services();
 
-  void attach(node::Gateway& gateway);
+  void attach(const node::Interfaces& interfaces);
   void follow_cluster_size();
   void set_time(Now now) {
     now_ = now;
@@ -96,7 +100,7 @@ class Services {
  private:
   Settings settings_;
   const state::CommandTable& commands_;
-  node::Gateway* gateway_ = nullptr;
+  node::Interfaces interfaces_;
   NodeId node_;
   size_t nodes_ = 1;
   Now now_;

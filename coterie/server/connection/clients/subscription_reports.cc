@@ -22,20 +22,19 @@ constexpr Duration refused_retry_interval = seconds(1);  // all names are sent e
 constexpr Duration link_check_interval = milliseconds(250);
 
 node::Ticket write(Services& services, uint16_t command, Words args) {
-  return services.gateway().write(*state::command_by_number(command), 0, args);
+  return services.gateway().write({}, *state::command_by_number(command), 0, args, {});
 }
 
 }  // namespace
 
 bool SubscriptionReports::in_use() const {
-  const state::State* state = services_.gateway().local_state();
+  const state::State* state = services_.view().local_state();
   return state != nullptr && state->feature_level() >= state::feature_level_of_subscriber_counts;
 }
 
 void SubscriptionReports::changed(Subscription kind, std::string_view name, Client* client) {
   ++changes_;
-  if (withdrawn_ || services_.gateway().local_state() == nullptr || (caught_up_ && !in_use()))
-    return;
+  if (withdrawn_ || services_.view().local_state() == nullptr || (caught_up_ && !in_use())) return;
   if (begun_) mark({kind, std::string(name)});
   want_turn();
   if (client == nullptr) return;
@@ -60,21 +59,21 @@ void SubscriptionReports::withdraw() {
   start_over();
   confirm_up_to(changes_);
   // Without a leader the node would wait for this write in vain.
-  if (reported_ && services_.gateway().leader()) send(UnderWay::Kind::begin);
+  if (reported_ && services_.view().leader()) send(UnderWay::Kind::begin);
 }
 
 bool SubscriptionReports::idle() const {
   if (!waiting_.empty() || !unreported_.empty() || services_.now().monotonic >= check_links_at_)
     return false;
   if (!begun_) return !reported_ && services_.subscriptions().bytes() == 0;
-  const state::State* state = services_.gateway().local_state();
+  const state::State* state = services_.view().local_state();
   return state != nullptr && state->subscriber_counts().by_session().contains(session_);
 }
 
 void SubscriptionReports::turn() {
   wants_turn_ = false;
   if (withdrawn_ || idle()) return;
-  const state::State* state = services_.gateway().local_state();
+  const state::State* state = services_.view().local_state();
   if (state == nullptr || services_.failovers().majority_lost()) return confirm_up_to(changes_);
   if (!in_use()) return catch_up();
   drop_unreachable(*state);
@@ -89,7 +88,7 @@ void SubscriptionReports::catch_up() {
   if (caught_up_) return confirm_up_to(changes_);
   const std::string_view any_key = "subscribers";
   const auto& revisions = *state::command_by_number(state::number::revisions);
-  under_way_ = {services_.gateway().read(revisions, 0, {&any_key, 1}, false),
+  under_way_ = {services_.gateway().read({}, revisions, 0, {&any_key, 1}, false, {}),
                 UnderWay::Kind::catch_up};
 }
 
@@ -178,8 +177,8 @@ void SubscriptionReports::drop_unreachable(const state::State& state) {
   check_links_at_ = now + link_check_interval;
   const std::map<NodeId, Instant> before = std::exchange(unreachable_since_, {});
   const state::SubscriberCounts& counts = state.subscriber_counts();
-  if (counts.memory_bytes() == 0 || services_.gateway().leader() != services_.node()) return;
-  const node::NodeStatus status = services_.gateway().status();
+  if (counts.memory_bytes() == 0 || services_.view().leader() != services_.node()) return;
+  const node::NodeStatus status = services_.view().status();
   for (const auto& [session, names] : counts.by_session()) {
     const auto view = state.session(session);
     if (status.roster_version == 0 || !view ||

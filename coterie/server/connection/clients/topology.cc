@@ -45,7 +45,7 @@ std::string id_of(const node::NodeStatus& status, NodeId node) {
 }
 
 const state::ShardMap* newest_map(const Services& services) {
-  const node::Shards* shards = services.gateway().shards();
+  const node::Shards* shards = services.administration().shards();
   return shards == nullptr ? nullptr : shards->map();
 }
 
@@ -70,21 +70,21 @@ bool can_be_redirected(const Client& client) {
 }
 
 bool has_recent_map(const Services& services) {
-  const std::optional<Now> complete_at = services.gateway().freshness().complete_at;
+  const std::optional<Now> complete_at = services.view().freshness().complete_at;
   return complete_at && services.now().monotonic - complete_at->monotonic < Primaries::map_age_max;
 }
 
 }  // namespace
 
 Topology::Topology(const Services& services, const Client* asker) {
-  const node::NodeStatus status = services.gateway().status();
+  const node::NodeStatus status = services.view().status();
   shard_id = id_of(status, NodeId(0));
   epoch = static_cast<int64_t>(status.term.value);
   const auto counts = [&](const node::MemberStatus& one) {
     return status.roster_version == 0 || one.voter;
   };
   majority = static_cast<size_t>(std::ranges::count_if(status.members, counts)) / 2 + 1;
-  const NodeId leader = services.gateway().leader();
+  const NodeId leader = services.view().leader();
   const bool direct = asker != nullptr && asker->info().direct;
   sharded = direct && newest_map(services) != nullptr;
   for (const node::MemberStatus& member : status.members) {
@@ -135,12 +135,12 @@ std::string_view mode_name(const Services& services, const Client& asker) {
 
 bool appears_as_replica(const Services& services, const Client& asker) {
   if (!shows_roles(services, asker)) return false;
-  const node::NodeStatus status = services.gateway().status();
+  const node::NodeStatus status = services.view().status();
   return status.leader != status.node;
 }
 
 std::string replication_info(const Services& services, const Client& asker) {
-  const node::NodeStatus status = services.gateway().status();
+  const node::NodeStatus status = services.view().status();
   std::string text = "role:master\r\n";
   if (appears_as_replica(services, asker)) {
     const Endpoint primary = Topology(services, &asker).primary;
@@ -155,7 +155,7 @@ std::string replication_info(const Services& services, const Client& asker) {
     text += fmt::format("slave{}:ip={},port={},state=online,offset={},lag=0\r\n", i,
                         replicas[i].host, replicas[i].port, replicas[i].offset);
   }
-  const bool hands_over = status.role == "leader" && !services.gateway().leader();
+  const bool hands_over = status.role == "leader" && !services.view().leader();
   return text +
          fmt::format("master_failover_state:{}\r\nmaster_replid:{}\r\nmaster_repl_offset:{}\r\n",
                      hands_over ? "failover-in-progress" : "no-failover", status.cluster,
@@ -163,7 +163,7 @@ std::string replication_info(const Services& services, const Client& asker) {
 }
 
 void reply_role(const Services& services, const Client& asker, ReplyBuilder& reply) {
-  const auto offset = static_cast<int64_t>(services.gateway().status().applied.value);
+  const auto offset = static_cast<int64_t>(services.view().status().applied.value);
   if (appears_as_replica(services, asker)) {
     const Endpoint primary = Topology(services, &asker).primary;
     reply.array(5);
@@ -201,10 +201,10 @@ void update_primaries(const Services& services, const Topology& topology) {
     candidates.push_back(
         {node.node, fmt::format("{}:{}", node.host, node.cluster_port), !node.online});
   }
-  node::Gateway& gateway = services.gateway();
-  const auto leader_of = [&gateway](GroupId group) {
-    return group == state::control_group ? gateway.leader()
-                                         : gateway.shards()->group_status(group).leader;
+  const auto leader_of = [&services](GroupId group) {
+    return group == state::control_group
+               ? services.view().leader()
+               : services.administration().shards()->group_status(group).leader;
   };
   services.primaries().update(*map, std::move(candidates), leader_of, topology.self.node,
                               services.now().monotonic);

@@ -209,7 +209,7 @@ void Tracking::turn() {
   shrink(shrunk_per_turn_max);
   if (services_.now().monotonic >= check_contact_at_) {
     check_contact_at_ = services_.now().monotonic + contact_check_interval;
-    const bool was_in_contact = std::exchange(in_contact_, services_.gateway().status().ready);
+    const bool was_in_contact = std::exchange(in_contact_, services_.view().status().ready);
     if (was_in_contact && !in_contact_) invalidate_all();
   }
   std::erase_if(delayed_, [&](ClientId id) {

@@ -64,7 +64,7 @@ Result<ChangeWords> change_words(const Services& services, Words request) {
 }
 
 bool knows_users(const Services& services) {
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   return state != nullptr && state::is_known_at(change_users_command(), state->feature_level());
 }
 

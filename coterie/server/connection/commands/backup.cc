@@ -67,7 +67,7 @@ Outcome run_coterie_backup(LocalCall& call) {
   const auto request = parse_backup_request(args);
   if (!request) return call.refuse(syntax_error);
   if (client.pipeline().waiting()) return Outcome::held;
-  const node::Ticket ticket = call.services.gateway().read_backup(client.info().id, *request);
+  const node::Ticket ticket = call.services.durability().read_backup(client.info().id, *request);
   if (ticket == 0) return call.refuse("CLUSTERDOWN not executed: this node is in no cluster yet");
   client.info().reads_backup = true;
   // Older programs do not say that they are continuous.

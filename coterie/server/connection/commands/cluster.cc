@@ -76,7 +76,7 @@ Reply fail_over(Services& services, Words words) {
   }
   if (!request.to.empty() && !to)
     return reply_error("ERR FAILOVER target HOST and PORT is not a replica.");
-  if (services.gateway().transfer_leadership(to)) return reply_ok();
+  if (services.administration().transfer_leadership(to)) return reply_ok();
   return reply_error("ERR the leader has not confirmed the failover: send FAILOVER to it");
 }
 
@@ -286,7 +286,7 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   if (*slot < 0 || *slot >= state::slots || *count < 0)
     return call.refuse(lists ? "ERR Invalid slot or number of keys" : "ERR Invalid slot");
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
-  const state::State* state = call.services.gateway().local_state();
+  const state::State* state = call.services.view().local_state();
   if (state == nullptr) return call.refuse("CLUSTERDOWN The cluster is down");
   if (state::shard_map(state->data()) != nullptr)
     return ask_group_for_keys(call, static_cast<uint16_t>(*slot), call.words.subspan(3));
@@ -303,8 +303,7 @@ Outcome run_cluster_failover(LocalCall& call) {
   if (call.words.size() > 2)
     return call.refuse("ERR CLUSTER FAILOVER takes no options: only a majority makes a leader");
   const Endpoint self = Topology(call.services).self;
-  if (self.node == call.services.gateway().leader() ||
-      Topology(call.services, &call.client).sharded)
+  if (self.node == call.services.view().leader() || Topology(call.services, &call.client).sharded)
     return call.refuse("ERR You should send CLUSTER FAILOVER to a replica");
   return run_as_failover(call, {"failover", "to", self.host, std::to_string(self.port)});
 }

@@ -102,7 +102,7 @@ void change_node(Services& services, const Change& change) {
 
 // The node's own parameters follow when the cluster has taken the others.
 void change_cluster(LocalCall& call, const Change& change) {
-  const state::State* state = call.services.gateway().local_state();
+  const state::State* state = call.services.view().local_state();
   if (state != nullptr && state->feature_level() < state::feature_level_of_sites &&
       change.of_cluster.contains("prefer-zone")) {
     return call.reply.error(state::setting_error(

@@ -30,10 +30,11 @@ Outcome run_coterie_status(LocalCall& call) {
     call.reply.error(syntax_error);
     return Outcome::done;
   }
-  node::Gateway& gateway = call.services.gateway();
-  node::NodeStatus status = gateway.status();
-  if (with_digest) status.state_digest = gateway.state_digest();
-  call.reply.bulk(status_json(status, gateway.shards(), call.services.settings().protections));
+  const node::NodeView& view = call.services.view();
+  node::NodeStatus status = view.status();
+  if (with_digest) status.state_digest = view.state_digest();
+  call.reply.bulk(status_json(status, call.services.administration().shards(),
+                              call.services.settings().protections));
   return Outcome::done;
 }
 
@@ -50,7 +51,7 @@ Outcome run_coterie_transfer(LocalCall& call) {
     call.reply.error("ERR wrong number of arguments for 'coterie|transfer' command");
     return Outcome::done;
   }
-  if (call.services.gateway().transfer_leadership(to)) {
+  if (call.services.administration().transfer_leadership(to)) {
     call.reply.simple("OK");
   } else {
     call.reply.error(

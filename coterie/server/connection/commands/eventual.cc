@@ -28,8 +28,8 @@ Outcome run_eventual(LocalCall& call) {
   const CommandDefinition& command = *call.services.commands().find(words);
   const ClientInfo& info = call.client.info();
   const node::Ticket ticket =
-      call.services.gateway().write_eventually(command, info.db, words.subspan(command.name_words),
-                                               call.services.logins().caller(info), info.user);
+      call.services.eventual().write_eventually(command, info.db, words.subspan(command.name_words),
+                                                call.services.logins().caller(info), info.user);
   if (ticket == 0) return call.refuse(without_backlog_error);
   pipeline.answer_by(ticket, words);
   return Outcome::done;
@@ -43,7 +43,7 @@ Outcome run_waiteventual(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   std::optional<Duration> timeout;
   if (*timeout_ms > 0 && *timeout_ms < for_ever_ms) timeout = milliseconds(*timeout_ms);
-  const node::Ticket ticket = call.services.gateway().await_eventual(timeout);
+  const node::Ticket ticket = call.services.eventual().await_eventual(timeout);
   if (ticket == 0) return call.refuse(without_backlog_error);
   call.client.pipeline().block_on(ticket);
   return Outcome::done;
@@ -98,7 +98,7 @@ constexpr CommandDefinition eventual_client_definitions[] = {
 }  // namespace
 
 Outcome run_coterie_backlog(LocalCall& call) {
-  const node::EventualStatus status = call.services.gateway().status().eventual;
+  const node::EventualStatus status = call.services.view().status().eventual;
   ReplyBuilder& reply = call.reply;
   reply.map(6);
   backlog_field(reply, "commands", status.commands);
@@ -107,7 +107,7 @@ Outcome run_coterie_backlog(LocalCall& call) {
   backlog_field(reply, "waits-for", status.waits_for);
   backlog_field(reply, "failed", status.failed);
   reply.bulk("failures");
-  const state::State* state = call.services.gateway().local_state();
+  const state::State* state = call.services.view().local_state();
   const state::EventualMarks* marks = state != nullptr ? state->data().eventual.get() : nullptr;
   const size_t failures = marks != nullptr ? marks->failures.size() : 0;
   reply.array(failures);

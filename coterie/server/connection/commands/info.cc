@@ -105,7 +105,7 @@ std::string clients_section(const Facts& facts) {
   out.add("pubsub_clients", facts.subscribers);
   out.add("watching_clients", facts.watching_clients);
   out.add("tracking_clients", facts.services.tracking().clients());
-  const state::State* state = facts.services.gateway().local_state();
+  const state::State* state = facts.services.view().local_state();
   const auto blocking = state == nullptr ? state::BlockingCounts{}
                                          : state::blocking_counts(*state, facts.services.node());
   out.add("clients_in_timeout_table", blocking.with_timeout);
@@ -138,7 +138,7 @@ void add_memory_limits(Fields& out, const Facts& facts) {
   constexpr std::string_view levels[] = {"ok", "nearly_full", "full"};
   if (facts.shards != nullptr) {
     out.add("memory_level", levels[std::min<size_t>(facts.shards->memory_level(), 2)]);
-  } else if (const state::State* state = facts.services.gateway().local_state()) {
+  } else if (const state::State* state = facts.services.view().local_state()) {
     out.add("memory_level", levels[static_cast<size_t>(state::memory_level(state->data()))]);
   }
 }
@@ -169,7 +169,7 @@ std::string memory_section(const Facts& facts) {
   out.fraction("used_memory_dataset_perc", 100 * ratio(facts.dataset_bytes(), facts.grown_bytes()),
                "%");
   if (memory.machine_bytes > 0) out.bytes("total_system_memory", memory.machine_bytes);
-  if (const state::State* state = facts.services.gateway().local_state())
+  if (const state::State* state = facts.services.view().local_state())
     add_scripts(out, state::script_counts(*state));
   out.bytes("maxmemory", static_cast<uint64_t>(facts.services.cluster_settings().maxmemory));
   out.add("maxmemory_policy", parameter(facts, "maxmemory-policy"));
@@ -183,7 +183,7 @@ std::string memory_section(const Facts& facts) {
     compare("rss_overhead", memory.resident_bytes, process.allocator_resident_bytes);
   }
   if (memory.resident_bytes > 0) compare("mem_fragmentation", memory.resident_bytes, used);
-  const state::State* local = facts.services.gateway().local_state();
+  const state::State* local = facts.services.view().local_state();
   const uint64_t counted =
       facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
   if (local != nullptr) add_views(out, state::view_figures(local->data()));
@@ -493,8 +493,8 @@ std::string human_bytes(uint64_t bytes) {
 }
 
 NodeFacts::NodeFacts(Services& of)
-    : services(of), status(of.gateway().status()), process(of.process().facts()) {
-  if (const node::Shards* all = of.gateway().shards()) shards = all->health();
+    : services(of), status(of.view().status()), process(of.process().facts()) {
+  if (const node::Shards* all = of.administration().shards()) shards = all->health();
   for (const auto& [id, client] : services.clients().all()) {
     clients_bytes += client->total_bytes();
     largest_input_bytes = std::max<uint64_t>(largest_input_bytes, client->input_bytes());

@@ -15,7 +15,7 @@ inline constexpr int64_t json_module_version = 80'000;  // 8.0.0
 
 // Only when the cluster's feature level has the commands.
 inline bool lists_json_module(Services& services) {
-  const state::State* local = services.gateway().local_state();
+  const state::State* local = services.view().local_state();
   return local != nullptr &&
          state::is_known_at(*state::find_command("json.set"), local->feature_level());
 }

@@ -27,7 +27,7 @@ struct Usage {
 };
 
 std::optional<Usage> usage_here(Services& services, uint8_t db, std::string_view key) {
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   const state::KeyUsage* usage =
       state != nullptr ? state::find_usage(state->data(), db, key) : nullptr;
   if (usage == nullptr) return std::nullopt;
@@ -66,7 +66,7 @@ Outcome run_object_usage(LocalCall& call) {
   Client& client = call.client;
   const uint8_t db = client.info().db;
   const bool frequency = same_word(call.words[1], "freq");
-  const state::State* state = call.services.gateway().local_state();
+  const state::State* state = call.services.view().local_state();
   const bool sharded = state != nullptr && state->data().shard != nullptr;
   if (call.in_transaction && sharded)
     return call.refuse("ERR in a sharded cluster, send this command outside the transaction");

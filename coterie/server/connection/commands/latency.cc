@@ -137,7 +137,7 @@ Outcome run_latency_doctor(LocalCall& call) {
   }
   text +=
       fmt::format("A write also waits for the disks of a majority. Syncs here take {:.1f} ms.\n",
-                  call.services.gateway().status().recent_sync_ms);
+                  call.services.view().status().recent_sync_ms);
   return call.text(text);
 }
 

@@ -23,7 +23,7 @@ namespace {
 
 const state::StateData& data_with_limits(Services& services) {
   static const state::StateData none;
-  const state::State* state = services.gateway().local_state();
+  const state::State* state = services.view().local_state();
   return state != nullptr ? state->data() : none;
 }
 

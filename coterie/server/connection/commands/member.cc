@@ -28,7 +28,7 @@ std::string_view member_state(const node::MemberStatus& member) {
 }
 
 Outcome list_members(LocalCall& call) {
-  const node::NodeStatus status = call.services.gateway().status();
+  const node::NodeStatus status = call.services.view().status();
   ReplyBuilder& reply = call.reply;
   const auto number = [&](std::string_view name, uint64_t value) {
     reply.bulk(name);
@@ -107,10 +107,10 @@ Outcome run_coterie_member(LocalCall& call) {
   if (!change) return call.refuse(change.error().message);
   if (call.client.pipeline().waiting()) return Outcome::held;
   node::Ticket ticket = 0;
-  node::Shards* shards = call.services.gateway().shards();
+  node::Shards* shards = call.services.administration().shards();
   if (shards != nullptr && change->kind == node::MemberChange::Kind::remove)
     ticket = shards->vacate(change->node, change->dry_run);
-  if (ticket == 0) ticket = call.services.gateway().change_members(*change);
+  if (ticket == 0) ticket = call.services.administration().change_members(*change);
   if (ticket == 0) return call.refuse("LOADING not executed: this node is in no cluster yet");
   call.services.requests().expect(ticket, call.client, call.client.pipeline().answer_later(ticket));
   return Outcome::done;

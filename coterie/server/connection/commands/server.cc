@@ -32,7 +32,7 @@ constexpr std::string_view no_state_error =
 // The snapshot holds the connection's earlier writes. Only this client waits for it.
 Outcome run_save(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
-  const auto ticket = call.services.gateway().save();
+  const auto ticket = call.services.durability().save();
   if (!ticket) return call.refuse(no_state_error);
   call.services.requests().expect(*ticket, call.client,
                                   call.client.pipeline().answer_later(*ticket));
@@ -42,12 +42,11 @@ Outcome run_save(LocalCall& call) {
 // `what` begins the reply. While a snapshot is being made, another one follows it.
 Outcome save_in_background(LocalCall& call, std::string_view what, bool may_follow) {
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
-  node::Gateway& gateway = call.services.gateway();
-  const bool running = gateway.status().saves.running_for.has_value();
+  const bool running = call.services.view().status().saves.running_for.has_value();
   if (running && !may_follow) return call.refuse("ERR Background save already in progress");
-  const auto ticket = gateway.save();
+  const auto ticket = call.services.durability().save();
   if (!ticket) return call.refuse(no_state_error);
-  gateway.cancel(*ticket);
+  call.services.gateway().cancel(*ticket);
   call.reply.simple(
       fmt::format("{} {}", what, running || call.in_transaction ? "scheduled" : "started"));
   return Outcome::done;
@@ -64,7 +63,7 @@ Outcome run_bgrewriteaof(LocalCall& call) {
 }
 
 Outcome run_lastsave(LocalCall& call) {
-  call.reply.integer(call.services.gateway().status().saves.last.ms / 1'000);
+  call.reply.integer(call.services.view().status().saves.last.ms / 1'000);
   return Outcome::done;
 }
 
@@ -79,7 +78,7 @@ Outcome run_shutdown(LocalCall& call) {
       (given("save") > 0 && given("nosave") > 0))
     return call.refuse(syntax_error);
   if (call.client.pipeline().waiting()) return Outcome::held;
-  if (given("save") > 0) call.services.gateway().save();
+  if (given("save") > 0) call.services.durability().save();
   call.services.warn(fmt::format("client {} has sent SHUTDOWN", call.client.info().remote));
   if (!call.services.process().shut_down(given("now") > 0))
     return call.refuse("ERR this node has no process of its own to stop");
@@ -175,7 +174,7 @@ Outcome run_lolwut(LocalCall& call) {
   if (call.words.size() >= 3 && same_word(call.words[1], "version") &&
       !state::parse_integer(call.words[2]))
     return call.refuse(state::errors::not_an_integer);
-  const node::NodeStatus status = call.services.gateway().status();
+  const node::NodeStatus status = call.services.view().status();
   std::string picture;
   for (const node::MemberStatus& member : status.members) {
     if (!picture.empty()) picture += "---";

@@ -246,20 +246,20 @@ std::string shards_json(const node::Shards& shards, const node::NodeStatus& stat
 
 Outcome run_coterie_shard(LocalCall& call) {
   constexpr std::string_view no_cluster = "LOADING not executed: this node is in no cluster yet";
-  node::Gateway& gateway = call.services.gateway();
+  node::Shards* shards = call.services.administration().shards();
   const bool lists = same_word(call.words[2], "list");
   if (lists && call.words.size() != 3) return call.refuse(syntax_error);
   bool may_end_backup = false;
   const auto change = parse_shard_request(call.words.subspan(2), may_end_backup);
   if (!lists && !change) return call.refuse("ERR " + change.error().message);
-  if (gateway.shards() == nullptr) return call.refuse("ERR this server cannot be sharded");
+  if (shards == nullptr) return call.refuse("ERR this server cannot be sharded");
   if (call.client.pipeline().waiting()) return Outcome::held;
-  if (gateway.local_state() == nullptr) return call.refuse(no_cluster);
+  if (call.services.view().local_state() == nullptr) return call.refuse(no_cluster);
   if (lists) {
-    call.reply.bulk(shards_json(*gateway.shards(), gateway.status()));
+    call.reply.bulk(shards_json(*shards, call.services.view().status()));
     return Outcome::done;
   }
-  if (change->kind == ShardAction::add && gateway.shards()->map() == nullptr && !may_end_backup) {
+  if (change->kind == ShardAction::add && shards->map() == nullptr && !may_end_backup) {
     const std::optional<std::string> backup = find_continuous_backup(call.services, call.client);
     if (!backup) return Outcome::held;
     if (!backup->empty()) {
@@ -270,7 +270,7 @@ Outcome run_coterie_shard(LocalCall& call) {
           *backup));
     }
   }
-  const node::Ticket ticket = gateway.shards()->change(*change);
+  const node::Ticket ticket = shards->change(*change);
   if (ticket == 0) return call.refuse(no_cluster);
   call.services.requests().expect(ticket, call.client, call.client.pipeline().answer_later(ticket));
   call.client.pipeline().hold_what_follows();

@@ -38,7 +38,7 @@ Result<int64_t> parse_bounded(std::string_view option, std::string_view text, in
 std::string drain_change_error(const LocalCall& call) {
   if (const auto valid = state::check_drain_target(call.words[2]); !valid)
     return "ERR " + valid.error().message;
-  const state::State* state = call.services.gateway().local_state();
+  const state::State* state = call.services.view().local_state();
   if (state == nullptr) return std::string(no_cluster_yet_error);
   if (state->feature_level() >= state::feature_level_of_sites) return {};
   return "ERR nodes can be drained when the cluster has feature level 7, and this node has caught "
@@ -73,18 +73,17 @@ Outcome ask_to_change_drains(LocalCall& call, Words args, std::unique_ptr<ReplyP
 
 // --- Reads.
 
-Result<Index> index_of_token(const node::Gateway& gateway, std::string_view text) {
+Result<Index> index_of_token(const node::NodeView& view, std::string_view text) {
   const auto token = ReadToken::parse(text);
   if (!token)
     return fail(Fault::invalid, "BADTOKEN this is no read token: COTERIE READTOKEN gives one");
-  if (gateway.local_state() == nullptr)
-    return fail(Fault::refused, std::string(no_cluster_yet_error));
-  if (token->cluster == gateway.cluster()) return token->index;
+  if (view.local_state() == nullptr) return fail(Fault::refused, std::string(no_cluster_yet_error));
+  if (token->cluster == view.cluster()) return token->index;
   return fail(Fault::invalid,
               "BADTOKEN the read token is from another cluster, or from before a restore");
 }
 
-Result<ReadBounds> changed_bounds(ReadBounds bounds, const node::Gateway& gateway, Words args) {
+Result<ReadBounds> changed_bounds(ReadBounds bounds, const node::NodeView& view, Words args) {
   if (args.size() % 2 != 0) return fail(Fault::invalid, std::string(syntax_error));
   for (size_t i = 0; i < args.size(); i += 2) {
     if (same_word(args[i], "maxstale")) {
@@ -96,7 +95,7 @@ Result<ReadBounds> changed_bounds(ReadBounds bounds, const node::Gateway& gatewa
           ms, parse_bounded("TIMEOUT", args[i + 1], ReadBounds::timeout_ms_max, "milliseconds"));
       bounds.timeout = milliseconds(ms);
     } else if (same_word(args[i], "after")) {
-      COTERIE_TRY(index, index_of_token(gateway, args[i + 1]));
+      COTERIE_TRY(index, index_of_token(view, args[i + 1]));
       bounds.after = std::max(bounds.after, index);
     } else {
       return fail(Fault::invalid, std::string(syntax_error));
@@ -116,7 +115,7 @@ Outcome run_coterie_drain(LocalCall& call) {
                 : Result<int64_t>(Drain::usual_grace_seconds);
   if (!grace) return call.refuse(grace.error().message);
   if (call.client.pipeline().waiting()) return Outcome::held;
-  const node::NodeStatus status = call.services.gateway().status();
+  const node::NodeStatus status = call.services.view().status();
   std::string error = drain_change_error(call);
   if (error.empty()) error = drain_target_error(status, words[2]);
   if (!error.empty()) return call.refuse(error);
@@ -129,16 +128,16 @@ Outcome run_coterie_drain(LocalCall& call) {
 Outcome run_coterie_undrain(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (const std::string error = drain_change_error(call); !error.empty()) return call.refuse(error);
-  const std::string cluster = call.services.gateway().cluster().text();
+  const std::string cluster = call.services.view().cluster().text();
   const std::string_view args[] = {"undrain", cluster, call.words[2]};
   return ask_to_change_drains(call, args, nullptr);
 }
 
 Outcome run_coterie_drains(LocalCall& call) {
-  const node::NodeStatus status = call.services.gateway().status();
+  const node::NodeStatus status = call.services.view().status();
   const state::Drains& drains = call.services.cluster_settings().drains;
-  call.reply.bulk(drains_json(status, drains, call.services.gateway().leader(),
-                              call.services.gateway().shards()));
+  call.reply.bulk(drains_json(status, drains, call.services.view().leader(),
+                              call.services.administration().shards()));
   return Outcome::done;
 }
 
@@ -146,7 +145,7 @@ Outcome run_coterie_drains(LocalCall& call) {
 Outcome run_coterie_readonly(LocalCall& call) {
   BoundedReads& reads = call.services.bounded_reads();
   const Result<ReadBounds> bounds =
-      changed_bounds(reads.bounds_of(call.client), call.services.gateway(), call.words.subspan(2));
+      changed_bounds(reads.bounds_of(call.client), call.services.view(), call.words.subspan(2));
   call.client.info().stale_reads = bounds.has_value();
   if (!bounds) return call.refuse(bounds.error().message);
   reads.set_bounds(call.client, *bounds);
@@ -156,13 +155,13 @@ Outcome run_coterie_readonly(LocalCall& call) {
 // A command is answered from this node's state, so what is applied here covers all earlier replies.
 Outcome run_coterie_readtoken(LocalCall& call) {
   if (!call.in_transaction && call.client.pipeline().waiting()) return Outcome::held;
-  const node::Gateway& gateway = call.services.gateway();
-  const state::State* state = gateway.local_state();
+  const node::NodeView& view = call.services.view();
+  const state::State* state = view.local_state();
   if (state == nullptr) return call.refuse(no_cluster_yet_error);
   Index index =
       std::max(state->applied(), call.services.bounded_reads().bounds_of(call.client).after);
   if (COTERIE_MUTANT("read-token-one-short") && index) --index.value;
-  call.reply.bulk(ReadToken{gateway.cluster(), index}.text());
+  call.reply.bulk(ReadToken{view.cluster(), index}.text());
   return Outcome::done;
 }
 

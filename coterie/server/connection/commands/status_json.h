@@ -5,7 +5,7 @@
 #include <string>
 
 #include "coterie/server/connection/clients/protection.h"
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/shards.h"
 #include "coterie/server/state/data/drains.h"
 
 namespace coterie::server {

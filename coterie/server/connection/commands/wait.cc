@@ -26,14 +26,14 @@ Outcome await(LocalCall& call, node::CopiesWanted wanted) {
   if (call.services.now().wall.ms > INT64_MAX - *timeout_ms)
     return call.refuse("ERR timeout is out of range");
   if (call.in_transaction) {
-    call.reply.raw(call.services.gateway().copies(wanted.synced).view());
+    call.reply.raw(call.services.durability().copies(wanted.synced).view());
     return Outcome::done;
   }
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (*timeout_ms > 0 && *timeout_ms < century_ms) wanted.timeout = milliseconds(*timeout_ms);
-  const node::Ticket ticket = call.services.gateway().await_copies(wanted);
+  const node::Ticket ticket = call.services.durability().await_copies(wanted);
   if (ticket == 0) {
-    call.reply.raw(call.services.gateway().copies(wanted.synced).view());
+    call.reply.raw(call.services.durability().copies(wanted.synced).view());
   } else {
     call.client.pipeline().block_on(ticket);
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coterie/server/connection/hub.h"
+#include "coterie/server/connection/testing/stub_node.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
@@ -69,7 +70,7 @@ class TestClient final : public StreamHost {
   std::unique_ptr<Connection> connection_;
 };
 
-class FakeGateway : public node::Gateway {
+class FakeGateway : public StubNode {
  public:
   struct Asked {
     node::Ticket ticket = 0;
@@ -89,13 +90,12 @@ class FakeGateway : public node::Gateway {
   std::vector<uint64_t> transfers;
   mutable int digests_asked = 0;
 
-  node::Ticket write(const state::CommandDefinition& definition, uint8_t db,
-                     std::span<const std::string_view> args, state::Caller = {}) override {
+  node::Ticket write(node::Asker, const state::CommandDefinition& definition, uint8_t db,
+                     std::span<const std::string_view> args, state::Caller) override {
     return record("log", definition, db, args);
   }
-  node::Ticket read(const state::CommandDefinition& definition, uint8_t db,
-                    std::span<const std::string_view> args, bool stale,
-                    state::Caller = {}) override {
+  node::Ticket read(node::Asker, const state::CommandDefinition& definition, uint8_t db,
+                    std::span<const std::string_view> args, bool stale, state::Caller) override {
     return record(stale ? "stale" : "read", definition, db, args);
   }
   void cancel(node::Ticket ticket) override {
@@ -145,7 +145,7 @@ class FakeGateway : public node::Gateway {
 
 // One session of one node in front of a State. Nothing happens by itself: apply_next() and serve()
 // say when.
-class StateGateway : public node::Gateway {
+class StateGateway : public StubNode {
  public:
   StateGateway() {
     const std::string_view args[] = {"1", "000000000000000000000000000000aa", "1"};
@@ -157,8 +157,8 @@ class StateGateway : public node::Gateway {
   node::ClientSink* sink = nullptr;
   state::State state;
 
-  node::Ticket write(const state::CommandDefinition& definition, uint8_t db,
-                     std::span<const std::string_view> args, state::Caller caller = {}) override {
+  node::Ticket write(node::Asker, const state::CommandDefinition& definition, uint8_t db,
+                     std::span<const std::string_view> args, state::Caller caller) override {
     PayloadBuilder command;
     state::encode_command(command, definition.number, db, args, caller);
     log_.emplace_back(command.view());
@@ -166,9 +166,8 @@ class StateGateway : public node::Gateway {
     tickets_[first_number + applied_ + log_.size() - 1] = ++last_ticket_;
     return last_ticket_;
   }
-  node::Ticket read(const state::CommandDefinition& definition, uint8_t db,
-                    std::span<const std::string_view> args, bool,
-                    state::Caller caller = {}) override {
+  node::Ticket read(node::Asker, const state::CommandDefinition& definition, uint8_t db,
+                    std::span<const std::string_view> args, bool, state::Caller caller) override {
     Read& read = reads_.emplace_back();
     read.ticket = ++last_ticket_;
     read.definition = &definition;
@@ -186,7 +185,7 @@ class StateGateway : public node::Gateway {
       if (its != ticket || !state.waiting(session_, number)) continue;
       const std::string text = std::to_string(number);
       const std::string_view args[] = {text};
-      write(*state::command_by_number(state::number::cancel_request), 0, args);
+      write({}, *state::command_by_number(state::number::cancel_request), 0, args, {});
       return true;
     }
     return false;
@@ -333,7 +332,7 @@ template <class SomeGateway>
 struct TestNode {
   explicit TestNode(Settings settings = {}) : hub(std::move(settings)) {
     gateway.sink = &hub;
-    hub.attach(gateway);
+    hub.attach(gateway.interfaces());
     hub.turn({});
   }
   void turn() { hub.turn({}); }

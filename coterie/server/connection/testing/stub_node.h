@@ -1,0 +1,47 @@
+// For tests only: the base of a fake node. It is alone, has no disk, and its state is never behind.
+#pragma once
+
+#include "coterie/server/node/messages/interfaces.h"
+
+namespace coterie::server {
+
+class StubNode : public node::Gateway,
+                 public node::NodeView,
+                 public node::Administration,
+                 public node::Durability,
+                 public node::EventualGateway {
+ public:
+  node::Interfaces interfaces() { return {this, this, this, this, this}; }
+
+  bool unblock(node::Ticket) override { return false; }
+  node::Ticket ticket_of(uint64_t) const override { return 0; }
+  size_t arguments_max() const override { return state::batch_arguments_max; }
+
+  const state::State* local_state() const override { return nullptr; }
+  node::Freshness freshness() const override { return {}; }
+  Now now() const override { return {}; }
+  ClusterId cluster() const override { return {}; }
+  node::ClusterSize cluster_size() const override { return {}; }
+  NodeId leader() const override { return status().leader; }
+  std::optional<Duration> drain_grace() const override { return {}; }
+
+  void set_parameters(const node::NodeParameters&) override {}
+  node::Ticket change_members(const node::MemberChange&) override { return 0; }
+  node::Shards* shards() override { return nullptr; }
+  node::Ticket ask_others(const std::vector<std::string>&, Duration) override { return 0; }
+
+  Reply copies(bool synced) const override { return node::no_copies(synced); }
+  node::Ticket await_copies(const node::CopiesWanted&) override { return 0; }
+  std::optional<node::Ticket> save() override { return {}; }
+  node::Ticket read_backup(uint64_t, const node::BackupRequest&) override { return 0; }
+  void end_backup(uint64_t) override {}
+
+  node::Ticket write_eventually(const state::CommandDefinition&, uint8_t,
+                                std::span<const std::string_view>, state::Caller,
+                                std::string_view) override {
+    return 0;
+  }
+  node::Ticket await_eventual(std::optional<Duration>) override { return 0; }
+};
+
+}  // namespace coterie::server

@@ -1,0 +1,53 @@
+// The copies of a node's data: on other nodes, in snapshots and in backups. Tickets and replies are
+// those of gateway.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/reply.h"
+#include "coterie/base/time.h"
+#include "coterie/server/node/messages/gateway.h"
+
+namespace coterie::node {
+
+struct CopiesWanted {
+  int64_t others = 0;   // nodes
+  bool synced = false;  // on those; else written is enough
+  bool synced_here = false;
+  std::optional<Duration> timeout = {};
+};
+
+// Of a program that backs up the cluster (backup_readers.h).
+struct BackupRequest {
+  enum class Kind : uint8_t { snapshot, log, next };  // `next`: a further piece of either
+  Kind kind = Kind::next;
+  Index first = {};  // of the log; 0: the entry after the newest
+};
+
+// What Durability::copies answers if no copy is known.
+inline Reply no_copies(bool synced) {
+  return Payload::copy_of(synced ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
+}
+
+class Durability {
+ public:
+  virtual ~Durability() = default;
+
+  // How many other nodes are known to have written all that is applied here, as WAIT answers; or
+  // whether this one and how many others have synced it, as WAITAOF does.
+  virtual Reply copies(bool synced) const = 0;
+  // The same reply when they are enough, or the time is over. 0: there is nothing to wait for.
+  virtual Ticket await_copies(const CopiesWanted& wanted) = 0;
+  // Answered when a snapshot with all that is applied now is durable. It is made even if the ticket
+  // is cancelled. None: the node is in no cluster yet.
+  virtual std::optional<Ticket> save() = 0;
+  // Answered with a piece of a backup (backup_piece.h). `reader` names the connection, which has one
+  // request under way at a time. 0: the node is in no cluster yet.
+  virtual Ticket read_backup(uint64_t reader, const BackupRequest& request) = 0;
+  // Releases what is held for the reader.
+  virtual void end_backup(uint64_t reader) = 0;
+};
+
+}  // namespace coterie::node

@@ -1,0 +1,58 @@
+// What is known of a node at this moment. Nothing here changes the node or waits for it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "coterie/base/ids.h"
+#include "coterie/base/time.h"
+#include "coterie/server/node/messages/status.h"
+
+namespace coterie::state {
+class State;
+}  // namespace coterie::state
+
+namespace coterie::node {
+
+// How far this node is known to have caught up. Its rounds of reads (reads.h) are numbered, and an idle
+// node has a few every second. Once `applied_round` has reached what `next_round` was at some moment,
+// the local state holds all that the cluster had acknowledged by that moment.
+struct Freshness {
+  uint64_t next_round = 0;
+  uint64_t applied_round = 0;
+  // The log that this node found at its start changes users, and is not applied so far yet.
+  bool users_pending = false;
+  // The local state holds all that had been acknowledged by this time, on this node's clocks.
+  std::optional<Now> complete_at = {};
+};
+
+struct ClusterSize {
+  size_t nodes = 0;         // this one included; 0: as status() has said at the start
+  bool may_change = false;  // while the node runs
+};
+
+class NodeView {
+ public:
+  virtual ~NodeView() = default;
+
+  // As far as it has been applied here; valid within the turn. nullptr: in no cluster yet.
+  virtual const state::State* local_state() const = 0;
+  // Cheap.
+  virtual Freshness freshness() const = 0;
+  // This node's clocks, read anew.
+  virtual Now now() const = 0;
+  // Cheap. Zero: the node is in no cluster yet.
+  virtual ClusterId cluster() const = 0;
+  virtual ClusterSize cluster_size() const = 0;  // cheap
+  // Cheap. 0: none is known or reached, or this node is handing over.
+  virtual NodeId leader() const = 0;
+  // Cheap. How long the clients of this node have to leave. None: it is not draining.
+  virtual std::optional<Duration> drain_grace() const = 0;
+  // Cheap: without the state's digest.
+  virtual NodeStatus status() const = 0;
+  // Of the state at `applied`; none: it is in no cluster yet. Costs what has changed since it was
+  // last asked, which can be all keys.
+  virtual std::optional<uint64_t> state_digest() const = 0;
+};
+
+}  // namespace coterie::node
