@@ -64,7 +64,7 @@ void measure(const Case& setting) {
   options.turn.cost_per_item = microseconds(5);  // a receive and a send
   sim::Simulation world(options);
   ServingNode& leader = start_cluster(world);
-  const raft::Raft& raft = leader.node->replica()->raft();
+  const raft::Raft& raft = leader.node->control().replica()->raft();
   const std::string value(64, 'v');
   const std::string_view arguments[] = {"key:000000000001", value};
   Random random(1);
@@ -74,7 +74,7 @@ void measure(const Case& setting) {
     world.after(about(setting.round_trip).sample(random), [&, since = world.now()] {
       asked.push_back(since);
       world.poke(raft.node(),
-                 [&] { leader.node->write(*state::find_command("set"), 0, arguments); });
+                 [&] { leader.node->control().write(*state::find_command("set"), 0, arguments); });
     });
   };
   leader.answered = [&] {

@@ -32,7 +32,7 @@ namespace {
 struct Server final : world::Process {
   Server(world::World& world, const node::NodeOptions& options)
       : node(*node::Node::start(world, options, hub)) {
-    hub.attach(*node);
+    hub.attach(node->interfaces());
   }
   void on_frame(NodeId from, Payload frame) override { node->on_frame(from, std::move(frame)); }
   void on_link(NodeId peer, world::LinkChange change) override { node->on_link(peer, change); }

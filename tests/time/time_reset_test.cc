@@ -134,7 +134,7 @@ TEST(TimeReset, OutlastsTheLossOfItsLeaderAtAnyMoment) {
 TEST(TimeReset, SnapshotsKeepWhatItNeeds) {
   WrongClocks cluster(1, 1);
   const auto save_and_restart = [&] {
-    ASSERT_EQ(cluster.await([](ShardedNode& node) { return *node.save(); }), ok_reply);
+    ASSERT_EQ(cluster.await([](node::Node& node) { return *node.save(); }), ok_reply);
     const state::TimeResets before = cluster.at(1).node->local_state()->settings().time_resets;
     cluster.restart_all();
     EXPECT_EQ(cluster.at(1).node->local_state()->settings().time_resets, before);

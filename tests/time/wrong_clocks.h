@@ -40,13 +40,13 @@ class WrongClocks : public ShardedProcesses {
     simulation.run_for(seconds(3));
   }
   std::string run_subcommand(const std::vector<std::string_view>& words) {
-    return await([&](ShardedNode& node) {
-      return node.write_for({1}, *state::command_table().find(words), 0,
-                            std::span(words).subspan(2), {});
+    return await([&](node::Node& node) {
+      return node.write({1}, *state::command_table().find(words), 0, std::span(words).subspan(2),
+                        {});
     });
   }
-  static node::Ticket send_reset(ShardedNode& node) {
-    return node.write_for({1}, *state::command_by_number(state::ask_time_reset_number), 0, {}, {});
+  static node::Ticket send_reset(node::Node& node) {
+    return node.write({1}, *state::command_by_number(state::ask_time_reset_number), 0, {}, {});
   }
   std::string ask_for_reset() { return await(send_reset); }
   int64_t number(const std::vector<std::string>& words) {

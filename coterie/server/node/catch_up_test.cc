@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/node_test_util.h"
 #include "coterie/server/node/replica/compaction.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/raft/lone_machine.h"
 #include "coterie/server/state/all_commands.h"
 

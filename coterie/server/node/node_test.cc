@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::node::testing {

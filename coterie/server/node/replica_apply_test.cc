@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
-#include "coterie/server/node/node_test_util.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -40,9 +40,7 @@ class OneReplica : public ::testing::Test {
     const auto published = [this](const Payload&, const Payload& message) {
       messages.emplace_back(message.view());
     };
-    replica = Replica::start(
-        world, log, {}, {}, bootstrap, options,
-        {.published = published, .note = [](world::LogLevel, const std::string&) {}});
+    replica = Replica::start(io, log, {}, {}, bootstrap, options, {.published = published});
   }
   void turns(int count, Duration each) {
     for (int i = 0; i < count; ++i) {
@@ -66,6 +64,7 @@ class OneReplica : public ::testing::Test {
   const ReplicaId own{{0, 9}}, other{{0, 2}};
   sim::SimDisk disk{1};
   StillWorld world{disk};
+  GroupIo io{world};
   BootstrapRecord bootstrap{{{1, 1}}, {{{NodeId(1), own, true}}}};
   store::Log log{disk, store::LogOptions{.segment_bytes = 64u << 10},
                  [this](uint64_t number) { replica->on_durable(number); },

@@ -7,7 +7,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/tools/sim/run_length_codec.h"
 
 namespace coterie::node::testing {

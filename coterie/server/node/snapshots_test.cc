@@ -7,8 +7,8 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/server/node/node_test_util.h"
 #include "coterie/server/node/replica/replica.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -389,6 +389,7 @@ class Alone : public ::testing::Test {
 
   sim::SimDisk disk{1};
   StillWorld world{disk};
+  GroupIo io{world};
   BootstrapRecord bootstrap{{{1, 1}}, {{{NodeId(1), ReplicaId{{0, 9}}, true}}}};
   std::unique_ptr<store::Log> log;
   std::unique_ptr<Replica> replica;
@@ -424,8 +425,8 @@ TEST_F(Alone, ALogThatDisagreesWithTheSnapshotIsDropped) {
   ReplicaOptions options;
   options.raft.node = NodeId(1);
   options.raft.replica = identity.replica;
-  replica = Replica::start(world, *log, *std::move(recovery), taker.loaded(), bootstrap, options,
-                           {.published = {}, .note = [](world::LogLevel, const std::string&) {}});
+  replica = Replica::start(io, *log, *std::move(recovery), taker.loaded(), bootstrap, options,
+                           {.published = {}});
   EXPECT_EQ(reached("replica: the log is dropped for the snapshot"), before + 1);
   EXPECT_EQ(replica->raft().last_index(), Index(9));
   EXPECT_EQ(replica->raft().snapshot().stamp_ms, 77);
@@ -456,8 +457,7 @@ TEST_F(Alone, ASnapshotIsTakenNoFasterThanTheDiskTakesIt) {
   ReplicaOptions options;
   options.raft.node = NodeId(1);
   options.raft.replica = ReplicaId{{0, 9}};
-  replica = Replica::start(world, *log, {}, {}, bootstrap, options,
-                           {.published = {}, .note = [](world::LogLevel, const std::string&) {}});
+  replica = Replica::start(io, *log, {}, {}, bootstrap, options, {.published = {}});
   const std::string body = bytes_of(state_with_value(9, 3, 20 * chunk_bytes));
   const uint64_t chunks = (body.size() + chunk_bytes - 1) / chunk_bytes;
   const auto send_chunk = [&](uint64_t number) {

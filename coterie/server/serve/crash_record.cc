@@ -12,7 +12,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/system_call.h"
-#include "coterie/server/node/skip_entry.h"
+#include "coterie/server/node/group/skip_entry.h"
 
 namespace coterie::server {
 

@@ -15,7 +15,7 @@ namespace {
 constexpr Duration join_check_interval = milliseconds(10);
 constexpr Duration join_pause_most = seconds(2);
 
-std::string own_client_address(const node::Node& self) {
+std::string own_client_address(const node::ControlGroup& self) {
   const node::NodeStatus status = self.status();
   for (const node::MemberStatus& member : status.members) {
     if (member.node == status.node) return member.resp_address;
@@ -24,7 +24,7 @@ std::string own_client_address(const node::Node& self) {
 }
 }  // namespace
 
-Joiner::Joiner(world::NetWorld& world, node::Node& node, const ServeOptions& options)
+Joiner::Joiner(world::NetWorld& world, node::ControlGroup& node, const ServeOptions& options)
     : world_(world), node_(node), options_(options) {
   world_.post([this] { attempt(); });
 }

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/join_target.h"
 #include "coterie/server/serve/serve.h"
 
@@ -19,7 +19,7 @@ namespace coterie::server {
 class Joiner {
  public:
   // All three outlive it, and the world has no turn after its end. REQUIRES: options.join
-  Joiner(world::NetWorld& world, node::Node& node, const ServeOptions& options);
+  Joiner(world::NetWorld& world, node::ControlGroup& node, const ServeOptions& options);
   Joiner(const Joiner&) = delete;
   Joiner& operator=(const Joiner&) = delete;
 
@@ -44,7 +44,7 @@ class Joiner {
   void try_later(const std::string& problem);
 
   world::NetWorld& world_;
-  node::Node& node_;
+  node::ControlGroup& node_;
   const ServeOptions& options_;
   std::string problem_;  // the same one is logged once
   Duration pause_ = milliseconds(100);

@@ -21,7 +21,7 @@ std::string key_in_words(store::KeyId id) {
 }
 }  // namespace
 
-KeyReload::KeyReload(world::NetWorld& world, shard::ShardedNode& node, ServeOptions& options,
+KeyReload::KeyReload(world::NetWorld& world, node::Node& node, ServeOptions& options,
                      NodeAudit* audit)
     : world_(world), node_(node), options_(options), audit_(audit), needed_(options.keys->ids()) {
   world_.log(world::LogLevel::info, key_in_words(options_.keys->current()));

@@ -8,8 +8,8 @@
 #include <set>
 
 #include "coterie/server/net/net_world.h"
+#include "coterie/server/node/node.h"
 #include "coterie/server/serve/serve.h"
-#include "coterie/server/shard/sharded_node.h"
 
 namespace coterie::server {
 
@@ -19,8 +19,7 @@ class KeyReload {
  public:
   // Keeps options.keys up to date. All three outlive it, and the world has no turn after its end.
   // REQUIRES: options.read_keys
-  KeyReload(world::NetWorld& world, shard::ShardedNode& node, ServeOptions& options,
-            NodeAudit* audit);
+  KeyReload(world::NetWorld& world, node::Node& node, ServeOptions& options, NodeAudit* audit);
   KeyReload(const KeyReload&) = delete;
   KeyReload& operator=(const KeyReload&) = delete;
 
@@ -36,7 +35,7 @@ class KeyReload {
   void adopt(const Result<std::shared_ptr<const store::Keyring>>& keys);
 
   world::NetWorld& world_;
-  shard::ShardedNode& node_;
+  node::Node& node_;
   ServeOptions& options_;
   NodeAudit* audit_;  // may be null
   // Every key that a file may be under: those of the start, which opened all files, and each current

@@ -64,7 +64,7 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory) 
     world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
 }
 
-void MemoryGuard::look(world::World& world, const node::Node& node, Instant now) {
+void MemoryGuard::look(world::World& world, const node::ControlGroup& node, Instant now) {
   const state::State* state = node.local_state();
   if (state == nullptr) return;
   next_look_ = now + look_interval;

@@ -8,7 +8,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/server/connection/clients/settings.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/serve/crash_record.h"
 #include "coterie/server/serve/memory_warnings.h"
@@ -29,12 +29,12 @@ class MemoryGuard {
   // When the node has accepted its data directory, before its first turn. At every start.
   void start(world::World& world, const std::string& data_directory);
   // Between turns.
-  void watch(world::World& world, const node::Node& node, Instant now) {
+  void watch(world::World& world, const node::ControlGroup& node, Instant now) {
     if (now >= next_look_) look(world, node, now);
   }
 
  private:
-  void look(world::World& world, const node::Node& node, Instant now);
+  void look(world::World& world, const node::ControlGroup& node, Instant now);
 
   const MemoryLimit limit_;
   const node::MemoryPlan plan_;

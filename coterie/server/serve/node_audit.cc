@@ -7,7 +7,7 @@
 
 #include "coterie/server/connection/clients/logins.h"
 #include "coterie/server/connection/clients/services.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -90,7 +90,7 @@ void NodeAudit::tick() {
   world_.log(world::LogLevel::error, problem_ + "; the node goes on, and may lose audit records");
 }
 
-void NodeAudit::watch_members(const node::Node& node) {
+void NodeAudit::watch_members(const node::ControlGroup& node) {
   if (node.replica() == nullptr) return;
   const raft::Raft& raft = node.replica()->raft();
   const Index since = raft.membership_index();

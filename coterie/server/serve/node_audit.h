@@ -43,7 +43,7 @@ class NodeAudit final : public Audit {
   // Before the first client.
   void attach(const Services& services) { services_ = &services; }
   // Once in every turn: records the committed members when they have changed.
-  void watch_members(const node::Node& node);
+  void watch_members(const node::ControlGroup& node);
 
   void logged_in(const Actor& actor, const Login& login);
   void denied(const Actor& actor, const Denial& denial);

@@ -45,7 +45,7 @@ std::optional<monitor::DiskSpace> disk_space_of(const std::string& directory) {
 
 }  // namespace
 
-NodeMonitor::NodeMonitor(world::NetWorld& world, const shard::ShardedNode& node, Services& services,
+NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
                          HttpLogins& logins, const ServeOptions& options)
     : world_(world),
       node_(node.control()),

@@ -8,16 +8,16 @@
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"
 #include "coterie/server/monitor/queue_census.h"
+#include "coterie/server/node/node.h"
 #include "coterie/server/serve/http_logins.h"
 #include "coterie/server/serve/serve.h"
-#include "coterie/server/shard/sharded_node.h"
 
 namespace coterie::server {
 
 class NodeMonitor {
  public:
   // All outlive it.
-  NodeMonitor(world::NetWorld& world, const shard::ShardedNode& node, Services& services,
+  NodeMonitor(world::NetWorld& world, const node::Node& node, Services& services,
               HttpLogins& logins, const ServeOptions& options);
   ~NodeMonitor() {
     world_.cancel(timer_);
@@ -41,7 +41,7 @@ class NodeMonitor {
   http::HttpReply console_login(const http::HttpRequest& request);
 
   world::NetWorld& world_;
-  const node::Node& node_;
+  const node::ControlGroup& node_;
   const shard::NodeGroups& groups_;
   Services& services_;
   HttpLogins& logins_;

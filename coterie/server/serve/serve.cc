@@ -21,6 +21,7 @@
 #include "coterie/server/http/startup_server.h"
 #include "coterie/server/net/descriptors.h"
 #include "coterie/server/net/net_world.h"
+#include "coterie/server/node/node.h"
 #include "coterie/server/serve/addresses.h"
 #include "coterie/server/serve/client_listener.h"
 #include "coterie/server/serve/http_logins.h"
@@ -36,7 +37,6 @@
 #include "coterie/server/serve/this_process.h"
 #include "coterie/server/serve/tls_ports.h"
 #include "coterie/server/shard/groups/node_groups.h"
-#include "coterie/server/shard/sharded_node.h"
 #include "coterie/server/state/fingerprint.h"
 #include "coterie/server/turn/turn_runner.h"
 
@@ -154,9 +154,9 @@ class Server {
     guard_.fit(node_settings.replica);
     std::optional<http::StartupServer> early_http;
     if (!options_.http.host.empty()) early_http.emplace(startup_options());
-    COTERIE_TRY(node, shard::ShardedNode::start(*world_, std::move(node_settings), *hub_));
+    COTERIE_TRY(node, node::Node::start(*world_, std::move(node_settings), *hub_));
     node_ = std::move(node);
-    hub_->attach(*node_);
+    hub_->attach(node_->interfaces());
     if (options_.read_keys) key_reload_.emplace(*world_, *node_, options_, audit_.get());
     turns_.emplace(*world_, *hub_, *node_, options_.node, options_.cluster_parameters);
     COTERIE_TRY(listener, ClientListener::open(*world_, options_.listen.text(),
@@ -293,13 +293,11 @@ class Server {
 
   // The mean of all replicas. In a sum, the heartbeats of many groups would look like reads.
   uint64_t read_activity() {
-    const auto of = [](const node::Node* node) {
-      return node != nullptr && node->replica() != nullptr ? node->replica()->read_activity() : 0;
-    };
-    const auto& replicas = node_->groups().replicas().all();
-    uint64_t sum = of(&node_->control());
-    for (const auto& [group, replica] : replicas) sum += of(replica->node());
-    return sum / (replicas.size() + 1);
+    uint64_t sum = 0;
+    for (const auto& [id, group] : node_->held_groups()) {
+      if (const node::Replica* replica = group->replica()) sum += replica->read_activity();
+    }
+    return sum / node_->held_groups().size();
   }
 
   void after_replies() {
@@ -382,7 +380,7 @@ class Server {
   std::unique_ptr<NodeTokens> tokens_;
   std::unique_ptr<Hub> hub_;
   std::optional<HttpLogins> http_logins_;
-  std::unique_ptr<shard::ShardedNode> node_;
+  std::unique_ptr<node::Node> node_;
   std::optional<KeyReload> key_reload_;
   std::optional<Joiner> joiner_;
   std::optional<TurnRunner> turns_;

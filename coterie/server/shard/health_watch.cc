@@ -92,10 +92,10 @@ GroupId first_replica_behind(const NodeGroups& groups) {
     if (std::ranges::count(record.members, groups.self()) == 0 ||
         std::ranges::count(record.nodes, groups.self()) == 0)
       continue;
-    const node::Node* node = groups.node_of(record.id);
-    if (node == nullptr || !node->not_ready_reason().empty() || !node->freshness().complete_at)
+    const node::Group* group = groups.find(record.id);
+    if (group == nullptr || !group->not_ready_reason().empty() || !group->freshness().complete_at)
       return record.id;
-    const raft::Member* own = node->replica()->raft().membership().find(groups.self());
+    const raft::Member* own = group->replica()->raft().membership().find(groups.self());
     if (own == nullptr || !own->voter) return record.id;
   }
   return {};

@@ -1,13 +1,12 @@
 // Whole nodes, from the Gateway down: a cluster becomes sharded while its clients work.
-#include "coterie/server/shard/sharded_node.h"
-
 #include <set>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "coterie/server/node/messages/shards.h"
-#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/node/node.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -17,7 +16,7 @@ namespace {
 
 struct WholeNode final : world::Process, node::ClientSink {
   WholeNode(world::World& world, const node::NodeOptions& options)
-      : node(*ShardedNode::start(world, options, *this)) {}
+      : node(*node::Node::start(world, options, *this)) {}
 
   void on_reply(node::Ticket ticket, Reply reply) override { replies[ticket] = reply.text(); }
   void on_published(const Payload&, const Payload&) override {}
@@ -29,12 +28,12 @@ struct WholeNode final : world::Process, node::ClientSink {
 
   state::Activity activity;
   std::map<node::Ticket, std::string> replies;
-  std::unique_ptr<ShardedNode> node;
+  std::unique_ptr<node::Node> node;
 };
 
 class WholeNodes : public ::testing::Test {
  protected:
-  using Request = std::function<node::Ticket(ShardedNode&)>;
+  using Request = std::function<node::Ticket(node::Node&)>;
   static constexpr uint64_t nodes = 4;
 
   WholeNodes() {
@@ -69,19 +68,18 @@ class WholeNodes : public ::testing::Test {
   std::string ask(uint64_t id, const Request& request) { return await(id, send(id, request)); }
 
   static Request write(const std::string& name, const std::vector<std::string_view>& args) {
-    return [=](ShardedNode& node) {
-      return node.write_for({1}, *state::find_command(name), 0, args, {});
-    };
+    return
+        [=](node::Node& node) { return node.write({1}, *state::find_command(name), 0, args, {}); };
   }
   static Request get(std::string_view key, bool stale = false) {
-    return [=](ShardedNode& node) {
-      return node.read_for({2}, *state::find_command("get"), 0, {&key, 1}, stale, {});
+    return [=](node::Node& node) {
+      return node.read({2}, *state::find_command("get"), 0, {&key, 1}, stale, {});
     };
   }
   // One data group, so one node has no replica.
   void begin_to_shard() {
     ASSERT_EQ(ask(1, write("set", {"key", "value"})), "+OK\r\n");
-    const std::string plan = ask(1, [](ShardedNode& node) { return node.shards()->change({}); });
+    const std::string plan = ask(1, [](node::Node& node) { return node.shards()->change({}); });
     ASSERT_TRUE(plan.starts_with('$')) << plan;
   }
   bool all_slots_have_moved() {
@@ -108,25 +106,21 @@ class WholeNodes : public ::testing::Test {
   uint64_t leader_ = 0, follower_ = 0, outsider_ = 0;
 };
 
-TEST_F(WholeNodes, RunExactlyAsPlainNodesWhileTheClusterIsNotSharded) {
-  node::testing::NodeCluster plain(nodes);
-  plain.options = options_;
-  for (uint64_t id = 1; id <= nodes; ++id) {
-    for (sim::Simulation* simulation : {&plain.simulation, &simulation_}) {
-      simulation->wipe(NodeId(id));
-      simulation->start(NodeId(id));
-    }
-  }
-  plain.simulation.run_for(seconds(3));
-  simulation_.run_for(seconds(3));
-  EXPECT_EQ(simulation_.events(), plain.simulation.events());
-  EXPECT_EQ(at(1).node->cluster(), plain.at(1)->node()->cluster());
-  EXPECT_EQ(at(1).node->state_digest(), plain.at(1)->node()->state_digest());
+TEST_F(WholeNodes, HoldOnlyTheControlGroupUntilTheyAreSharded) {
+  ASSERT_EQ(ask(1, write("set", {"key", "value"})), "+OK\r\n");
+  EXPECT_EQ(at(1).node->held_groups().size(), 1);
+  shard();
+  EXPECT_EQ(at(outsider_).node->held_groups().size(), 1);
+  const node::GroupMap& held = at(leader_).node->held_groups();
+  ASSERT_EQ(held.size(), 2);
+  const std::vector<node::MemberStatus> members = held.at(group)->status().members;
+  EXPECT_EQ(members.size(), 3);
+  for (const node::MemberStatus& member : members) EXPECT_EQ(member.peer_address, "");
 }
 
 TEST_F(WholeNodes, KeepTheOrderOfAConnectionWhileTheClusterIsSharded) {
   ASSERT_EQ(ask(1, write("set", {"key", "value"})), "+OK\r\n");
-  send(1, [](ShardedNode& node) { return node.shards()->change({}); });
+  send(1, [](node::Node& node) { return node.shards()->change({}); });
   std::vector<node::Ticket> tickets;
   while (!all_slots_have_moved()) {
     ASSERT_LT(tickets.size(), 5'000);
@@ -177,12 +171,12 @@ TEST_F(WholeNodes, PauseReadsWhoseRepliesTheNetworkCannotCarrySoFast) {
   slow.bytes_per_second = 50'000'000;
   simulation_.link(NodeId(leader_), NodeId(outsider_)).set_options(slow);
   node::Ticket last = 0;
-  const node::Ticket first = send(outsider_, [&](ShardedNode& node) {
+  const node::Ticket first = send(outsider_, [&](node::Node& node) {
     const node::Ticket ticket = get("large")(node);
     for (int i = 1; i < 48; ++i) last = get("large")(node);
     return ticket;
   });
-  const node::Node& served = *at(leader_).node->groups().node_of(group);
+  const node::Group& served = *at(leader_).node->groups().find(group);
   const state::Activity& reads = *served.local_state()->data().activity;
   simulation_.run_for(milliseconds(20));
   EXPECT_GT(reads.counters.hits, 30);
@@ -219,9 +213,9 @@ TEST_F(WholeNodes, HearOfExpiredKeysInFewMessages) {
 TEST_F(WholeNodes, SaveAllTheirReplicasBeforeTheyAnswer) {
   shard();
   simulation_.run_for(seconds(5));  // until the map has stopped changing
-  const auto save = [](ShardedNode& node) { return node.save().value(); };
+  const auto save = [](node::Node& node) { return node.save().value(); };
   const auto changes = [&] { return at(leader_).node->status().saves.changes; };
-  const raft::Raft& raft = at(leader_).node->groups().node_of(group)->replica()->raft();
+  const raft::Raft& raft = at(leader_).node->groups().find(group)->replica()->raft();
   EXPECT_LT(changes(), 1'000'000);
   ASSERT_EQ(ask(leader_, save), "+OK\r\n");
   const std::string value(4u << 20, 'v');
@@ -256,9 +250,9 @@ TEST_F(WholeNodes, HandTheirGroupsOverWhenTheyStop) {
   EXPECT_LT(simulation_.now() - asked_at, options_.replica.raft.election_timeout_min / 2);
 }
 
-node::Ticket set_eventually(ShardedNode& node) {
+node::Ticket set_eventually(node::Node& node) {
   const std::string_view args[] = {"key", "other"};
-  return node.write_eventually(*state::find_command("set"), 0, args, {}, "default");
+  return node.control().write_eventually(*state::find_command("set"), 0, args, {}, "default");
 }
 
 TEST_F(WholeNodes, RefuseEventualWritesWhenTheClusterIsSharded) {
@@ -268,13 +262,13 @@ TEST_F(WholeNodes, RefuseEventualWritesWhenTheClusterIsSharded) {
 
 TEST_F(WholeNodes, AreNotShardedWhileOneIsKnownToHaveEventualWrites) {
   ASSERT_EQ(ask(4, write("set", {"key", "value"})), "+OK\r\n");
-  const auto fill_memory = [](ShardedNode& node) {
+  const auto fill_memory = [](node::Node& node) {
     const std::string_view args[] = {"maxmemory", "1"};
-    return node.write(*state::command_by_number(state::number::configure), 0, args);
+    return node.control().write(*state::command_by_number(state::number::configure), 0, args);
   };
   ASSERT_EQ(ask(4, fill_memory), "+OK\r\n");
   ASSERT_FALSE(ask(4, set_eventually).starts_with('-'));
-  const std::string reply = ask(4, [](ShardedNode& node) { return node.shards()->change({}); });
+  const std::string reply = ask(4, [](node::Node& node) { return node.shards()->change({}); });
   EXPECT_TRUE(reply.starts_with("-ERR node 4 has writes of EVENTUAL")) << reply;
 }
 

@@ -1,4 +1,4 @@
-// A simulated cluster of whole ShardedNodes, for tests. They talk to node 1, which must be up then.
+// A simulated cluster of whole nodes, for tests. They talk to node 1, which must be up then.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/node/messages/shard_health.h"
-#include "coterie/server/shard/sharded_node.h"
+#include "coterie/server/node/node.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
@@ -23,11 +23,11 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
   using Then = std::function<void(const std::string&)>;
 
   ShardedProcess(world::World& world, const node::NodeOptions& options)
-      : node(*ShardedNode::start(world, options, *this)), world_(world) {}
+      : node(*node::Node::start(world, options, *this)), world_(world) {}
 
   void write(uint64_t connection, const std::vector<std::string>& words, Then then) {
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
-    waiting[node->write_for({connection}, *state::find_command(words[0]), 0, args, {})] =
+    waiting[node->write({connection}, *state::find_command(words[0]), 0, args, {})] =
         std::move(then);
     world_.want_turn();
   }
@@ -47,7 +47,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
   }
 
   std::map<node::Ticket, Then> waiting;
-  std::unique_ptr<ShardedNode> node;
+  std::unique_ptr<node::Node> node;
 
  private:
   world::World& world_;
@@ -56,7 +56,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
 
 class ShardedProcesses {
  public:
-  using Ask = std::function<node::Ticket(ShardedNode&)>;
+  using Ask = std::function<node::Ticket(node::Node&)>;
 
   ShardedProcesses(uint64_t count, uint64_t seed) : simulation(seeded(seed)) {
     state::reclaim_all();
@@ -93,9 +93,9 @@ class ShardedProcesses {
     return *reply;
   }
   std::string run(const std::vector<std::string>& words) {
-    return await([&](ShardedNode& node) {
+    return await([&](node::Node& node) {
       const std::vector<std::string_view> args(words.begin() + 1, words.end());
-      return node.write_for({1}, *state::find_command(words[0]), 0, args, {});
+      return node.write({1}, *state::find_command(words[0]), 0, args, {});
     });
   }
   void change(const node::ShardChange& change) {

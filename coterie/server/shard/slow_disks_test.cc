@@ -68,7 +68,7 @@ TEST_F(ShardsOnSlowDisks, FailOverWithoutAnError) {
 
 TEST_F(ShardsOnSlowDisks, BeginABackup) {
   start(1, {1, 2, 3}, seconds(2));
-  const auto begin = [](ShardedNode& node) {
+  const auto begin = [](node::Node& node) {
     return node.read_backup(99, {node::BackupRequest::Kind::snapshot});
   };
   EXPECT_THAT(cluster_->await(begin), ::testing::HasSubstr(std::string(node::groups_magic)));

@@ -44,7 +44,7 @@ void TurnRunner::announce_parameters() {
   const std::string node = std::to_string(self_.value);
   std::vector<std::string_view> args{node};
   for (const auto& [name, text] : known) args.insert(args.end(), {name, text});
-  node_.write(command, 0, args);
+  node_.control().write(command, 0, args);
 }
 
 }  // namespace coterie::server

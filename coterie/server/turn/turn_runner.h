@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "coterie/server/connection/hub.h"
-#include "coterie/server/shard/sharded_node.h"
+#include "coterie/server/node/node.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/world/world.h"
 
@@ -24,7 +24,7 @@ class TurnRunner final : public world::Process {
   // `parameters`: the cluster settings that node `self` was started with. They are written to the log
   // until the state has recorded them (ClusterSettings::set_at_start). `world`, `hub` and `node`
   // outlive this object.
-  TurnRunner(world::World& world, Hub& hub, shard::ShardedNode& node, NodeId self,
+  TurnRunner(world::World& world, Hub& hub, node::Node& node, NodeId self,
              state::SettingValues parameters)
       : world_(world), hub_(hub), node_(node), self_(self), parameters_(std::move(parameters)) {}
 
@@ -44,7 +44,7 @@ class TurnRunner final : public world::Process {
 
   world::World& world_;
   Hub& hub_;
-  shard::ShardedNode& node_;
+  node::Node& node_;
   const NodeId self_;
   const state::SettingValues parameters_;
   Instant turn_time_{0};

@@ -14,9 +14,9 @@ constexpr NodeId only_node{1};
 
 struct LoneNode final : world::Process {
   LoneNode(world::World& world, const state::SettingValues& parameters)
-      : node(*shard::ShardedNode::start(world, options(), hub)),
+      : node(*node::Node::start(world, options(), hub)),
         turns(world, hub, *node, only_node, parameters) {
-    hub.attach(*node);
+    hub.attach(node->interfaces());
   }
   static node::NodeOptions options() {
     node::NodeOptions alone;
@@ -33,7 +33,7 @@ struct LoneNode final : world::Process {
   }
 
   Hub hub{Settings()};
-  std::unique_ptr<shard::ShardedNode> node;
+  std::unique_ptr<node::Node> node;
   TurnRunner turns;
 };
 

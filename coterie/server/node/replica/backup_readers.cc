@@ -54,10 +54,10 @@ struct BackupReaders::Reader {
   std::vector<Entry> from_disk;
 };
 
-BackupReaders::BackupReaders(world::World& world, const store::Log& log, const raft::Raft& raft,
+BackupReaders::BackupReaders(GroupIo& io, const store::Log& log, const raft::Raft& raft,
                              const state::State& state, Duration request_timeout,
                              size_t piece_bytes_max)
-    : world_(world),
+    : io_(io),
       log_(log),
       raft_(raft),
       state_(state),
@@ -73,7 +73,7 @@ std::string BackupReaders::too_many_error() {
 
 void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& request,
                            ClusterId cluster, uint64_t next_round) {
-  world_.want_turn();
+  io_.want_turn();
   const auto reject = [&](const std::string& error) {
     answers_.emplace_back(ticket, reply_error(error));
   };
@@ -102,7 +102,7 @@ void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& requ
 void BackupReaders::end(uint64_t id) { readers_.erase(id); }
 
 void BackupReaders::await_round(Reader& reader, uint64_t round) {
-  const Now now = world_.now();
+  const Now now = io_.now();
   reader.round = wanted_round_ = round;
   reader.deadline = now.monotonic + request_timeout_;
   reader.piece.until_ms = now.wall.ms;
@@ -251,7 +251,7 @@ void BackupReaders::read_disk(Reader& reader) {
   reader.disk->read(
       piece_bytes(reader), [this, &reader, lacks_it](Result<std::vector<Entry>> read) {
         reader.reads_disk = false;
-        world_.want_turn();
+        io_.want_turn();
         // The entry is gone when the files go on behind it.
         const bool passed = read && !read->empty() && read->front().index > reader.next &&
                             is_committed(read->front());
@@ -269,7 +269,7 @@ void BackupReaders::answer(Reader& reader, std::span<const std::string_view> dat
   reply.bulk(about.view());
   reply.bulk_of_pieces(data);
   answers_.emplace_back(std::exchange(reader.ticket, 0), reply.take());
-  reader.deadline = world_.now().monotonic + idle_limit;
+  reader.deadline = io_.now().monotonic + idle_limit;
 }
 
 void BackupReaders::refuse(Reader& reader, std::string_view error) {

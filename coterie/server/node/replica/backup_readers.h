@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "coterie/server/log/log.h"
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/durability.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/raft/raft.h"
-#include "coterie/server/world/world.h"
 
 namespace coterie::node {
 
@@ -31,7 +31,7 @@ class BackupReaders {
   static std::string too_many_error();
 
   // All four outlive this object. No piece has much more than `piece_bytes_max`.
-  BackupReaders(world::World& world, const store::Log& log, const raft::Raft& raft,
+  BackupReaders(GroupIo& io, const store::Log& log, const raft::Raft& raft,
                 const state::State& state, Duration request_timeout, size_t piece_bytes_max);
   ~BackupReaders();
 
@@ -73,7 +73,7 @@ class BackupReaders {
   void answer(Reader& reader, std::span<const std::string_view> data);
   void refuse(Reader& reader, std::string_view error);
 
-  world::World& world_;
+  GroupIo& io_;
   const store::Log& log_;
   const raft::Raft& raft_;
   const state::State& state_;

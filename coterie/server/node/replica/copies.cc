@@ -39,7 +39,7 @@ bool Copies::enough(const Committed& entry, const CopiesWanted& wanted) const {
 
 bool Copies::await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted) {
   if (enough(entry, wanted)) return false;
-  const Instant now = world_.now().monotonic;
+  const Instant now = io_.now().monotonic;
   waits_[ticket] = {entry, wanted, wanted.timeout ? now + *wanted.timeout : Instant::never()};
   if (wanted.synced_here) sync_wanted_ = std::max(sync_wanted_, entry.index);
   look_at_ = ask_at_ = now;
@@ -50,7 +50,7 @@ bool Copies::await(Ticket ticket, const Committed& entry, const CopiesWanted& wa
 bool Copies::unblock(Ticket ticket) {
   const auto found = waits_.find(ticket);
   if (found == waits_.end()) return false;
-  found->second.deadline = look_at_ = world_.now().monotonic;
+  found->second.deadline = look_at_ = io_.now().monotonic;
   return true;
 }
 
@@ -71,14 +71,14 @@ void Copies::on_wanted(NodeId from, const ProgressWanted& wanted) {
 
 void Copies::on_progress(NodeId from, const LogProgress& progress) {
   peers_[from].has = progress;
-  look_at_ = world_.now().monotonic;
+  look_at_ = io_.now().monotonic;
 }
 
 void Copies::end_turn(Index written) {
   own_.written = written;
   follow_syncs();
   report();
-  if (!waits_.empty() && world_.now().monotonic >= look_at_) serve_waits();
+  if (!waits_.empty() && io_.now().monotonic >= look_at_) serve_waits();
 }
 
 void Copies::follow_syncs() {
@@ -87,24 +87,24 @@ void Copies::follow_syncs() {
   if (sync_ && sync_->write_number <= synced_number) own_.synced = std::exchange(sync_, {})->index;
   if (synced_number == log_.durable_number()) own_.synced = own_.written;
   if (before >= sync_wanted_) return;
-  if (own_.synced > before) look_at_ = world_.now().monotonic;
+  if (own_.synced > before) look_at_ = io_.now().monotonic;
   if (sync_ || own_.synced >= std::min(sync_wanted_, own_.written)) return;
   sync_ = {own_.written, log_.durable_number()};
   log_.sync();
-  world_.want_turn();
+  io_.want_turn();
 }
 
 void Copies::report() {
   for (auto& [node, peer] : peers_) {
     if (!peer.wants || (peer.told && reaches(*peer.told, own_))) continue;
-    world_.network().send(node, encode_frame(NodeMessage{own_}));
+    io_.send(node, encode_frame(NodeMessage{own_}));
     peer.told = own_;
     if (reaches(own_, *peer.wants)) peer.wants.reset();
   }
 }
 
 void Copies::serve_waits() {
-  const Instant now = world_.now().monotonic;
+  const Instant now = io_.now().monotonic;
   const bool asks = now >= ask_at_;
   if (asks) ask_at_ = now + ask_interval;
   look_at_ = ask_at_;
@@ -122,7 +122,7 @@ void Copies::serve_waits() {
   });
   for (const auto& [node, peer] : peers_) {
     if (asks && !reaches(peer.has, missing))
-      world_.network().send(node, encode_frame(NodeMessage{ProgressWanted{missing}}));
+      io_.send(node, encode_frame(NodeMessage{ProgressWanted{missing}}));
   }
 }
 

@@ -11,16 +11,16 @@
 #include <vector>
 
 #include "coterie/server/log/log.h"
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/durability.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/world/world.h"
+#include "coterie/server/node/replica/group_io.h"
 
 namespace coterie::node {
 
 class Copies {
  public:
-  // `world` and `log` outlive it.
-  Copies(world::World& world, store::Log& log) : world_(world), log_(log) {}
+  // `io` and `log` outlive it.
+  Copies(GroupIo& io, store::Log& log) : io_(io), log_(log) {}
 
   struct Committed {
     Index index;
@@ -68,7 +68,7 @@ class Copies {
   void report();
   void serve_waits();
 
-  world::World& world_;
+  GroupIo& io_;
   store::Log& log_;
   LogProgress own_;
   Index sync_wanted_;

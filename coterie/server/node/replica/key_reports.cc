@@ -10,10 +10,10 @@ namespace {
 constexpr uint64_t busy_link_bytes = 1u << 20;
 }  // namespace
 
-KeyReports::KeyReports(world::World& world, state::Activity* activity, uint64_t seed)
-    : world_(world),
+KeyReports::KeyReports(GroupIo& io, state::Activity* activity, uint64_t seed)
+    : io_(io),
       activity_(activity != nullptr ? *activity : own_),
-      log_time_seen_(world.now().monotonic) {
+      log_time_seen_(io.now().monotonic) {
   activity_.chance = seed;
 }
 
@@ -52,15 +52,14 @@ void KeyReports::after_reads(const raft::Membership& membership, NodeId self) {
     report.uses.push_back(std::move(use));
   }
   const std::vector<Payload> frame = encode_frame(NodeMessage{std::move(report)});
-  world::Network& network = world_.network();
   for (const raft::Member& member : membership.members) {
-    if (member.node != self && network.queued_bytes(member.node) < busy_link_bytes)
-      network.send(member.node, frame);
+    if (member.node != self && io_.queued_bytes(member.node) < busy_link_bytes)
+      io_.send(member.node, frame);
   }
 }
 
 void KeyReports::on_report(const KeysRead& report, const state::State& state) {
-  before_reads(state, world_.now().monotonic);
+  before_reads(state, io_.now().monotonic);
   for (const state::KeyUse& use : report.uses) activity_.used_elsewhere(state.data(), use);
 }
 

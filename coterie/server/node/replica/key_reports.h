@@ -8,9 +8,9 @@
 #include <optional>
 
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/node/replica/session.h"
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/world/world.h"
 
 namespace coterie::node {
 
@@ -19,7 +19,7 @@ class KeyReports {
   static constexpr size_t report_bytes_max = 256u << 10;  // of one turn; further reads are left out
 
   // `activity` outlives this. nullptr: nobody else looks at it.
-  KeyReports(world::World& world, state::Activity* activity, uint64_t seed);
+  KeyReports(GroupIo& io, state::Activity* activity, uint64_t seed);
   KeyReports(const KeyReports&) = delete;
   KeyReports& operator=(const KeyReports&) = delete;
 
@@ -36,7 +36,7 @@ class KeyReports {
   void on_report(const KeysRead& report, const state::State& state);
 
  private:
-  world::World& world_;
+  GroupIo& io_;
   state::Activity own_;
   state::Activity& activity_;
   size_t first_of_entry_ = 0;

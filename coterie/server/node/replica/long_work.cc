@@ -26,15 +26,15 @@ Duration in_proportion(Duration usual, Duration election_timeout) {
   return std::max(usual, usual * election_timeout.ms() / usual_election_timeout.ms());
 }
 
-LongWork::LongWork(world::World& world, const raft::Raft& raft, const raft::Options& options,
+LongWork::LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& options,
                    Duration limit, uint16_t feature_level)
-    : world_(world),
+    : io_(io),
       raft_(raft),
       heartbeat_interval_(options.heartbeat_interval),
       election_timeout_(options.election_timeout_min),
       limit_(limit),
       knows_signs_(feature_level >= feature_level_of_busy),
-      own_work_(world.long_work()) {}
+      own_work_(io.long_work()) {}
 
 void LongWork::on_hello(const Hello& hello) {
   if (knows_signs_ && hello.feature_level >= feature_level_of_busy) {
@@ -49,7 +49,7 @@ void LongWork::prepare_signs() {
   const bool leads = raft_.role() == raft::Role::leader;
   if (excused_without_leader_.ns != 0 && raft_.leader()) excused_without_leader_ = {};
   if (signs_are_stale_ || said_.term != term || said_.leads != leads) renew_signs(term, leads);
-  if (leads && !peers_.empty()) world_.set_busy_mark(raft_.commit().value);
+  if (leads && !peers_.empty()) io_.set_busy_mark(raft_.commit().value);
 }
 
 void LongWork::renew_signs(Term term, bool leads) {
@@ -61,14 +61,14 @@ void LongWork::renew_signs(Term term, bool leads) {
   signs.limit = limit_;
   signs.frame = encode_frame(NodeMessage{said_}).front().text();
   signs.mark_offset = signs.frame.size() - sizeof(said_.commit.value);
-  world_.set_busy_signs(std::move(signs));
+  io_.set_busy_signs(std::move(signs));
 }
 
 Duration LongWork::take_own_work() {
-  const Duration total = world_.long_work();
+  const Duration total = io_.long_work();
   const Duration worked = total - std::exchange(own_work_, total);
   if (worked.ns == 0 || COTERIE_MUTANT("own-work-counts-as-silence")) return {};
-  excused_until_ = world_.now().monotonic;
+  excused_until_ = io_.now().monotonic;
   return worked;
 }
 
@@ -86,7 +86,7 @@ Duration LongWork::on_busy(NodeId node, Instant now) {
 bool LongWork::tell_peers(Instant now) {
   if (now < tell_at_) return false;
   tell_at_ = now + heartbeat_interval_;
-  for (const NodeId peer : peers_) world_.network().send(peer, encode_frame(NodeMessage{said_}));
+  for (const NodeId peer : peers_) io_.send(peer, encode_frame(NodeMessage{said_}));
   return true;
 }
 

@@ -12,8 +12,8 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/raft/raft.h"
-#include "coterie/server/world/world.h"
 
 namespace coterie::node {
 
@@ -27,9 +27,9 @@ Duration in_proportion(Duration usual, Duration election_timeout);
 class LongWork {
  public:
   // `limit`: a turn that takes longer counts as stuck. `feature_level`: the highest that this node
-  // says it knows. `world` and `raft` outlive it.
-  LongWork(world::World& world, const raft::Raft& raft, const raft::Options& options,
-           Duration limit, uint16_t feature_level);
+  // says it knows. `io` and `raft` outlive it.
+  LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& options, Duration limit,
+           uint16_t feature_level);
 
   void on_hello(const Hello& hello);
   void forget(NodeId peer) {
@@ -41,7 +41,7 @@ class LongWork {
 
   // How long this node has been busy since the last call.
   Duration take_own_work();
-  bool has_own_work() const { return world_.long_work() != own_work_; }
+  bool has_own_work() const { return io_.long_work() != own_work_; }
   // That peer has said that it is busy; this node itself, when it holds writes back. Returns the
   // time to excuse now. No moment is excused twice, however many nodes were busy in it.
   Duration on_busy(NodeId node, Instant now);
@@ -54,7 +54,7 @@ class LongWork {
  private:
   void renew_signs(Term term, bool leads);
 
-  world::World& world_;
+  GroupIo& io_;
   const raft::Raft& raft_;
   const Duration heartbeat_interval_;
   const Duration election_timeout_;

@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/administration.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/raft/raft.h"
 

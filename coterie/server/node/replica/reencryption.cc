@@ -17,8 +17,8 @@ constexpr Duration reencryption_interval = milliseconds(250);
 }  // namespace
 
 // Also without old files it is not done yet: the previous process may have removed the last one.
-Reencryption::Reencryption(world::World& world, store::Log& log, const Snapshots& snapshots)
-    : world_(world),
+Reencryption::Reencryption(GroupIo& io, store::Log& log, const Snapshots& snapshots)
+    : io_(io),
       log_(log),
       snapshots_(snapshots),
       key_(log.keys()->current()),
@@ -87,7 +87,7 @@ void Reencryption::remove_the_rest() {
   names.emplace_back(store::state_file_new);
   removal_ = std::make_shared<Removal>(Removal{.pending = names.size()});
   for (const std::string& name : names) {
-    store::removal(world_.disk(), name)([this, weak = std::weak_ptr(removal_)](Result<void> gone) {
+    store::removal(io_.disk(), name)([this, weak = std::weak_ptr(removal_)](Result<void> gone) {
       if (weak.expired()) return;
       removal_->failed = removal_->failed || !gone;
       if (--removal_->pending == 0) make_removals_durable();
@@ -99,7 +99,7 @@ void Reencryption::remove_the_rest() {
 void Reencryption::make_removals_durable() {
   if (removal_->failed) return end_removal(false);
   if (COTERIE_MUTANT("old-files-can-come-back")) return end_removal(true);
-  world::Disk& disk = world_.disk();
+  world::Disk& disk = io_.disk();
   store::run_steps(
       removal_,
       {[&disk](world::Disk::Done done) { disk.create(store::state_file_new, 0, std::move(done)); },
@@ -115,10 +115,10 @@ void Reencryption::end_removal(bool succeeded) {
   old_snapshots_.clear();
   leftovers_.clear();
   if (!std::exchange(had_old_files_, false)) return;
-  world_.log(world::LogLevel::info,
-             key_ == 0 ? "no encrypted file is left: this node needs no key any more"
-                       : "all files are encrypted under the key " + store::key_id_text(key_) +
-                             ": this node needs no other key");
+  io_.log(world::LogLevel::info,
+          key_ == 0 ? "no encrypted file is left: this node needs no key any more"
+                    : "all files are encrypted under the key " + store::key_id_text(key_) +
+                          ": this node needs no other key");
 }
 
 EncryptionStatus Reencryption::status() const {

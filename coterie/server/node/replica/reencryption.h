@@ -16,15 +16,15 @@
 
 #include "coterie/server/log/log.h"
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/node/replica/snapshots.h"
-#include "coterie/server/world/world.h"
 
 namespace coterie::node {
 
 class Reencryption {
  public:
   // All three outlive it. REQUIRES: log.keys()
-  Reencryption(world::World& world, store::Log& log, const Snapshots& snapshots);
+  Reencryption(GroupIo& io, store::Log& log, const Snapshots& snapshots);
 
   // After Log::set_keys().
   void keys_changed();
@@ -46,7 +46,7 @@ class Reencryption {
   void make_removals_durable();
   void end_removal(bool succeeded);
 
-  world::World& world_;
+  GroupIo& io_;
   store::Log& log_;
   const Snapshots& snapshots_;
   store::KeyId key_ = 0;

@@ -1,5 +1,5 @@
-// See replica.h. What a replica does about long work (long_work.h), and about followers that catch
-// up (catch_up.h).
+// See replica.h. What a replica does about time that its requests cannot help: long work
+// (long_work.h), followers that catch up (catch_up.h), and slow disks.
 #include <algorithm>
 #include <string>
 
@@ -21,8 +21,8 @@ void Replica::excuse_requests(Duration time, Now now) {
 
 void Replica::on_busy(const Hello& from, const Busy& busy) {
   COTERIE_COVERAGE_MARK("replica: a peer is busy");
-  step(raft::PeerBusy{from.node, from.replica, busy.term, busy.leads, busy.commit});
-  const Now now = world_.now();
+  core_.step(raft::PeerBusy{from.node, from.replica, busy.term, busy.leads, busy.commit});
+  const Now now = core_.io.now();
   excuse_requests(long_work_.on_busy(from.node, now.monotonic), now);
 }
 
@@ -30,37 +30,53 @@ Duration Replica::excuse_own_work() {
   const Duration time = long_work_.take_own_work();
   if (time.ns == 0) return time;
   COTERIE_COVERAGE_MARK("replica: it has been busy");
-  step(raft::WasBusy{time});
+  core_.step(raft::WasBusy{time});
   catch_up_.excuse(time);
-  excuse_requests(time, world_.now());
+  excuse_requests(time, core_.io.now());
   return time;
 }
 
 // Writes that are held back wait as they would for a busy leader: no time limit runs.
 void Replica::watch_followers(Now now) {
-  catch_up_.observe({state_.memory_bytes(), snapshots_.making_at(), snapshots_.made_bytes()},
+  catch_up_.observe({core_.state.memory_bytes(), snapshotter_.files().making_at(),
+                     snapshotter_.files().made_bytes()},
                     now.monotonic);
   const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
-  raft_.set_copy_rate(hurries ? 0 : copy_rate_);
-  if (!catch_up_.slows_writers() || proposals_.empty() || !long_work_.tell_peers(now.monotonic))
+  core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
+  if (!catch_up_.slows_writers() || proposer_.queue().empty() ||
+      !long_work_.tell_peers(now.monotonic))
     return;
-  excuse_requests(long_work_.on_busy(options_.raft.node, now.monotonic), now);
-  if (options_.remote_sessions != nullptr) options_.remote_sessions->holds_writes();
+  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
+  if (core_.options.remote_sessions != nullptr) core_.options.remote_sessions->holds_writes();
   if (now.monotonic < slowed_note_at_) return;
   slowed_note_at_ = now.monotonic + slowed_note_interval;
-  callbacks_.note(world::LogLevel::warning,
-                  "writes are slowed so that a follower can catch up: its log ends before " +
-                      std::to_string(catch_up_.first_needed().value) + ", this one at " +
-                      std::to_string(raft_.last_index().value) +
-                      ". If that lasts, check the follower's disk and network");
+  core_.io.log(world::LogLevel::warning,
+               "writes are slowed so that a follower can catch up: its log ends before " +
+                   std::to_string(catch_up_.first_needed().value) + ", this one at " +
+                   std::to_string(core_.raft.last_index().value) +
+                   ". If that lasts, check the follower's disk and network");
 }
 
-// A node sends nothing while it is busy, and what it sends waits while writes are held back.
-bool Replica::silence_is_excused(SessionId session, Instant now) const {
-  const auto view = state_.session(session);
-  return view && !COTERIE_MUTANT("busy-node-loses-session") &&
-         (long_work_.was_busy_lately(view->node, now) ||
-          long_work_.was_busy_lately(options_.raft.node, now));
+void Replica::await_recovery(std::string_view refusal) {
+  if (!refusal.empty()) {
+    session_.answer_unsent(refusal);
+    reads_.refuse_waiting(refusal);
+  }
+  const Now now = core_.io.now();
+  session_.tick(now);
+  reads_.tick(now);
+}
+
+// An election takes this node's write of the term and another node's. On slow disks these two would
+// use up most of a request's time, although there is a majority.
+void Replica::excuse_slow_election(uint64_t durable_number) {
+  const auto [number, began] = *term_write_;
+  if (durable_number < number) return;
+  term_write_.reset();
+  const Now now = core_.io.now();
+  const Duration took = now.monotonic - began;
+  if (took > core_.options.raft.election_timeout_min)
+    excuse_requests(std::min(took, core_.options.raft.sync_time_max * 2) * 2, now);
 }
 
 }  // namespace coterie::node

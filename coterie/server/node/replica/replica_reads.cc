@@ -14,33 +14,34 @@ constexpr Duration probe_interval = milliseconds(300);
 
 void Replica::ask_for_reads(Now now) {
   if (const auto round = reads_.begin_round(now)) {
-    const bool leased =
-        state_.feature_level() >= feature_level_of_leases && leases_.covers_reads(now.monotonic);
-    if (leased || (COTERIE_MUTANT("follower-reads-alone") && !leads_)) {
-      grant_read(*round, raft_.commit(), now);
+    const bool leased = core_.state.feature_level() >= feature_level_of_leases &&
+                        leases_.covers_reads(now.monotonic);
+    if (leased || (COTERIE_MUTANT("follower-reads-alone") && !proposer_.leads())) {
+      grant_read(*round, core_.raft.commit(), now);
     } else {
-      step(raft::ReadIndex{*round});
+      core_.step(raft::ReadIndex{*round});
     }
   }
   if (now.monotonic >= probe_at_ || backup_readers_.wants_round(reads_.next_round())) {
     probe_at_ = now.monotonic + probe_interval;
-    if (auto round = reads_.begin_probe(now)) step(raft::ReadIndex{*round});
+    if (auto round = reads_.begin_probe(now)) core_.step(raft::ReadIndex{*round});
   }
   keep_leases(now);
 }
 
 void Replica::grant_read(uint64_t round, Index index, Now now) {
   // A new cluster would answer like an old version until its feature level is raised.
-  if (state_.feature_level() < level_of_next_write()) return reads_.refused(round, now);
+  if (core_.state.feature_level() < level_of_next_write()) return reads_.refused(round, now);
   reads_.granted(round, index, now);
 }
 
 void Replica::keep_leases(Now now) {
   const ReadLeases::Duties duties = leases_.end_turn(now.monotonic);
   for (const auto& [to, message] : duties.messages)
-    world_.network().send(to, encode_frame(NodeMessage{message}));
-  for (const NodeId holder : duties.holders) step(raft::EagerCommit{holder, raft_.last_index()});
-  raft_.set_commit_limit(duties.commit_limit);
+    core_.io.send(to, encode_frame(NodeMessage{message}));
+  for (const NodeId holder : duties.holders)
+    core_.step(raft::EagerCommit{holder, core_.raft.last_index()});
+  core_.raft.set_commit_limit(duties.commit_limit);
 }
 
 bool Replica::keeps_read_out_of_log(Ticket ticket, const state::CommandDefinition& definition,
@@ -49,26 +50,26 @@ bool Replica::keeps_read_out_of_log(Ticket ticket, const state::CommandDefinitio
   // A node that is behind may get a snapshot next, and that has only the replies of the log.
   const std::optional<Now> caught_up = reads_.complete_at();
   if (!caught_up || now.monotonic - caught_up->monotonic > probe_interval * 2 ||
-      majority_room_.full)
+      core_.majority_room.full)
     return false;
   const auto bytes =
-      estimate_pipelined_reply(state_, definition, db, args, session_.pending_bytes());
+      estimate_pipelined_reply(core_.state, definition, db, args, session_.pending_bytes());
   return bytes &&
-         reads_.submit_pipelined(ticket, definition, db, args, now, caller, *bytes, state_);
+         reads_.submit_pipelined(ticket, definition, db, args, now, caller, *bytes, core_.state);
 }
 
 state::State::BeforeRequest Replica::serving_pipelined_reads() {
   if (!reads_.has_pipelined()) return {};
   return [this](uint64_t number) {
     if (COTERIE_MUTANT("pipelined-read-served-early")) ++number;
-    reads_.serve_pipelined_before(session_.last_ticket_up_to(number), state_);
+    reads_.serve_pipelined_before(session_.last_ticket_up_to(number), core_.state);
   };
 }
 
 // After a snapshot has replaced the state, and before the session hears of it.
 void Replica::refuse_skipped_reads() {
   if (COTERIE_MUTANT("pipelined-read-outlives-snapshot")) return;
-  const auto session = state_.session(session_.id());
+  const auto session = core_.state.session(session_.id());
   reads_.refuse_pipelined_before(
       session_.last_ticket_up_to(session ? session->last_applied : UINT64_MAX),
       "CLUSTERDOWN not executed: this node fell too far behind. Send the read again");

@@ -7,7 +7,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/node/messages/wire.h"
-#include "coterie/server/shard/groups/group_world.h"
+#include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/map_file.h"
 
 namespace coterie::shard {
@@ -65,18 +65,18 @@ TEST(Channel, RefusesTheAcknowledgementOfWhatItNeverSent) {
 }
 
 TEST(GroupFrames, AnEnvelopeIsAsTheFormatSays) {
-  Envelope envelope{FrameKind::of_message, GroupId(7)};
+  node::Envelope envelope{node::EnvelopeKind::of_message, GroupId(7)};
   envelope.identity.high = 1;
   envelope.identity.low = 2;
   const std::string bytes =
-      encode_envelope(envelope).text() + encode_message(GroupMessage{WhoLeads{}}).text();
+      node::encode_envelope(envelope).text() + encode_message(GroupMessage{WhoLeads{}}).text();
   EXPECT_EQ(bytes,
             std::string_view("\5\7\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\4\0\0\0\0\0", 31));
   Payload frame = Payload::copy_of(bytes);
-  EXPECT_EQ(open_envelope(frame).value().identity, envelope.identity);
+  EXPECT_EQ(node::open_envelope(frame).value().identity, envelope.identity);
   EXPECT_TRUE(decode_message<GroupMessage>(frame));
-  EXPECT_FALSE(open_envelope(frame));
-  EXPECT_FALSE(has_envelope(Payload::copy_of("\3 is for compressed frames")));
+  EXPECT_FALSE(node::open_envelope(frame));
+  EXPECT_FALSE(node::has_envelope(Payload::copy_of("\3 is for compressed frames")));
 }
 
 TEST(GroupFrames, ABusySignIsKnownWithoutDecodingIt) {

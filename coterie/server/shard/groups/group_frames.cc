@@ -6,28 +6,6 @@
 
 namespace coterie::shard {
 
-namespace {
-constexpr size_t envelope_bytes = 25;
-}  // namespace
-
-Payload encode_envelope(const Envelope& envelope) {
-  PayloadBuilder out(envelope_bytes);
-  out.push(static_cast<char>(envelope.kind));
-  wire::encode(out, envelope.group);
-  wire::encode(out, envelope.identity);
-  return out.take();
-}
-
-std::optional<Envelope> open_envelope(Payload& frame) {
-  if (frame.size() < envelope_bytes || !has_envelope(frame)) return std::nullopt;
-  Envelope envelope{.kind = static_cast<FrameKind>(frame.data()[0]),
-                    .group = GroupId(load_le<uint64_t>(frame.data() + 1))};
-  envelope.identity.high = load_le<uint64_t>(frame.data() + 9);
-  envelope.identity.low = load_le<uint64_t>(frame.data() + 17);
-  frame = frame.slice(envelope_bytes, frame.size() - envelope_bytes);
-  return envelope;
-}
-
 bool is_busy_sign(const Payload& frame) {
   // All have one size, and begin with their kind, that size and their tag.
   static const std::string sign = node::encode_frame(node::NodeMessage{node::Busy{}})[0].text();

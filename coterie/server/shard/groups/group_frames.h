@@ -10,28 +10,13 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/state/data/effects.h"
 
 namespace coterie::shard {
 
-// The frames of the control group begin with 1 or 2 (node/messages/wire.h), and compressed ones with 3.
-enum class FrameKind : char { of_replica = 4, of_message = 5 };
-
-struct Envelope {
-  FrameKind kind = FrameKind::of_message;
-  GroupId group = {};
-  ClusterId identity = {};  // GroupRecord::identity as the sender has it; zero: it has none
-};
-
-inline bool has_envelope(const Payload& frame) {
-  const auto kind = static_cast<FrameKind>(frame.empty() ? '\0' : frame.data()[0]);
-  return kind == FrameKind::of_replica || kind == FrameKind::of_message;
-}
-Payload encode_envelope(const Envelope& envelope);
-// Takes the envelope off the frame. None: it is malformed.
-std::optional<Envelope> open_envelope(Payload& frame);
 // Whether a frame without an envelope is a node::Busy.
 bool is_busy_sign(const Payload& frame);
 

@@ -1,7 +1,7 @@
 // Any bytes as a frame about a data group, as the messages of a stream, and as the file `shards`.
 #include "coterie/base/assert.h"
 #include "coterie/server/shard/groups/channel.h"
-#include "coterie/server/shard/groups/group_world.h"
+#include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/map_file.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(decode_message<LinkEvents>(bytes));
   if (const auto file = parse_file_of_group(bytes.view()))
     COTERIE_ASSERT(file_of_group(file->first, file->second) == bytes.view());
-  if (!open_envelope(bytes)) return 0;
+  if (!node::open_envelope(bytes)) return 0;
   std::optional<GroupMessage> message = decode_message<GroupMessage>(bytes);
   if (!message) return 0;
   COTERIE_ASSERT(decode_message<GroupMessage>(encode_message(*message)).has_value());

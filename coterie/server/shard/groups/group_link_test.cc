@@ -180,7 +180,7 @@ TEST(GroupLink, BelievesNeitherAnEarlierTermNorAnotherFoundingNorAStranger) {
   const ClusterId identity = groups.map()->find(GroupsCluster::group)->identity;
   const auto believes = [&](NodeId from, Term in, ClusterId of) {
     const std::string frame =
-        encode_envelope({FrameKind::of_message, GroupsCluster::group, of}).text() +
+        node::encode_envelope({node::EnvelopeKind::of_message, GroupsCluster::group, of}).text() +
         encode_message(GroupMessage{GroupStatus{from, in}}).text();
     cluster.simulation.poke(NodeId(5), [&] { groups.on_frame(from, Payload::copy_of(frame)); });
     return cluster.run_until([&] { return groups.leader(GroupsCluster::group) == from; },

@@ -51,22 +51,23 @@ bool has_catalog(const state::State& state, uint64_t catalog) {
          (shard->catalog_version >= catalog || COTERIE_MUTANT("shard-read-ignores-catalog"));
 }
 
-GroupService::GroupService(Courier& courier, const node::Node& control, NodeId self, GroupId group,
-                           Duration election_timeout)
+GroupService::GroupService(Courier& courier, const node::ControlGroup& control, node::Group& group,
+                           GroupId id)
     : courier_(courier),
       control_(control),
-      self_(self),
-      group_(group),
-      patience_(node::in_proportion(usual_service_patience, election_timeout)) {}
+      self_(group.options().node),
+      id_(id),
+      patience_(node::in_proportion(usual_service_patience, group.election_timeout())),
+      group_(group) {}
 
 bool GroupService::serves() const {
-  const node::Replica* replica = node_->replica();
+  const node::Replica* replica = group_.replica();
   if (replica == nullptr || replica->raft().role() != raft::Role::leader) return false;
-  return replica->proposing() && !node_->has_diverged();
+  return replica->proposing() && !group_.has_diverged();
 }
 
 void GroupService::follow_leadership() {
-  const Term term = serves() ? node_->replica()->raft().term() : Term();
+  const Term term = serves() ? group_.replica()->raft().term() : Term();
   if (std::exchange(term_, term) == term) return;
   end_streams();
   tracer_.trace_log(bool{term});
@@ -85,7 +86,7 @@ void GroupService::end_stream(NodeId node) {
 }
 
 void GroupService::refuse(NodeId node, StreamName link) {
-  courier_.post(node, group_, node_->cluster(), StreamRefused{link, node_->leader()});
+  courier_.post(node, id_, group_.cluster(), StreamRefused{link, group_.leader()});
 }
 
 // Only a frame that names no service begins a stream, and each beginning gets a new name. So a link never
@@ -127,7 +128,7 @@ bool GroupService::take_requests(NodeId from, Stream& stream, LinkRequests&& req
   std::vector<uint64_t> cancelled;
   for (LinkRequest& request : requests) {
     if (auto* blocks = std::get_if<Blocks>(&request)) {
-      node_->forward(from, {group_, blocks->pass, std::move(blocks->blocks)});
+      group_.replica()->on_forward(from, {id_, blocks->pass, std::move(blocks->blocks)});
     } else if (auto* read = std::get_if<RemoteRead>(&request)) {
       if (!start_read(from, stream, std::move(*read))) return false;
     } else if (const auto* cancel = std::get_if<CancelRead>(&request)) {
@@ -178,7 +179,7 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
     command->args(args_);
     const bool stale = COTERIE_MUTANT("shard-leader-reads-unconfirmed");
     const node::Ticket ticket =
-        node_->read(*definition, command->db(), args_, stale, command->caller());
+        group_.read(*definition, command->db(), args_, stale, command->caller());
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
   }
   return true;
@@ -195,7 +196,7 @@ std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
       ++at;
       continue;
     }
-    node_->cancel(at->first);
+    group_.cancel(at->first);
     withdrawn.push_back(std::move(read));
     at = reads_.erase(at);
   }
@@ -315,7 +316,7 @@ void GroupService::refused(NodeId from, const node::ForwardRefused& refusal) {
 
 void GroupService::holds_writes() {
   for (const auto& [node, stream] : streams_)
-    courier_.post(node, group_, node_->cluster(), WritesHeld{});
+    courier_.post(node, id_, group_.cluster(), WritesHeld{});
 }
 
 // False: the session is gone, and the link has not been told.
@@ -356,7 +357,7 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
     stream.channel.send(encode_message(events));
   }
   while (auto segment = stream.channel.next_segment(now, courier_.is_congested(node)))
-    courier_.post(node, group_, node_->cluster(),
+    courier_.post(node, id_, group_.cluster(),
                   ToLink{stream.link, stream.service, *std::move(segment)});
 }
 
@@ -375,17 +376,17 @@ bool GroupService::flush(Instant now) {
     send_events(node, stream, now);
     more |= regulate_reads(node, stream);
   }
-  const node::DiskRoom& room = node_->replica()->majority_room();
+  const node::DiskRoom& room = group_.replica()->majority_room();
   if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();
-  courier_.post(self_, group_, node_->cluster(), current);
-  for (const NodeId peer : control_.peers()) courier_.post(peer, group_, node_->cluster(), current);
+  courier_.post(self_, id_, group_.cluster(), current);
+  for (const NodeId peer : control_.peers()) courier_.post(peer, id_, group_.cluster(), current);
   return more;
 }
 
 void GroupService::announce_to(NodeId node) {
-  if (serves()) courier_.post(node, group_, node_->cluster(), status());
+  if (serves()) courier_.post(node, id_, group_.cluster(), status());
 }
 
 void GroupService::on_link(NodeId peer, world::LinkChange change) {
@@ -396,8 +397,8 @@ void GroupService::on_link(NodeId peer, world::LinkChange change) {
 }
 
 GroupStatus GroupService::status() const {
-  const raft::Raft& raft = node_->replica()->raft();
-  const node::DiskRoom& room = node_->replica()->majority_room();
+  const raft::Raft& raft = group_.replica()->raft();
+  const node::DiskRoom& room = group_.replica()->majority_room();
   GroupStatus status{.leader = self_,
                      .term = raft.term(),
                      .applied = state().applied(),
@@ -409,7 +410,7 @@ GroupStatus GroupService::status() const {
   status.databases.reserve(state::databases);
   for (uint8_t db = 0; db < state::databases; ++db)
     status.databases.push_back({state().keys_in(db), state().expiring_in(db)});
-  add_condition(status, state(), node_->now().wall);
+  add_condition(status, state(), group_.now().wall);
   status.large_slots = large_slots_of(state());
   for (const raft::Member& member : raft.membership().members) {
     (member.voter ? status.voters : status.learners).push_back(member.node);

@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/channel.h"
 #include "coterie/server/shard/groups/group_frames.h"
 
@@ -27,10 +27,8 @@ class GroupService final : public node::RemoteSessions {
   static constexpr uint64_t backlog_bytes_max = 32u << 20;
   static constexpr uint64_t history_bytes_max = 2u << 20;
 
-  // `control` knows the nodes of the cluster. It and `courier` outlive the service.
-  GroupService(Courier& courier, const node::Node& control, NodeId self, GroupId group,
-               Duration election_timeout);
-  void attach(node::Node& node) { node_ = &node; }  // before all that follows
+  // `control` knows the nodes of the cluster. All references outlive the service.
+  GroupService(Courier& courier, const node::ControlGroup& control, node::Group& group, GroupId id);
 
   void on_segment(NodeId from, ToService&& message, Instant now);
   void announce_to(NodeId node);
@@ -41,7 +39,7 @@ class GroupService final : public node::RemoteSessions {
   state::Activity& activity() { return activity_; }
   state::Observer& observer() { return tracer_; }
   void report_executed();
-  // After each turn of the node. Returns true if it has given the node more to do.
+  // After each turn of the group. Returns true if it has given the group more to do.
   bool flush(Instant now);
   void end_streams();
   Instant next_deadline() const;
@@ -74,7 +72,7 @@ class GroupService final : public node::RemoteSessions {
     RemoteRead read;
   };
 
-  const state::State& state() const { return node_->replica()->state(); }
+  const state::State& state() const { return group_.replica()->state(); }
   void follow_leadership();
   void follow_interests();
   std::pair<NodeId, RequestName> asker_of_read(node::Ticket ticket) const;
@@ -93,11 +91,11 @@ class GroupService final : public node::RemoteSessions {
   GroupStatus status() const;
 
   Courier& courier_;
-  const node::Node& control_;
+  const node::ControlGroup& control_;
   const NodeId self_;
-  const GroupId group_;
+  const GroupId id_;
   const Duration patience_;
-  node::Node* node_ = nullptr;
+  node::Group& group_;
   state::Activity activity_;
   CallTracer tracer_{[this] { return control_.now().monotonic; }, activity_};
   Term term_;  // in which it serves; 0: it does not

@@ -23,9 +23,10 @@ namespace coterie::shard::testing {
 class GroupsNode final : public world::Process, public node::ClientSink {
  public:
   GroupsNode(world::World& world, const node::NodeOptions& options)
-      : control(*node::Node::start(world, options, *this)),
-        groups(world, *control, options, *this),
+      : control(node::ControlGroup::start(world, options, *this)->release()),
+        groups(world, held, *control, *this),
         world_(world) {
+    held[state::control_group].reset(control);
     if (const Result<void> opened = groups.open(); !opened) world.stop(opened.error().message);
   }
 
@@ -36,11 +37,11 @@ class GroupsNode final : public world::Process, public node::ClientSink {
     published.push_back(message.text());
   }
   void on_frame(NodeId from, Payload frame) override {
-    if (has_envelope(frame)) return groups.on_frame(from, std::move(frame));
-    control->on_frame(from, std::move(frame));
+    if (node::has_envelope(frame)) return groups.on_frame(from, std::move(frame));
+    control->on_frame(from, frame);
   }
   void on_link(NodeId peer, world::LinkChange change) override {
-    control->on_link(peer, change);
+    for (const auto& [id, group] : held) group->on_link(peer, change);
     groups.on_link(peer, change);
   }
   void on_wake() override {}
@@ -48,12 +49,16 @@ class GroupsNode final : public world::Process, public node::ClientSink {
     groups.follow_map();
     groups.begin_turn();
     groups.run_replicas();
+    for (auto& [ticket, reply] : control->run_turn()) on_reply(ticket, std::move(reply));
+    control->end_turn();
+    groups.take_replies();
     const Instant next = groups.finish_turn();
     if (next <= world_.now().monotonic) return world_.want_turn();
     world_.wake_at(std::min(next, control->wakes_at()));
   }
 
-  std::unique_ptr<node::Node> control;
+  node::GroupMap held;
+  node::ControlGroup* control;
   NodeGroups groups;
   std::vector<std::string> published;
 
@@ -81,7 +86,7 @@ class GroupsCluster {
     options.replica.catch_up_log_bytes = 8u << 10;
     options.replica.memory_ceiling = 8ull << 30;
     for (uint64_t id = 1; id <= nodes; ++id)
-      options.named[NodeId(id)] = address_in_group(NodeId(id));
+      options.named[NodeId(id)] = "node" + std::to_string(id) + ":1";
     for (const auto& [id, address] : options.named) {
       simulation.add_node(id, [this, id = id](world::World& world) {
         node::NodeOptions own = options;
@@ -156,7 +161,7 @@ class GroupsCluster {
       const NodeGroups& groups = at(id.value)->groups;
       const state::GroupRecord* record = groups.map() ? groups.map()->find(which) : nullptr;
       if (record == nullptr || !std::ranges::is_permutation(record->members, wanted) ||
-          groups.leader(which) != wanted.front() ||
+          groups.leader(which) != wanted.front() || groups.replicas().deletes_files() ||
           groups.replicas().all().contains(which) != (std::ranges::count(wanted, id) > 0))
         return false;
     }

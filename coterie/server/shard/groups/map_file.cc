@@ -6,7 +6,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/server/log/disk_steps.h"
-#include "coterie/server/node/force_new_cluster.h"
+#include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/force_new_cluster.h"
+#include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -39,12 +39,13 @@ Reply name_group(GroupId group, Reply reply) {
 }
 }  // namespace
 
-NodeGroups::NodeGroups(world::World& world, node::Node& control, node::NodeOptions options,
+NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlGroup& control,
                        node::ClientSink& clients)
     : world_(world),
+      held_(held),
       control_(control),
       clients_(clients),
-      replicas_({world, *this, control, std::move(options)}) {}
+      replicas_(held, {world, *this, control, answers_}) {}
 
 Result<void> NodeGroups::open() {
   listen(Topic::disks, [this](NodeId from, const Payload& message) {
@@ -80,6 +81,7 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     if (has_left(group)) link->give_up(group_was_removed);
   }
   replicas_.follow(*map_);
+  control_.note_sharding();
   tend_at_ = Instant{INT64_MIN};
   world_.want_turn();
 }
@@ -98,7 +100,7 @@ GroupLink& NodeGroups::link_to(GroupId group) {
   std::unique_ptr<GroupLink>& link = links_[group];
   if (link) return *link;
   if (run_ == 0) run_ = world_.entropy() | 1;
-  const node::ReplicaOptions& options = replicas_.options().replica;
+  const node::ReplicaOptions& options = control_.options().replica;
   link = std::make_unique<GroupLink>(
       static_cast<Courier&>(*this), clients_,
       LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min},
@@ -161,7 +163,7 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   const state::Activity* activity = clients_.key_activity();
   const bool may_be_local = read.stale && (activity == nullptr || !activity->lists_accesses);
   // A replica that is still catching up serves only if there is no leader.
-  const node::Node* local = may_be_local ? node_of(group) : nullptr;
+  const node::Group* local = may_be_local ? find(group) : nullptr;
   const bool is_local = local != nullptr && (local->freshness().complete_at || !leader(group)) &&
                         replicas_.find(group)->read_locally(id, read);
   if (!is_local) {
@@ -188,7 +190,7 @@ bool NodeGroups::save(Done done) {
   expect(*ticket, {state::control_group, 0, count});
   for (const auto& [group, replica] : replicas_.all()) {
     const CallId id = control_.take_ticket();
-    if (!replica->save(id)) continue;
+    if (!replica->save_for(id)) continue;
     ++saving->left;
     expect(id, {group, 0, count});
   }
@@ -209,7 +211,7 @@ void NodeGroups::cancel(CallId call) {
   calls_.erase(found);
   world_.want_turn();
   if (cancelled.group == state::control_group) return control_.cancel(call);
-  if (GroupReplica* replica = replicas_.find(cancelled.group)) replica->cancel_read(call);
+  if (DataGroup* replica = replicas_.find(cancelled.group)) replica->cancel_read(call);
   if (GroupLink* link = find_link(cancelled.group)) link->cancel(call, time_of_calls());
 }
 
@@ -230,7 +232,6 @@ bool NodeGroups::take_control_reply(node::Ticket ticket, Reply& reply) {
 
 void NodeGroups::call_back() {
   for (const auto& [group, link] : links_) link->take_answers(answers_);
-  for (const auto& [group, replica] : replicas_.all()) replica->take_answers(answers_);
   for (auto& [id, reply] : std::exchange(answers_, {})) {
     const auto found = calls_.find(id);
     if (found == calls_.end()) continue;
@@ -244,17 +245,17 @@ void NodeGroups::call_back() {
 
 // What is known of the groups -----------------------------------------------------------------------
 
-const node::Node* NodeGroups::node_of(GroupId group) const {
+const node::Group* NodeGroups::find(GroupId group) const {
   if (group == state::control_group) return &control_;
-  const GroupReplica* replica = replicas_.find(group);
+  const DataGroup* replica = replicas_.find(group);
   const GroupLink* link = find_link(group);
   if (replica == nullptr || link == nullptr || !link->identity()) return nullptr;
-  return replica->node()->cluster() == link->identity() ? replica->node() : nullptr;
+  return replica->cluster() == link->identity() ? replica : nullptr;
 }
 
 const state::State* NodeGroups::local_state(GroupId group) const {
-  const node::Node* node = node_of(group);
-  return node == nullptr ? nullptr : node->local_state();
+  const node::Group* own = find(group);
+  return own == nullptr ? nullptr : own->local_state();
 }
 
 std::vector<GroupId> NodeGroups::led_here() const {
@@ -262,7 +263,7 @@ std::vector<GroupId> NodeGroups::led_here() const {
   if (control_.replica() != nullptr && control_.replica()->proposing())
     groups.push_back(state::control_group);
   for (const auto& [group, replica] : replicas_.all()) {
-    if (replica->serves() && node_of(group) != nullptr && !has_left(group)) groups.push_back(group);
+    if (replica->serves() && find(group) != nullptr && !has_left(group)) groups.push_back(group);
   }
   return groups;
 }
@@ -287,16 +288,14 @@ const HeardStatus* NodeGroups::status_of(GroupId group) const {
 
 std::vector<GroupId> NodeGroups::held_here() const {
   std::vector<GroupId> groups;
-  for (const auto& [group, replica] : replicas_.all()) {
-    if (replica->node() != nullptr) groups.push_back(group);
-  }
+  groups.reserve(replicas_.all().size());
+  for (const auto& [group, replica] : replicas_.all()) groups.push_back(group);
   return groups;
 }
 
 std::optional<node::NodeStatus> NodeGroups::replica_status(GroupId group) const {
-  if (group == state::control_group) return control_.status();
-  const GroupReplica* replica = replicas_.find(group);
-  return replica == nullptr ? std::nullopt : std::optional(replica->node()->status());
+  const auto found = held_.find(group);
+  return found == held_.end() ? std::nullopt : std::optional(found->second->status());
 }
 
 // Messages ------------------------------------------------------------------------------------------
@@ -312,8 +311,9 @@ void NodeGroups::post(NodeId to, GroupId group, ClusterId identity, GroupMessage
   if (to == self()) {
     letters_.push_back({to, group, identity, std::move(message)});
   } else if (world_.network().connected(to)) {
-    world_.network().send(
-        to, {encode_envelope({FrameKind::of_message, group, identity}), encode_message(message)});
+    world_.network().send(to,
+                          {node::encode_envelope({node::EnvelopeKind::of_message, group, identity}),
+                           encode_message(message)});
   }
 }
 
@@ -323,9 +323,9 @@ bool NodeGroups::is_congested(NodeId to) const {
 
 void NodeGroups::on_frame(NodeId from, Payload frame) {
   if (!in_use() || !control_.is_peer(from)) return;
-  const std::optional<Envelope> envelope = open_envelope(frame);
-  if (envelope && envelope->kind == FrameKind::of_replica)
-    return replicas_.on_frame(from, *envelope, std::move(frame), map());
+  const std::optional<node::Envelope> envelope = node::open_envelope(frame);
+  if (envelope && envelope->kind == node::EnvelopeKind::of_replica)
+    return replicas_.on_frame(from, *envelope, frame, map());
   std::optional<GroupMessage> message = decode_message<GroupMessage>(frame);
   if (!envelope || !message)
     return world_.log(world::LogLevel::warning, fmt::format("malformed frame from node {}", from));
@@ -345,8 +345,8 @@ void NodeGroups::deliver(Letter&& letter, Now now) {
       listener->second(letter.from, message->bytes);
     return;
   }
-  GroupReplica* replica = replicas_.find(letter.group);
-  if (replica != nullptr && replica->node()->cluster() != letter.identity) replica = nullptr;
+  DataGroup* replica = replicas_.find(letter.group);
+  if (replica != nullptr && replica->cluster() != letter.identity) replica = nullptr;
   if (auto* segment = std::get_if<ToService>(&letter.message)) {
     if (replica == nullptr)
       return post(letter.from, letter.group, letter.identity, StreamRefused{segment->link});
@@ -378,13 +378,12 @@ void NodeGroups::deliver_to_link(Letter&& letter, Now now) {
 }
 
 void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
-  replicas_.on_link(peer, change);
   for (const auto& [group, link] : links_) link->on_link(peer, change);
 }
 
 void NodeGroups::on_peer_busy(NodeId peer) {
   if (!control_.is_peer(peer)) return;
-  replicas_.on_peer_busy(peer);
+  for (const auto& [group, replica] : replicas_.all()) replica->on_peer_busy(peer);
   const Now now = world_.now();
   for (const auto& [group, link] : links_) link->on_peer_busy(peer, now);
 }
@@ -403,19 +402,17 @@ void NodeGroups::excuse_own_work(Now now) {
 // when the disks turn slow get the longer limit too.
 void NodeGroups::excuse_slow_syncs() {
   const Now now = world_.now();
-  Duration own_sync = control_.recent_sync();
-  for (const auto& [group, replica] : replicas_.all()) {
-    if (replica->node() != nullptr) own_sync = std::max(own_sync, replica->node()->recent_sync());
-  }
+  Duration own_sync;
+  for (const auto& [id, group] : held_) own_sync = std::max(own_sync, group->recent_sync());
   if (const std::optional<Payload> report = slow_syncs_.observe(own_sync, now.monotonic)) {
     for (const NodeId peer : control_.peers()) send(peer, Topic::disks, *report);
     send(self(), Topic::disks, *report);
   }
   const Duration extension = slow_sync() * syncs_of_a_request;
   if (extension.ns == 0 || COTERIE_MUTANT("shard-slow-calls-time-out")) return;
-  const Duration limit = replicas_.options().replica.request_timeout + extension;
+  const Duration limit = control_.options().replica.request_timeout + extension;
   const Duration time = tend_interval * (extension.ns * 1'000 / limit.ns) / 1'000;
-  control_.excuse_requests(time);
+  if (node::Replica* replica = control_.replica()) replica->excuse_requests(time, now);
   for (const auto& [group, link] : links_) link->excuse_requests(time, now);
 }
 
@@ -441,7 +438,7 @@ void NodeGroups::tend(Instant now) {
   }
   excuse_slow_syncs();
   const std::optional<Now> complete_at = control_.freshness().complete_at;
-  const Duration election_timeout = replicas_.options().replica.raft.election_timeout_min;
+  const Duration election_timeout = control_.election_timeout();
   const bool fresh =
       complete_at && !control_.removed() && !control_.has_diverged() &&
       now - complete_at->monotonic <= node::in_proportion(usual_fresh_within, election_timeout);
@@ -465,11 +462,14 @@ void NodeGroups::run_replicas() {
     if (link->is_due(now.monotonic)) link->flush(now);
   }
   deliver_letters();
-  for (const auto& [group, replica] : replicas_.all()) replica->end_turn(now.monotonic);
-  if (map_)
-    control_.divide_memory_ceilings(map_->groups[0].slots.empty() ? control_group_divisor : 1);
+  replicas_.end_turn(now.monotonic);
+  if (map_ && control_.replica() != nullptr)
+    control_.replica()->ceiling().divide_by(map_->groups[0].slots.empty() ? control_group_divisor
+                                                                          : 1);
   control_was_called_ = false;
-  control_.end_turn();
+}
+
+void NodeGroups::take_replies() {
   follow_map();
   deliver_letters();
   call_back();
@@ -488,8 +488,7 @@ Instant NodeGroups::finish_turn() {
     if (link->is_due(now.monotonic)) link->end_turn(now, answers_);
     next = std::min(next, link->next_deadline());
   }
-  for (const auto& [group, replica] : replicas_.all())
-    next = std::min(next, replica->next_deadline());
+  next = std::min(next, replicas_.next_deadline());
   const bool has_work = control_was_called_ || !letters_.empty() || !answers_.empty();
   return has_work ? now.monotonic : next;
 }

@@ -1,7 +1,7 @@
-// The Groups of a real node: the node::Node of the control group, this node's replicas of data groups,
+// The Groups of a real node: the control group, this node's replicas of data groups,
 // and its links to all data groups. Until it knows a map it only passes calls on to the control group.
 //
-// A turn ends in three steps, with the users of Groups in between (sharded_node.cc). Messages to this node
+// A turn ends in four steps, with the users of Groups in between (node/node.cc). Messages to this node
 // itself are delivered between the steps, so a local leader costs no further turn.
 #pragma once
 
@@ -27,8 +27,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   // The arguments of one write. A block, and the entry that holds it, must fit into a frame.
   static constexpr size_t write_bytes_max = world::frame_bytes_max - (2u << 20);
 
-  // `options`: those of `control`. `clients` gets what data groups publish. The three outlive it.
-  NodeGroups(world::World& world, node::Node& control, node::NodeOptions options,
+  // `held` has `control`, and gets the data groups. `clients` gets what those publish. All outlive it.
+  NodeGroups(world::World& world, node::GroupMap& held, node::ControlGroup& control,
              node::ClientSink& clients);
   // Reads the directory; before the first turn.
   Result<void> open();
@@ -48,29 +48,29 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
-  NodeId self() const override { return replicas_.options().node; }
+  NodeId self() const override { return control_.options().node; }
   Now now() const override { return world_.now(); }
 
   // GroupStatuses
   const HeardStatus* status_of(GroupId group) const override;
   std::vector<GroupId> held_here() const override;
   std::optional<node::NodeStatus> replica_status(GroupId group) const override;
-  uint64_t memory_ceiling() const override { return replicas_.options().replica.memory_ceiling; }
+  uint64_t memory_ceiling() const override { return control_.options().replica.memory_ceiling; }
 
   // Of a data group or the control group. nullptr: this node has no replica of it.
-  const node::Node* node_of(GroupId group) const;
-  Replicas& replicas() { return replicas_; }
+  const node::Group* find(GroupId group) const;
+  const node::ControlGroup& control() const { return control_; }
   const Replicas& replicas() const { return replicas_; }
 
-  // Saves all replicas of this node, as node::Gateway::save does one. `done` gets OK, or the error of
+  // Saves all replicas of this node, as node::Group::save does one. `done` gets OK, or the error of
   // one that has failed. False: the node is in no cluster yet.
   bool save(Done done);
 
   // Takes over the control group's map if that is newer. Cheap.
   void follow_map();
   // False: none of the following has anything to do. Cheap.
-  bool in_use() const { return map_ || !calls_.empty() || !replicas_.all().empty(); }
-  void on_frame(NodeId from, Payload frame);  // REQUIRES: has_envelope(frame)
+  bool in_use() const { return map_ || !calls_.empty() || !replicas_.empty(); }
+  void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer);
   // False: the ticket is no call.
@@ -78,8 +78,10 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
 
   // Takes in what has arrived, runs the timers, and calls those who wait.
   void begin_turn();
-  // Sends the calls so far, ends the turns of all replicas, and calls those who wait.
+  // Sends the calls so far, and ends the turns of the data groups. The control group's comes next.
   void run_replicas();
+  // Calls those who wait.
+  void take_replies();
   // Sends the calls that were made since. Returns when the next turn is due.
   Instant finish_turn();
 
@@ -124,20 +126,21 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   void excuse_slow_syncs();
 
   world::World& world_;
-  node::Node& control_;
+  const node::GroupMap& held_;
+  node::ControlGroup& control_;
   node::ClientSink& clients_;
   MapFile file_{world_};
   ClusterId cluster_of_file_;
   std::shared_ptr<const state::ShardMap> map_;
   bool map_is_copy_ = false;
   std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
+  GroupLink::Answers answers_;
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
-  SlowSyncs slow_syncs_{replicas_.options().replica.raft.sync_time_max};
+  SlowSyncs slow_syncs_{control_.options().replica.raft.sync_time_max};
   std::map<GroupId, std::unique_ptr<GroupLink>> links_;
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
-  GroupLink::Answers answers_;
   std::vector<Letter> letters_;
   std::map<Topic, Listener> listeners_;
   std::optional<Now> calls_at_;  // of this turn

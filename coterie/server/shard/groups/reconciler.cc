@@ -47,45 +47,43 @@ bool could_lead(const raft::Progress& follower) {
 }
 }  // namespace
 
-Reconciler::Reconciler(Groups& groups, Courier& courier, const node::Node& control,
+Reconciler::Reconciler(Groups& groups, Courier& courier, const node::ControlGroup& control,
                        const Replicas& replicas)
     : groups_(groups), courier_(courier), control_(control), replicas_(replicas) {}
 
 Duration Reconciler::scaled(Duration usual) const {
-  return node::in_proportion(usual, replicas_.options().replica.raft.election_timeout_min);
+  return node::in_proportion(usual, control_.election_timeout());
 }
 
 void Reconciler::look(const state::ShardMap& map, bool fresh, bool stopping, Instant now) {
   std::erase_if(duties_, [&](const auto& one) { return replicas_.find(one.first) == nullptr; });
   const bool should_follow = stopping || control_.drain_grace().has_value();
   for (const state::GroupRecord& record : map.groups) {
-    GroupReplica* replica = replicas_.find(record.id);
-    if (replica == nullptr || !record.identity || replica->node()->cluster() != record.identity)
-      continue;
+    DataGroup* own = replicas_.find(record.id);
+    if (own == nullptr || !record.identity || own->cluster() != record.identity) continue;
     Duty& duty = duties_[record.id];
-    replica->node()->set_reluctant(should_follow);
-    if (replica->serves()) {
+    if (own->replica() != nullptr) own->replica()->set_reluctant(should_follow);
+    if (own->serves()) {
       duty.fit_since.reset();
-      replica->node()->set_copy_rate(copy_rate_of(map, replica->node()->replica()->raft()));
-      const bool leaves = fresh && !stopping && change_members(record, *replica, duty, now);
-      if (leaves || should_follow) hand_over(record, *replica, duty, now);
+      own->replica()->set_copy_rate(copy_rate_of(map, own->replica()->raft()));
+      const bool leaves = fresh && !stopping && change_members(record, *own, duty, now);
+      if (leaves || should_follow) hand_over(record, *own, duty, now);
     } else if (fresh && !should_follow && control_.drain_reason().empty()) {
-      ask_to_lead(record, *replica->node(), duty, now);
+      ask_to_lead(record, *own, duty, now);
     }
   }
   if (fresh && !stopping) record_members(now);
 }
 
-bool Reconciler::change_members(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
+bool Reconciler::change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty,
                                 Instant now) {
   using enum node::MemberChange::Kind;
-  const raft::Raft& raft = replica.node()->replica()->raft();
-  if (record.nodes.empty() || !is_settled(raft) || now < duty.change_at ||
-      replica.node()->changes_members())
+  const raft::Raft& raft = own.replica()->raft();
+  if (record.nodes.empty() || !is_settled(raft) || now < duty.change_at || own.changes_members())
     return false;
   const auto ask = [&](node::MemberChange::Kind kind, NodeId node) {
     duty.change_at = now + scaled(usual_change_pause);
-    replica.node()->change_members({kind, node, kind == add ? address_in_group(node) : ""});
+    own.change_members({kind, node});
     return false;
   };
   const raft::Membership& membership = raft.membership();
@@ -108,9 +106,9 @@ bool Reconciler::change_members(const state::GroupRecord& record, GroupReplica& 
 }
 
 // The followers take turns, because the first may be stopping as well.
-void Reconciler::hand_over(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
+void Reconciler::hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty,
                            Instant now) {
-  const raft::Raft& raft = replica.node()->replica()->raft();
+  const raft::Raft& raft = own.replica()->raft();
   if (now < duty.hand_over_at || raft.hands_over()) return;
   std::vector<NodeId> heirs;
   for (const auto* nodes : {&record.nodes, &record.members}) {
@@ -124,23 +122,23 @@ void Reconciler::hand_over(const state::GroupRecord& record, GroupReplica& repli
   if (heirs.empty()) return;
   if (duty.hand_overs > 0 && now - duty.hand_over_at > scaled(usual_calm_time)) duty.hand_overs = 0;
   duty.hand_over_at = now + scaled(usual_hand_over_pause);
-  replica.touch();
-  replica.node()->transfer_leadership(heirs[duty.hand_overs++ % heirs.size()]);
+  own.touch();
+  own.transfer_leadership(heirs[duty.hand_overs++ % heirs.size()]);
 }
 
 // Each request doubles the pause before the next, so a node that cannot keep the leadership does not
 // disturb the group again and again.
-void Reconciler::ask_to_lead(const state::GroupRecord& record, const node::Node& node, Duty& duty,
+void Reconciler::ask_to_lead(const state::GroupRecord& record, const DataGroup& own, Duty& duty,
                              Instant now) {
-  const std::optional<Now> complete_at = node.freshness().complete_at;
+  const std::optional<Now> complete_at = own.freshness().complete_at;
   const bool is_fit = !record.nodes.empty() && record.nodes.front() == groups_.self() &&
                       complete_at && now - complete_at->monotonic <= scaled(usual_fit_within) &&
-                      node.replica()->raft().may_vote() && !node.disk_is_full() &&
-                      !node.has_diverged();
+                      own.replica()->raft().may_vote() && !own.disk_is_full() &&
+                      !own.has_diverged();
   // On slow disks, a hand-over would stop the group for many seconds.
   if (!is_fit || groups_.slow_sync().ns > 0) return duty.fit_since.reset();
   if (!duty.fit_since) duty.fit_since = now;
-  const NodeId leader = node.leader();
+  const NodeId leader = own.leader();
   if (now - *duty.fit_since < scaled(usual_fit_time) || now < duty.ask_at || !leader) return;
   if (now - duty.ask_at > scaled(usual_calm_time)) duty.asked = 0;
   duty.ask_at = now + scaled(usual_hand_over_pause) *
@@ -150,16 +148,16 @@ void Reconciler::ask_to_lead(const state::GroupRecord& record, const node::Node&
 
 void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::ShardMap& map) {
   const state::GroupRecord* record = map.find(group);
-  GroupReplica* replica = replicas_.find(group);
+  DataGroup* own = replicas_.find(group);
   if (record == nullptr || record->nodes.empty() || record->nodes.front() != from ||
-      replica == nullptr || !replica->serves() || control_.is_drained(from))
+      own == nullptr || !own->serves() || control_.is_drained(from))
     return;
-  const raft::Raft& raft = replica->node()->replica()->raft();
+  const raft::Raft& raft = own->replica()->raft();
   const auto follower = raft.progress().find(from);
   if (raft.hands_over() || follower == raft.progress().end() || !could_lead(follower->second))
     return;
-  replica->touch();
-  replica->node()->transfer_leadership(from);
+  own->touch();
+  own->transfer_leadership(from);
 }
 
 // It changes the control group's own map, because the node's copy lacks the pins. If another node was
@@ -168,15 +166,14 @@ void Reconciler::record_members(Instant now) {
   const state::ShardMap* map = state::shard_map(control_.local_state()->data());
   if (recording_ || now < record_at_ || map == nullptr) return;
   std::optional<state::ShardMap> next;
-  for (const auto& [group, replica] : replicas_.all()) {
+  for (const auto& [group, own] : replicas_.all()) {
     const state::GroupRecord* record = map->find(group);
-    if (record == nullptr || !replica->serves()) continue;
-    const node::Node& node = *replica->node();
-    if (record->identity && record->identity != node.cluster()) continue;
-    std::vector<NodeId> voters = voters_of(node.replica()->raft());
+    if (record == nullptr || !own->serves()) continue;
+    if (record->identity && record->identity != own->cluster()) continue;
+    std::vector<NodeId> voters = voters_of(own->replica()->raft());
     if (record->identity && record->members == voters) continue;
     if (!next) next = *map;
-    next->find(group)->identity = node.cluster();
+    next->find(group)->identity = own->cluster();
     next->find(group)->members = std::move(voters);
   }
   if (!next) return;

@@ -19,7 +19,8 @@ namespace coterie::shard {
 class Reconciler {
  public:
   // All four outlive it.
-  Reconciler(Groups& groups, Courier& courier, const node::Node& control, const Replicas& replicas);
+  Reconciler(Groups& groups, Courier& courier, const node::ControlGroup& control,
+             const Replicas& replicas);
 
   // A few times a second. `fresh`: as for Replicas::tend. `stopping`: this node is shutting down.
   void look(const state::ShardMap& map, bool fresh, bool stopping, Instant now);
@@ -36,17 +37,15 @@ class Reconciler {
   };
 
   // Returns true if this node is the next to be removed.
-  bool change_members(const state::GroupRecord& record, GroupReplica& replica, Duty& duty,
-                      Instant now);
-  void hand_over(const state::GroupRecord& record, GroupReplica& replica, Duty& duty, Instant now);
-  void ask_to_lead(const state::GroupRecord& record, const node::Node& node, Duty& duty,
-                   Instant now);
+  bool change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
+  void hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
+  void ask_to_lead(const state::GroupRecord& record, const DataGroup& own, Duty& duty, Instant now);
   void record_members(Instant now);
   Duration scaled(Duration usual) const;
 
   Groups& groups_;
   Courier& courier_;
-  const node::Node& control_;
+  const node::ControlGroup& control_;
   const Replicas& replicas_;
   std::map<GroupId, Duty> duties_;
   bool recording_ = false;

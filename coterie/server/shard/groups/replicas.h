@@ -8,16 +8,20 @@
 #include <memory>
 #include <vector>
 
-#include "coterie/server/shard/groups/group_replica.h"
+#include "coterie/server/shard/groups/data_group.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
 
 class Replicas {
  public:
-  using All = std::map<GroupId, std::unique_ptr<GroupReplica>>;
+  using All = std::map<GroupId, DataGroup*>;
 
-  explicit Replicas(ReplicaHost host) : host_(std::move(host)) {}
+  // The replicas are added to `groups` and removed from it. It outlives this object.
+  Replicas(node::GroupMap& groups, const GroupHost& host) : groups_(groups), host_(host) {}
+  ~Replicas();
+  Replicas(const Replicas&) = delete;
+  Replicas& operator=(const Replicas&) = delete;
 
   // Before the first turn. `map` may be null.
   Result<void> open(const std::vector<world::FileInfo>& files, const state::ShardMap* map);
@@ -26,25 +30,28 @@ class Replicas {
   // that a start would find in its map.
   void tend(const state::ShardMap& map, bool fresh, GroupId durable, Instant now);
 
-  void on_frame(NodeId from, const Envelope& envelope, Payload frame, const state::ShardMap* map);
-  void on_link(NodeId peer, world::LinkChange change);
-  void on_peer_busy(NodeId peer);
-  void set_parameters(const node::NodeParameters& parameters);
-  void set_keys(const std::shared_ptr<const store::Keyring>& keys);
+  void on_frame(NodeId from, const node::Envelope& envelope, const Payload& frame,
+                const state::ShardMap* map);
+  void end_turn(Instant now);
+  Instant next_deadline() const;
 
-  const All& all() const { return all_; }  // with those that are being deleted
-  // nullptr: there is none, or it is being deleted.
-  GroupReplica* find(GroupId group) const;
-  const node::NodeOptions& options() const { return host_.options; }
+  const All& all() const { return all_; }
+  DataGroup* find(GroupId group) const;  // nullptr: there is none
+  bool deletes_files() const { return files_.size() > all_.size(); }
+  bool empty() const { return files_.empty(); }
 
  private:
-  const char* reason_to_delete(GroupId group, const node::Node& node, const state::ShardMap& map,
+  const char* reason_to_delete(GroupId group, const DataGroup& replica, const state::ShardMap& map,
                                bool fresh, Instant now);
+  Result<void> start(GroupId group, std::vector<world::FileInfo> found,
+                     const state::GroupRecord* record);
   bool belongs_here(const state::GroupRecord& record) const;
   void share_memory();
 
-  ReplicaHost host_;
+  node::GroupMap& groups_;
+  const GroupHost host_;
   All all_;
+  std::map<GroupId, GroupFiles> files_;             // also of replicas that are being deleted
   std::map<GroupId, state::GroupRecord> followed_;  // only the lists of nodes
   std::map<GroupId, Instant> left_at_;
 };

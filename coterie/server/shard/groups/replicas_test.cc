@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/force_new_cluster.h"
-#include "coterie/server/node/node_test_util.h"
+#include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
 namespace coterie::shard::testing {
@@ -20,7 +20,7 @@ TEST(Replicas, AGroupIsFoundedAndItsFirstNodeLeads) {
   cluster.add_group({4, 2, 3});
   ASSERT_TRUE(cluster.settles_on({4, 2, 3}));
   EXPECT_EQ(cluster.at(1)->groups.map()->find(GroupsCluster::group)->identity,
-            cluster.at(2)->groups.node_of(GroupsCluster::group)->cluster());
+            cluster.at(2)->groups.find(GroupsCluster::group)->cluster());
   EXPECT_EQ(cluster.files_of_groups(1), 0);
   EXPECT_EQ(cluster.ask(1, "incr", {"counter"}), ":1\r\n");
   EXPECT_EQ(cluster.ask(4, "incr", {"counter"}), ":2\r\n");

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/data/cluster_settings.h"
@@ -47,7 +47,7 @@ NodeId node_with_backlog(const node::NodeStatus& status) {
 }
 }  // namespace
 
-Placement::Placement(world::World& world, node::Node& control, Groups& groups,
+Placement::Placement(world::World& world, node::ControlGroup& control, Groups& groups,
                      const GroupStatuses& statuses, const Options& options)
     : world_(world),
       control_(control),

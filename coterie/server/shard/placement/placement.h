@@ -14,7 +14,7 @@
 #include "coterie/server/shard/placement/controller.h"
 
 namespace coterie::node {
-class Node;
+class ControlGroup;
 }
 namespace coterie::world {
 class World;
@@ -31,8 +31,8 @@ class Placement final : public node::Shards {
     std::function<std::shared_ptr<const node::ShardHealth>()> health = {};
   };
   // `control`: this node's part of the control group. All four outlive it.
-  Placement(world::World& world, node::Node& control, Groups& groups, const GroupStatuses& statuses,
-            const Options& options);
+  Placement(world::World& world, node::ControlGroup& control, Groups& groups,
+            const GroupStatuses& statuses, const Options& options);
   ~Placement() override;
 
   const state::ShardMap* map() const override { return groups_.map(); }
@@ -65,7 +65,7 @@ class Placement final : public node::Shards {
   void answer(node::Ticket ticket, Reply reply);
 
   world::World& world_;
-  node::Node& control_;
+  node::ControlGroup& control_;
   Groups& groups_;
   const GroupStatuses& statuses_;
   const Options options_;

@@ -1,0 +1,88 @@
+// The control group has every node of the cluster as a member, and holds all data until the cluster is
+// sharded. So it also does what concerns the node as a whole: it keeps the links to the peers, follows
+// zones and drains, carries questions between the nodes, and delivers the writes of EVENTUAL.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coterie/server/node/control/questions.h"
+#include "coterie/server/node/control/zones.h"
+#include "coterie/server/node/eventual/eventual_writes.h"
+#include "coterie/server/node/eventual/removal_notices.h"
+#include "coterie/server/node/group/group.h"
+#include "coterie/server/node/messages/eventual_gateway.h"
+
+namespace coterie::node {
+
+class ControlGroup final : public Group, public EventualGateway {
+ public:
+  // Reads the directory. Errors tell the user what to do (another node's directory, an unknown
+  // format ...). `world` and `clients` outlive the group.
+  static Result<std::unique_ptr<ControlGroup>> start(world::World& world, NodeOptions options,
+                                                     ClientSink& clients);
+
+  // A turn ends with these two. In between, the caller delivers the answers.
+  Answers run_turn();
+  void end_turn();
+
+  Ticket write_eventually(const state::CommandDefinition& definition, uint8_t db,
+                          std::span<const std::string_view> args, state::Caller caller,
+                          std::string_view user) override;
+  Ticket await_eventual(std::optional<Duration> timeout) override;
+  void note_sharding() { is_sharded_ = true; }  // EVENTUAL is refused from now on
+
+  // As in the interfaces of messages/interfaces.h.
+  bool unblock(Ticket ticket);
+  Ticket ask_others(const std::vector<std::string>& words, Duration timeout);
+  Reply copies(bool synced) const;
+  Ticket await_copies(const CopiesWanted& wanted);
+  Ticket read_backup(uint64_t reader, const BackupRequest& request);
+  void end_backup(uint64_t reader);
+  std::optional<Duration> drain_grace() const { return zones_.grace(); }
+
+  void cancel(Ticket ticket) override;
+  void on_link(NodeId peer, world::LinkChange change) override;
+  void set_keys(const std::shared_ptr<const store::Keyring>& keys) override;
+  void shut_down(std::function<void()> done) override;
+  NodeStatus status() const override;
+  bool is_drained(NodeId node) const override { return zones_.is_drained(node); }
+
+  // The addresses by which others should know this node, once its listeners have their ports.
+  void set_addresses(std::string resp, std::string http, uint16_t cluster_port = 0);
+  // Why clients should be sent to other nodes, even if this one is ready; empty: they need not.
+  std::string drain_reason() const { return zones_.drain_reason(replica()); }
+  std::string removal_message() const;
+  bool is_peer(NodeId node) const;  // it has been heard, and is in this cluster
+  std::vector<NodeId> peers() const;
+  // Of all its groups together, for this node or a peer. 0: it is not known.
+  uint64_t memory_ceiling_of(NodeId node) const;
+
+ private:
+  ControlGroup(world::World& world, NodeOptions options, ClientSink& clients);
+
+  Hello own_hello() const override;
+  void on_peer_hello(const Hello& hello) override;
+  void on_node_message(NodeId from, NodeMessage& message) override;
+  void forget_peer(NodeId peer) override;
+  void update_links() override;
+  void start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
+                     const BootstrapRecord& record) override;
+  NodeId successor() const override { return zones_.successor(replica_->raft()); }
+  bool is_ready_to_leave(NodeId node) override { return notices_.is_ready_to_leave(node); }
+  void on_removed() override;
+  bool may_close(bool late) override;
+
+  void listen_for_peers();
+
+  EventualWrites eventual_;
+  RemovalNotices notices_;
+  Questions questions_;
+  Zones zones_;
+  bool is_sharded_ = false;
+  bool leaving_ = false;
+};
+
+}  // namespace coterie::node

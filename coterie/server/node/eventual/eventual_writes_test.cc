@@ -1,0 +1,174 @@
+// EVENTUAL on whole nodes, with what no drawn plan has: damaged files, old copies of a directory,
+// and many restarts. tools/trial/eventual_clients.h covers the usual faults.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/log/backlog_format.h"
+#include "coterie/server/node/testing/restore_test_util.h"
+#include "coterie/server/state/data/eventual_marks.h"
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::node::testing {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class EventualOnNodes : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    ASSERT_TRUE(cluster.set(3, "text", ""));
+  }
+
+  // EVENTUAL APPEND through node 3; its reply.
+  std::string append(std::string_view text, state::Caller caller = {},
+                     std::string_view user = "default") {
+    Ticket ticket = 0;
+    const std::string_view args[] = {"text", text};
+    cluster.simulation.poke(NodeId(3), [&] {
+      ticket = cluster.at(3)->node()->write_eventually(*state::find_command("append"), 0, args,
+                                                       caller, user);
+    });
+    const auto answered = [&] { return cluster.at(3)->replies.contains(ticket); };
+    return cluster.run_until(answered, milliseconds(500)) ? cluster.at(3)->replies[ticket] : "none";
+  }
+  void store_all(std::string_view letters) {
+    for (size_t i = 0; i < letters.size(); ++i)
+      ASSERT_THAT(append(letters.substr(i, 1)), StartsWith("$"));
+  }
+  void cut_off() { cluster.simulation.partition({NodeId(3)}); }
+  void restart() {
+    cluster.simulation.crash(NodeId(3), {.survival = sim::Survival::none});
+    cluster.simulation.start(NodeId(3));
+    outlast_its_doubt();
+  }
+  // After a start it first asks whether it is still a member.
+  void outlast_its_doubt() { cluster.simulation.run_for(milliseconds(2'500)); }
+  std::string backlog_file() {
+    for (const std::string& name : cluster.disk(3).names()) {
+      if (store::BacklogName::parse(name)) return name;
+    }
+    return {};
+  }
+  // When the links are healed and the backlog is gone.
+  std::string final_text() {
+    cluster.simulation.heal();
+    EXPECT_TRUE(cluster.run_until([&] {
+      if (!cluster.simulation.running(NodeId(3))) cluster.simulation.start(NodeId(3));
+      return cluster.whole() && backlog_file().empty();
+    }));
+    const std::string reply = cluster.ask(1, "get", {"text"}).value_or("\n\r\n");
+    const size_t start = reply.find('\n') + 1;
+    return reply.substr(start, reply.size() - start - 2);
+  }
+  bool logged(std::string_view text) {
+    return std::ranges::any_of(cluster.simulation.log_lines(), [&](const sim::LogLine& line) {
+      return line.text.find(text) != std::string::npos;
+    });
+  }
+
+  NodeCluster cluster{3};
+};
+
+TEST_F(EventualOnNodes, ManyRestartsWhileCutOffKeepTheOrderAndLeaveFewMarks) {
+  cut_off();
+  const std::string_view letters = "abcdefghijklmnopqrst";
+  for (size_t i = 0; i < letters.size(); ++i) {
+    store_all(letters.substr(i, 1));
+    restart();
+  }
+  EXPECT_EQ(cluster.at(3)->node()->status().eventual.commands, letters.size());
+  EXPECT_EQ(final_text(), letters);
+  EXPECT_EQ(cluster.replica(1)->state().data().eventual->marks.size(),
+            state::EventualMarks::marks_of_a_node_max);
+}
+
+TEST_F(EventualOnNodes, ThePeersHearOfABacklog) {
+  cluster.simulation.block(NodeId(1), NodeId(3));
+  cluster.simulation.block(NodeId(2), NodeId(3));
+  store_all("ab");
+  EXPECT_TRUE(cluster.run_until(
+      [&] { return cluster.at(1)->node()->status().members.at(2).eventual_commands == 2; }));
+}
+
+// The copy holds writes that have been applied since, and knows nothing of later ones.
+TEST_F(EventualOnNodes, AnOldCopyOfTheDirectoryRepeatsNothingAndLosesNoNewWrite) {
+  cut_off();
+  store_all("ab");
+  const Directory copy = back_up(cluster, 3);
+  outlast_its_doubt();
+  store_all("cd");
+  EXPECT_EQ(final_text(), "abcd");
+  cluster.simulation.run_for(seconds(3));
+  cut_off();
+  restore(cluster, 3, copy);
+  outlast_its_doubt();
+  store_all("ef");
+  EXPECT_EQ(final_text(), "abcdef");
+  EXPECT_TRUE(logged("this replica is given up"));
+}
+
+// As after a restore: the cluster has no mark, and the first writes have left the backlog.
+TEST_F(EventualOnNodes, TheFilesCanBeGivenToANodeOfANewCluster) {
+  cut_off();
+  store_all("ab");
+  const Directory files{{backlog_file(), cluster.disk(3).content(backlog_file())}};
+  for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.wipe(NodeId(id));
+  put_files(cluster.disk(3), files);
+  for (uint64_t id = 1; id <= 3; ++id) cluster.simulation.start(NodeId(id));
+  EXPECT_THAT(append("x"), StartsWith("-LOADING not stored"));
+  EXPECT_EQ(final_text(), "ab");
+}
+
+TEST_F(EventualOnNodes, DamageCostsOnlyItsBatchAndIsLogged) {
+  cut_off();
+  store_all("abc");
+  cluster.simulation.crash(NodeId(3));
+  cluster.disk(3).flip_bit(backlog_file(), cluster.disk(3).content(backlog_file()).size() / 2, 0);
+  EXPECT_EQ(final_text(), "ac");
+  EXPECT_TRUE(logged("are damaged: the writes of EVENTUAL"));
+}
+
+TEST_F(EventualOnNodes, ADamagedHeaderStopsTheStart) {
+  cut_off();
+  store_all("a");
+  cluster.disk(3).flip_bit(backlog_file(), 20, 0);
+  restart();
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(3)); }));
+  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(3)),
+              HasSubstr(backlog_file() + ": its header is damaged"));
+}
+
+TEST_F(EventualOnNodes, AFullDiskRefusesOnlyWhatItCannotHold) {
+  cut_off();
+  store_all("a");
+  cluster.disk(3).set_capacity(cluster.disk(3).used_bytes());
+  EXPECT_THAT(append("x"), StartsWith("-DISKFULL not stored"));
+  cluster.disk(3).set_capacity(1u << 30);
+  cluster.simulation.run_for(seconds(1));
+  store_all("b");
+  restart();
+  EXPECT_EQ(final_text(), "ab");
+}
+
+TEST_F(EventualOnNodes, AnIdThatBelongsToAnotherUserNowIsRefused) {
+  ASSERT_THAT(append("x", {}, "somebody"), StartsWith("$"));
+  EXPECT_EQ(final_text(), "");
+  EXPECT_EQ(cluster.at(3)->node()->status().eventual.failed, 1u);
+}
+
+TEST(EventualMarks, StayBoundedWhileNodesComeAndGo) {
+  state::EventualMarks table;
+  for (uint64_t node = 2; node < 3'000; ++node) {
+    table.use(NodeId(node), 5).applied = 1;
+    ++table.use(NodeId(1), 9).applied;
+    table.add_failure({});
+  }
+  EXPECT_EQ(table.marks.size(), state::EventualMarks::marks_max);
+  EXPECT_EQ(table.failures.size(), state::EventualMarks::failures_max);
+  EXPECT_EQ(table.use(NodeId(1), 9).applied, 2'998u);
+}
+
+}  // namespace
+}  // namespace coterie::node::testing

@@ -1,0 +1,200 @@
+// A Group is one node's part in one Raft group: its log, its peers, the list of members and, once it is
+// enrolled (enrollment.h), its Replica with the state. Every node has the control group
+// (control/control_group.h), and in a sharded cluster also data groups (shard/groups/data_group.h).
+//
+// Tickets and replies are as in messages/gateway.h, but each group counts its own tickets.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/node/group/disk_watch.h"
+#include "coterie/server/node/group/divergence.h"
+#include "coterie/server/node/group/early_requests.h"
+#include "coterie/server/node/group/enrollment.h"
+#include "coterie/server/node/group/member_changes.h"
+
+namespace coterie::node {
+
+class Group {
+ public:
+  using Answers = std::vector<std::pair<Ticket, Reply>>;
+
+  virtual ~Group() = default;
+
+  Ticket write(const state::CommandDefinition& definition, uint8_t db,
+               std::span<const std::string_view> args, state::Caller caller = {});
+  Ticket read(const state::CommandDefinition& definition, uint8_t db,
+              std::span<const std::string_view> args, bool stale, state::Caller caller = {});
+  std::optional<Ticket> save();                       // as in Durability
+  Ticket change_members(const MemberChange& change);  // as in Administration
+  bool transfer_leadership(NodeId to);                // likewise
+  virtual void cancel(Ticket ticket);
+  uint64_t pending_bytes() const;
+  // For a request that the caller answers itself.
+  Ticket take_ticket() { return next_ticket_++; }
+
+  void on_frame(NodeId from, const Payload& frame);
+  virtual void on_link(NodeId peer, world::LinkChange change);
+  Instant wakes_at() const { return wakes_at_; }  // its next turn is due
+
+  // Where a node of the cluster has said that the members are. This one may be among them.
+  void suggest_peers(std::map<NodeId, std::string> addresses);
+  virtual void set_parameters(const NodeParameters& parameters);
+  // Files that are not under the current one of these keys are replaced from now on. REQUIRES: the
+  // node was started with a keyring, and `keys` is not null
+  virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
+  // At any moment: hands leadership over, waits (bounded) for what is under way, ends
+  // the log cleanly; then calls done. Once.
+  virtual void shut_down(std::function<void()> done);
+  // After it: waits for nobody any more, only for the disk.
+  void hurry();
+  virtual bool has_ended() const { return has_ended_; }
+
+  // As in NodeView.
+  const state::State* local_state() const { return replica_ ? &replica_->state() : nullptr; }
+  Freshness freshness() const {
+    return replica_ ? replica_->freshness() : Freshness{.next_round = 1};
+  }
+  Now now() const { return io_.now(); }
+  ClusterId cluster() const { return enrollment_->identity().cluster; }
+  ClusterSize cluster_size() const { return size_; }
+  NodeId leader() const;
+  virtual NodeStatus status() const;
+
+  Replica* replica() { return replica_.get(); }  // nullptr: it is not enrolled yet
+  const Replica* replica() const { return replica_.get(); }
+  const NodeOptions& options() const { return options_; }
+  const NodeParameters& parameters() const { return parameters_; }
+  Duration election_timeout() const { return options_.replica.raft.election_timeout_min; }
+  const Roster& roster() const { return members_->committed(); }
+  ClusterId belongs_to() const { return enrollment_->belongs_to(); }
+  // Why linearizable reads cannot be served now; empty: they can.
+  std::string not_ready_reason() const;
+  // It knows that the group has removed this node, and serves nobody.
+  bool removed() const { return removed_; }
+  bool has_diverged() const { return !divergence_.refusal().empty(); }
+  bool disk_is_full() const { return disks_.room().full; }
+  Duration recent_sync() const { return log_.recent_sync(); }
+  // It has stopped the process because its files belong to another cluster than the others', or hold
+  // committed entries that their leader lacks.
+  bool misplaced() const { return misplaced_; }
+  // It has stopped the process because its files went back in time. When it is started again it gives
+  // its replica up and joins as a new one.
+  bool rejoins() const { return history_->stopped_to_rejoin(); }
+
+ protected:
+  // `sink` hears what the replica publishes and executes, and outlives the group.
+  Group(GroupIo io, NodeOptions options, ClientSink& sink);
+  // Reads the files; before all else. Errors tell the user what to do.
+  Result<void> open();
+
+  // The steps that end a turn, in their order.
+  void run_replica();
+  void talk_to_peers();
+  Answers take_answers();
+  void finish_turn();
+
+  // What the control group adds, because it speaks for the whole node.
+  virtual Hello own_hello() const;
+  virtual void on_peer_hello(const Hello& /*hello*/) {}  // of a peer in this cluster
+  virtual void on_node_message(NodeId /*from*/, NodeMessage& /*message*/) {
+  }  // one that no group knows
+  virtual void forget_peer(NodeId peer);
+  virtual void update_links() {}  // the members have changed
+  virtual void start_replica(store::Recovery&& recovery, std::optional<LoadedSnapshot>&& snapshot,
+                             const BootstrapRecord& record);
+  virtual bool is_drained(NodeId /*node*/) const { return false; }
+  virtual NodeId successor() const { return {}; }  // of this leader; 0: Raft may choose
+  virtual bool is_ready_to_leave(NodeId /*node*/) { return true; }
+  virtual void on_removed() {}
+  // Asked in each turn of the shutdown until it is true. `late`: the time for waiting is over.
+  virtual bool may_close(bool late);
+
+  Ticket refuse(std::string_view error);
+  Ticket refuse_unless_serving();  // 0: it serves
+  // 0: it is sure enough to be a member. `outcome` says what has not happened.
+  Ticket refuse_in_doubt(const std::string& outcome);
+  void on_busy(NodeId from, const Busy& busy);
+  void say_hello_soon() { hello_at_ = {0}; }
+  bool awake() const;
+  bool same_cluster(NodeId from) const;
+  bool is_stopping() const { return closing_ || shut_down_done_; }
+
+  GroupIo io_;
+  NodeOptions options_;
+  const uint64_t first_ceiling_ = options_.replica.memory_ceiling;
+  NodeParameters parameters_;
+  ClientSink& sink_;
+  store::Log log_;
+  PeerTable peers_;
+  DiskWatch disks_{io_, log_, peers_, election_timeout()};
+  std::optional<Members> members_;  // from open() on
+  std::unique_ptr<Replica> replica_;
+  std::optional<MemberChanges> member_changes_;  // with the replica
+  Ticket next_ticket_ = 1;
+  Instant wakes_at_ = Instant::never();
+  bool closing_ = false;  // the log is being closed
+
+ private:
+  // group.cc
+  void ask_early_requests();
+  Now time_of_requests();
+  void compare_replicas();
+  void excuse_own_work();
+  bool has_successor() const;
+
+  // group_peers.cc
+  void on_message(NodeId from, NodeMessage&& message);
+  void on_hello(NodeId from, const Hello& hello);
+  void say_hello(NodeId to);
+  void say_hello_to_all();
+  bool introduces_itself() const { return !closing_ && enrollment_->is_durable(); }
+  bool silent(const Peer& peer) const {
+    return peer.is_silent(now().monotonic, election_timeout());
+  }
+  void stop_if_misplaced();
+  bool stops_for(const std::optional<std::string>& conflict);
+  bool welcomes(NodeId from, const Hello& hello);
+  void on_notice(NodeId from, const Roster& roster);
+  void send_notice(NodeId to);
+  void follow_members();
+  void update_peers();
+  void tend_members();
+
+  // group_status.cc
+  std::string role_text() const;
+
+  std::optional<DirectoryHistory> history_;  // both from open() on
+  std::optional<Enrollment> enrollment_;
+  ClusterSize size_{options_.named.size() + (options_.joins ? 1 : 0), options_.joins};
+  uint64_t told_roster_version_ = 0;  // in the last Hellos
+  ClusterId claimed_by_;              // another cluster that has a seat for this node
+  bool removed_ = false;
+  std::optional<Now> first_request_at_;  // of this turn
+  EarlyRequests early_{
+      options_.replica.request_timeout};  // what is asked before there is a replica
+  Divergence divergence_{io_,
+                         {.node = options_.node,
+                          .nodes = options_.named.size(),
+                          .feature_level = options_.replica.feature_level,
+                          .fingerprint = options_.fingerprint}};
+  Answers refused_;          // in this turn
+  Instant hand_over_at_{0};  // the next attempt of a diverged leader
+  Instant hello_at_{0};
+  bool misplaced_ = false;
+  bool has_ended_ = false;
+  std::function<void()> shut_down_done_;
+  Instant shut_down_by_;
+};
+
+// The groups of a node. An unsharded cluster has only the control group.
+using GroupMap = std::map<GroupId, std::unique_ptr<Group>>;
+
+}  // namespace coterie::node

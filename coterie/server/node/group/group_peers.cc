@@ -1,0 +1,299 @@
+// See group.h. What a group hears from its peers and tells them, and how they come and go with the
+// list of members (members.h).
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/server/node/group/group.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration redial_interval = seconds(5);
+constexpr Duration take_in_patience = seconds(5);
+
+std::string name(NodeId node) { return "node " + std::to_string(node.value); }
+}  // namespace
+
+void Group::on_frame(NodeId from, const Payload& frame) {
+  if (closing_) return;
+  auto message = decode_frame(frame);
+  if (!message) {
+    io_.log(world::LogLevel::warning,
+            "malformed frame from " + name(from) + ": " + message.error().message);
+    return;
+  }
+  if (auto* raft_message = std::get_if<raft::Message>(&*message)) {
+    if (enrollment_->takes(from, *raft_message)) return;
+    // Only the log still matters to a removed node: it brings the replies to its clients.
+    if (removed_ && (std::holds_alternative<raft::VoteRequest>(raft_message->body) ||
+                     std::holds_alternative<raft::VoteReply>(raft_message->body)))
+      return;
+    if (!awake() || !same_cluster(from)) return;
+    if (stops_for(history_->conflict(*raft_message, replica_->raft()))) return;
+    return replica_->on_message(from, std::move(*raft_message));
+  }
+  on_message(from, std::get<NodeMessage>(*std::move(message)));
+}
+
+void Group::on_message(NodeId from, NodeMessage&& message) {
+  if (auto* hello = std::get_if<Hello>(&message)) return on_hello(from, *hello);
+  if (auto* notice = std::get_if<RosterNotice>(&message)) return on_notice(from, notice->roster);
+  if (!same_cluster(from)) return;
+  if (!awake()) return on_node_message(from, message);
+  if (auto* busy = std::get_if<Busy>(&message)) return on_busy(from, *busy);
+  if (auto* request = std::get_if<MemberRequest>(&message))
+    return member_changes_->on_request(from, *request);
+  if (auto* reply = std::get_if<MemberReply>(&message)) return member_changes_->on_reply(*reply);
+  if (auto* lease = std::get_if<LeaseMessage>(&message)) return replica_->on_lease(from, *lease);
+  if (auto* report = std::get_if<KeysRead>(&message)) return replica_->on_keys_read(*report);
+  if (auto* forward = std::get_if<Forward>(&message))
+    return replica_->on_forward(from, std::move(*forward));
+  if (auto* wanted = std::get_if<ProgressWanted>(&message))
+    return replica_->copies().on_wanted(from, *wanted);
+  if (auto* progress = std::get_if<LogProgress>(&message))
+    return replica_->copies().on_progress(from, *progress);
+  if (auto* refused = std::get_if<ForwardRefused>(&message)) return replica_->on_refused(*refused);
+  on_node_message(from, message);
+}
+
+void Group::on_busy(NodeId from, const Busy& busy) {
+  Peer& peer = peers_.at(from);
+  peer.heard_at = io_.now().monotonic;
+  if (io_.links() != nullptr) io_.links()->peer_is_busy(from);
+  replica_->on_busy(peer.hello, busy);
+}
+
+bool Group::same_cluster(NodeId from) const {
+  const auto found = peers_.find(from);
+  if (found == peers_.end() || !found->second.heard) return false;
+  // One that is not in a cluster yet is being taken into this one.
+  const ClusterId theirs = found->second.hello.belongs_to();
+  return !theirs || theirs == cluster();
+}
+
+void Group::on_hello(NodeId from, const Hello& hello) {
+  if (hello.node != from || hello.version != wire_version || !welcomes(from, hello)) return;
+  Peer& peer = peers_.at(from);
+  const Instant now = io_.now().monotonic;
+  const bool another = peer.heard && peer.hello.replica != hello.replica;
+  if (another && !silent(peer)) {
+    COTERIE_COVERAGE_MARK("node: two replicas say they are one node");
+    if (!std::exchange(peer.warned, true)) {
+      io_.log(world::LogLevel::warning,
+              "two processes say they are " + name(from) +
+                  ": give each its own --node, or wait if its disk was just replaced");
+    }
+    return;
+  }
+  const ClusterId mine = belongs_to();
+  if (mine && hello.belongs_to() && hello.belongs_to() != mine) {
+    if (!std::exchange(peer.warned, true)) {
+      io_.log(world::LogLevel::error,
+              name(from) + " belongs to another cluster (" + hello.belongs_to().text() +
+                  ", this one is " + mine.text() +
+                  "): start it with its own cluster's addresses or an empty --data");
+    }
+    peer.hello = hello;
+    peer.heard = true;
+    peer.heard_at = now;
+    return stop_if_misplaced();
+  }
+  // Replicas of data groups come and go while the link stays up, so this one may have missed ours.
+  if (io_.group() != only_group && (!peer.heard || another)) say_hello_soon();
+  peer.hello = hello;
+  peer.heard = true;
+  peer.heard_at = now;
+  peer.warned = false;
+  on_peer_hello(hello);
+  divergence_.on_hello(hello);
+  enrollment_->on_hello(hello);
+  if (replica_) history_->heard(hello, replica_->raft());
+  if (awake() && stops_for(history_->conflict(hello, replica_->raft()))) return;
+  members_->heard(hello);
+  if (replica_) replica_->on_hello(hello, members_->admits(hello));
+  if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
+}
+
+// When a majority of the named nodes is one cluster and this directory is of another, it is this
+// one that is wrong.
+void Group::stop_if_misplaced() {
+  const ClusterId mine = belongs_to();
+  std::map<ClusterId, size_t> others;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.heard && peer.hello.cluster && peer.hello.cluster != mine)
+      ++others[peer.hello.cluster];
+  }
+  for (const auto& [cluster, count] : others) {
+    if (count < size_.nodes / 2 + 1) continue;
+    misplaced_ = true;
+    io_.stop("the data directory belongs to another cluster (" + mine.text() + ", the others are " +
+             cluster.text() + "): use an empty --data, or this directory's own --cluster");
+  }
+}
+
+// Going on would discard committed entries, here or on another node.
+bool Group::stops_for(const std::optional<std::string>& conflict) {
+  if (!conflict) return false;
+  misplaced_ = true;
+  io_.stop(*conflict);
+  return true;
+}
+
+void Group::on_link(NodeId peer, world::LinkChange change) {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end()) return;
+  if (change == world::LinkChange::outgoing_up) {
+    found->second.linked = true;
+    if (introduces_itself()) say_hello(peer);
+  } else if (change == world::LinkChange::outgoing_down) {
+    found->second.linked = false;
+  }
+  if (replica_) replica_->on_link(peer, change);
+}
+
+Hello Group::own_hello() const {
+  Hello hello;
+  hello.node = options_.node;
+  enrollment_->add_to(hello);
+  hello.zone = options_.zone;
+  hello.wall = io_.now().wall;
+  hello.disk_full = disk_is_full();
+  hello.log_room = disks_.room().told();
+  hello.feature_level = options_.replica.feature_level;
+  hello.memory_ceiling = options_.replica.memory_ceiling;
+  if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
+  hello.feature_level_max = parameters_.feature_level_max;
+  hello.roster_version = members_->committed().version;
+  hello.generation = members_->generation();
+  divergence_.add_to(hello);
+  return hello;
+}
+
+void Group::say_hello(NodeId to) {
+  Hello hello = own_hello();
+  if (replica_) history_->take_mark(replica_->raft());
+  history_->introduce(to, hello);
+  io_.send(to, encode_frame(NodeMessage{std::move(hello)}));
+}
+
+void Group::say_hello_to_all() {
+  hello_at_ = io_.now().monotonic + options_.hello_interval;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.linked) say_hello(node);
+  }
+  if (size_.may_change) tend_members();
+}
+
+// Members -----------------------------------------------------------------------------------------
+
+void Group::suggest_peers(std::map<NodeId, std::string> addresses) {
+  members_->suggest(std::move(addresses));
+  follow_members();
+  io_.want_turn();
+}
+
+// Whether a Hello is to be taken. Whoever of the two knows less is told the roster: a stranger is
+// told in any case, so that it answers if it knows more.
+bool Group::welcomes(NodeId from, const Hello& hello) {
+  const auto peer = peers_.find(from);
+  const uint64_t version = members_->committed().version;
+  if (hello.feature_level >= feature_level_of_rosters &&
+      (hello.roster_version < version || (hello.roster_version > version && peer == peers_.end())))
+    send_notice(from);
+  if (peer == peers_.end()) return false;
+  // One that has just been removed may finish what its clients began.
+  const bool finishing = members_->is_leaving(from) && peer->second.heard &&
+                         peer->second.hello.replica == hello.replica;
+  if (finishing || !members_->bars(hello)) return true;
+  peer->second.heard = false;
+  if (io_.links() != nullptr) io_.links()->turn_away(from);
+  return false;
+}
+
+void Group::send_notice(NodeId to) {
+  io_.send(to, encode_frame(NodeMessage{RosterNotice{members_->committed()}}));
+}
+
+void Group::on_notice(NodeId from, const Roster& roster) {
+  if (!is_well_formed(roster)) return;
+  // Whoever has answered at the address of another node may be of any cluster (see notices.h).
+  const bool by_chance = from == options_.node;
+  if (by_chance && roster.cluster != belongs_to()) return;
+  if (!by_chance && roster.version < members_->committed().version) send_notice(from);
+  // A node that serves gets the roster from its leader, and need not believe a stranger.
+  if (!peers_.contains(from) && not_ready_reason().empty() && size_.nodes > 1) return;
+  if (belongs_to() && roster.cluster != belongs_to() && roster.find(options_.node) != nullptr &&
+      std::exchange(claimed_by_, roster.cluster) != roster.cluster) {
+    io_.log(world::LogLevel::error,
+            fmt::format("another cluster ({}) expects its node {} at this address. If this is "
+                        "that node, start it with an empty --data and --join",
+                        roster.cluster.text(), options_.node));
+  }
+  members_->learn(roster);
+  follow_members();
+}
+
+void Group::follow_members() {
+  if (replica_) members_->follow(replica_->raft());
+  if (!members_->take_news()) return;
+  removed_ = members_->removed();
+  if (removed_) return io_.want_turn();
+  size_ = {std::max<size_t>(members_->listed().size(), replica_ || !options_.joins ? 1 : 2), true};
+  update_links();
+  update_peers();
+  const uint64_t version = members_->committed().version;
+  if (std::exchange(told_roster_version_, version) != version) say_hello_soon();
+}
+
+void Group::update_peers() {
+  const world::Peers wanted = members_->peers();
+  for (auto at = peers_.begin(); at != peers_.end();) {
+    const NodeId node = (at++)->first;
+    const Seat* seat = members_->committed().find(node);
+    const Peer& peer = peers_.at(node);
+    const bool has_new_holder = seat != nullptr && peer.heard && members_->bars(peer.hello);
+    if (!wanted.addresses.contains(node) || has_new_holder) forget_peer(node);
+  }
+  for (const auto& [node, addresses] : wanted.addresses) {
+    const auto [at, is_new] = peers_.try_emplace(node);
+    Peer& peer = at->second;
+    if (is_new) {
+      peer.linked = io_.connected(node);
+      say_hello_soon();
+    } else if (replica_ && peer.heard && !silent(peer) && same_cluster(node) &&
+               replica_->raft().membership().find(peer.hello.replica) == nullptr) {
+      replica_->on_hello(peer.hello, members_->admits(peer.hello));  // it may have a seat now
+    }
+  }
+}
+
+void Group::forget_peer(NodeId peer) {
+  peers_.erase(peer);
+  divergence_.forget(peer);
+  if (replica_) replica_->forget(peer);
+}
+
+// With each round of Hellos.
+void Group::tend_members() {
+  const Instant now = io_.now().monotonic;
+  for (auto& [node, peer] : peers_) {
+    const bool doubtful = peer.linked && (silent(peer) || !same_cluster(node));
+    const bool due = doubtful && now >= peer.redial_at;
+    if (due && io_.links() != nullptr) io_.links()->try_other_address(node);
+    if (!doubtful || due || peer.redial_at == Instant::never())
+      peer.redial_at = now + in_proportion(redial_interval, election_timeout());
+  }
+  if (enrollment_->is_empty() &&
+      members_->is_passed_over(now, in_proportion(take_in_patience, election_timeout())))
+    return enrollment_->begin_empty();
+  if (!awake()) return;
+  const std::vector<raft::Member>& members = replica_->raft().membership().members;
+  divergence_.set_nodes(static_cast<size_t>(std::count_if(
+      members.begin(), members.end(), [](const raft::Member& one) { return bool{one.replica}; })));
+  member_changes_->tend(own_hello());
+  io_.want_turn();
+}
+
+}  // namespace coterie::node

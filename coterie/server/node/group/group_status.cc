@@ -1,0 +1,131 @@
+// See group.h. What a group reports about itself.
+#include "coterie/server/node/group/group.h"
+#include "coterie/server/state/data/cluster_settings.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration ready_within = seconds(1);  // a read index was granted this lately
+
+void add_replica_status(Replica& replica, NodeStatus& status) {
+  const raft::Raft& raft = replica.raft();
+  status.leader = raft.leader();
+  status.term = raft.term();
+  status.commit = raft.commit();
+  status.first = raft.first_index();
+  status.last = raft.last_index();
+  status.snapshot = raft.snapshot().index;
+  status.saves = replica.save_status();
+  const state::BackupTimes& backups = replica.state().settings().backups;
+  if (backups.taken_ms > 0) status.backups.last = WallTime{backups.taken_ms};
+  if (backups.verified_ms > 0) status.backups.last_verified = WallTime{backups.verified_ms};
+  status.waiting = replica.session().waiting() + replica.copies().waiting();
+  status.log_bytes = raft.log_bytes();
+  status.applied = replica.state().applied();
+  status.keys = replica.state().keys();
+  for (uint8_t db = 0; db < state::databases; ++db) {
+    status.databases.push_back({replica.state().keys_in(db), replica.state().expiring_in(db)});
+  }
+  status.data_bytes = replica.state().memory_bytes();
+}
+}  // namespace
+
+NodeId Group::leader() const {
+  if (!replica_ || replica_->raft().hands_over()) return {};
+  const NodeId leader = replica_->raft().leader();
+  const auto peer = peers_.find(leader);
+  return peer == peers_.end() || peer->second.linked ? leader : NodeId{};
+}
+
+std::string Group::role_text() const {
+  if (removed_) return "removed";
+  if (!replica_) return "starting";
+  const raft::Raft& raft = replica_->raft();
+  if (raft.hard_state().damaged) return "damaged";
+  if (raft.role() == raft::Role::leader) return "leader";
+  const raft::Member* self = raft.membership().find(enrollment_->identity().replica);
+  if (self == nullptr || !self->voter) return "learner";
+  return raft.role() == raft::Role::follower ? "follower" : "candidate";
+}
+
+std::string Group::not_ready_reason() const {
+  if (removed_) return "this node was removed from the cluster";
+  if (!replica_) return enrollment_->waiting_for();
+  if (has_diverged()) return divergence_.refusal();
+  if (!disks_.recovery_refusal().empty())
+    return "the disk is full, and the log needs room to recover from an unclean stop: make room";
+  std::string reason;
+  if (!replica_->raft().leader()) {
+    reason = "no leader is known: a majority may be unreachable";
+  } else if (io_.now().monotonic - replica_->last_read_granted() >
+             in_proportion(ready_within, election_timeout())) {
+    reason = "the leader has not confirmed a read lately";
+  }
+  if (reason.empty()) return reason;
+  if (replica_->majority_room().full) return reason + "; the disks of a majority are full";
+  return disk_is_full() ? reason + "; the disk of this node is full" : reason;
+}
+
+NodeStatus Group::status() const {
+  NodeStatus status;
+  status.node = options_.node;
+  status.process_id = options_.process_id;
+  if (cluster()) status.cluster = cluster().text();
+  status.replica = enrollment_->identity().replica.text();
+  status.role = role_text();
+  status.not_ready_reason = not_ready_reason();
+  status.ready = status.not_ready_reason.empty();
+  status.recent_sync_ms = log_.recent_sync().seconds() * 1e3;
+  status.sync_times = log_.sync_times();
+  status.disk_full = disk_is_full();
+  status.feature_level = {replica_ ? replica_->state().feature_level() : uint16_t{0},
+                          options_.replica.feature_level,
+                          replica_ ? replica_->level_held_at() : parameters_.feature_level_max};
+  if (const store::Keyring* keys = log_.keys()) {
+    status.encryption = replica_ ? replica_->snapshotter().reencryption()->status()
+                                 : EncryptionStatus{.key_id = keys->current()};
+  }
+  const raft::Raft* raft = replica_ ? &replica_->raft() : nullptr;
+  if (replica_) add_replica_status(*replica_, status);
+  status.memory = options_.memory_use ? options_.memory_use()
+                                      : MemoryUse{.allocated_bytes = status.data_bytes,
+                                                  .allocated_peak_bytes = status.data_bytes};
+  status.roster_version = members_->committed().version;
+  for (const auto& [node, address] : members_->listed()) {
+    MemberStatus member;
+    member.node = node;
+    member.peer_address = address;
+    const raft::Member* known = raft == nullptr ? nullptr : raft->membership().find(node);
+    member.voter = known != nullptr && known->voter;
+    member.awaited = known == nullptr || !known->replica;
+    const Seat* seat = members_->newest().find(node);
+    member.read_replica = seat != nullptr && seat->read_replica;
+    if (node == options_.node) {
+      member.resp_address = options_.resp_address;
+      member.http_address = options_.http_address;
+      member.cluster_port = options_.cluster_port;
+      member.connected = true;
+      member.feature_level_max = parameters_.feature_level_max;
+      if (raft != nullptr) member.match = raft->last_index();
+    } else if (const auto found = peers_.find(node); found != peers_.end()) {
+      const Peer& peer = found->second;
+      member.resp_address = peer.hello.resp_address;
+      member.http_address = peer.hello.http_address;
+      member.cluster_port = peer.hello.cluster_port;
+      member.connected = peer.linked;
+      member.eventual_commands = peer.hello.eventual_commands;
+      member.feature_level_max = peer.hello.feature_level_max;
+      member.reported = peer.hello.mark.index;
+      member.silent = silent(peer);
+      if (raft != nullptr && raft->role() == raft::Role::leader) {
+        const auto progress = raft->progress().find(node);
+        if (progress != raft->progress().end()) member.match = progress->second.match;
+      }
+    }
+    status.members.push_back(std::move(member));
+  }
+  divergence_.add_to(status);
+  return status;
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,373 @@
+// See member_changes.h.
+#include "coterie/server/node/group/member_changes.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::node {
+
+namespace {
+
+using RaftChange = raft::MembershipChange;
+using RaftOutcome = raft::ChangeVerdict::Outcome;
+using MemberOutcome = MemberReply::Outcome;
+
+constexpr Duration member_ask_interval = milliseconds(25);
+constexpr Duration member_reply_patience = milliseconds(500);
+constexpr const char* request_is_outdated = "the node that was asked has not caught up";
+
+Reply reply_changed(bool changed) { return Payload::copy_of(changed ? ":1\r\n" : ":0\r\n"); }
+
+Reply change_in_doubt(const std::string& why) {
+  return reply_error("UNKNOWN the outcome of this command is not known: " + why);
+}
+
+std::string members_need_upgrade(uint16_t level) {
+  return fmt::format(
+      "members can be changed from feature level {} on, and the cluster is "
+      "at level {}: run this version on all nodes, without feature-level-max",
+      feature_level_of_rosters, level);
+}
+
+RaftChange with_roster(RaftChange::Kind kind, NodeId node, const Roster& roster) {
+  return {.kind = kind, .node = node, .context = encode_roster(roster)};
+}
+
+Result<void> check_address_is_free(const Roster& roster, const MemberChange& change) {
+  for (const Seat& seat : roster.seats) {
+    if (seat.node == change.node || seat.address != change.address) continue;
+    return fail(Fault::invalid,
+                fmt::format("{} is the peer address of node {}", seat.address, seat.node));
+  }
+  return {};
+}
+
+}  // namespace
+
+// The node that was asked -------------------------------------------------------------------------
+
+void MemberChanges::ask(Ticket ticket, const MemberChange& change) {
+  const Instant now = io_.now().monotonic;
+  open_.emplace(ticket, Open{change, now, now, now, replica_.freshness().next_round});
+  io_.want_turn();
+}
+
+void MemberChanges::end_turn() {
+  if (open_.empty()) return;
+  const Instant now = io_.now().monotonic;
+  for (auto at = open_.begin(); at != open_.end();)
+    at = drive(at->first, at->second, now) ? open_.erase(at) : std::next(at);
+}
+
+bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
+  const auto answer = [&](Reply reply) {
+    answers_.emplace_back(ticket, std::move(reply));
+    return true;
+  };
+  const MemberChange& change = open.change;
+  if (members_.removed() && change.kind == MemberChange::Kind::remove &&
+      change.node == options_.node)
+    return answer(reply_changed(true));
+  const NodeId leader = replica_.raft().leader();
+  if (leader) open.leader_seen_at = now;
+  const uint16_t level = replica_.state().feature_level();
+  if (level < feature_level_of_rosters && too_old_.contains(leader))
+    return answer(reply_error("ERR " + members_need_upgrade(level)));
+  const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
+  if (now >= open.ask_at) {
+    open.ask_at = now + member_ask_interval;
+    if (leader && !open.verdict && !late) send_copy(ticket, open, leader, now);
+  }
+  if (may_be_outdated(open)) open.verdict.reset();
+  const bool in_doubt = open.unanswered > 0;
+  const bool awaits_replies =
+      in_doubt && now - open.sent_at < member_reply_patience && !members_.removed();
+  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) {
+    const std::string& why = open.verdict->reason;
+    return !awaits_replies &&
+           answer(in_doubt || (open.changed && open.sent) ? change_in_doubt(why)
+                                                          : reply_error("ERR " + why));
+  }
+  if (open.verdict) {
+    // A LIST that follows at this node should show the change.
+    const bool known_here = members_.committed().version >= open.verdict->version;
+    return (known_here || late) && answer(reply_changed(open.changed));
+  }
+  const bool leaderless = now - open.leader_seen_at >= options_.election_patience;
+  if (!leaderless && (!late || awaits_replies)) return false;
+  const std::string why = leaderless || open.reason.empty()
+                              ? "no majority, and the members cannot be changed without one"
+                              : open.reason;
+  if (!leaderless && !open.changed && !in_doubt && !open.reason.empty())
+    return answer(reply_error("TRYAGAIN " + why));
+  return answer(open.sent ? change_in_doubt(why) : reply_error("CLUSTERDOWN not executed: " + why));
+}
+
+// A leader that has been replaced without knowing it may find nothing to do in its old roster.
+bool MemberChanges::may_be_outdated(const Open& open) {
+  if (!open.verdict || open.verdict->outcome != MemberOutcome::done || open.changed) return false;
+  members_.follow(replica_.raft());
+  return replica_.freshness().applied_round < open.round ||
+         members_.committed().version > open.verdict->version;
+}
+
+void MemberChanges::send_copy(Ticket ticket, Open& open, NodeId leader, Instant now) {
+  const MemberRequest request{only_group, ticket, open.asked_at.ns,
+                              open.accepted_at.value_or(members_.committed().version), open.change};
+  open.sent = !open.change.dry_run;
+  if (leader == options_.node) return take_reply(open, decide(request));
+  if (open.sent) ++open.unanswered;
+  open.sent_at = now;
+  io_.send(leader, encode_frame(NodeMessage{request}));
+}
+
+void MemberChanges::on_reply(const MemberReply& reply) {
+  const auto found = open_.find(reply.number);
+  // An earlier process of this node has used the same numbers.
+  if (found == open_.end() || found->second.asked_at.ns != reply.asked_ns) return;
+  Open& open = found->second;
+  open.unanswered = std::max(open.unanswered - 1, 0);
+  if (open.verdict && open.verdict->outcome == MemberOutcome::refused) open.verdict.reset();
+  if (!open.verdict) take_reply(open, reply);
+}
+
+void MemberChanges::take_reply(Open& open, const MemberReply& reply) {
+  const bool accepted = reply.outcome == MemberOutcome::accepted;
+  open.changed |= accepted;
+  if (accepted && open.change.kind != MemberChange::Kind::promote) open.accepted_at = reply.version;
+  if (open.accepted_at && reply.version > *open.accepted_at &&
+      reply.reason == request_is_outdated) {
+    open.verdict = reply;
+    open.verdict->outcome = MemberOutcome::refused;
+    open.verdict->reason =
+        "another change of the members has overtaken it: see `coterie member list`";
+  } else if (reply.outcome == MemberOutcome::wait || (accepted && !open.change.dry_run)) {
+    open.reason = reply.reason;
+  } else {
+    open.verdict = reply;
+  }
+}
+
+Instant MemberChanges::next_deadline() const {
+  Instant next = Instant::never();
+  for (const auto& [ticket, open] : open_) next = std::min(next, open.ask_at);
+  return next;
+}
+
+void MemberChanges::take_answers(std::vector<std::pair<Ticket, Reply>>& answers) {
+  for (auto& answer : answers_) answers.push_back(std::move(answer));
+  answers_.clear();
+}
+
+// The leader --------------------------------------------------------------------------------------
+
+void MemberChanges::on_request(NodeId from, const MemberRequest& request) {
+  io_.send(from, encode_frame(NodeMessage{decide(request)}));
+}
+
+MemberReply MemberChanges::decide(const MemberRequest& request) {
+  members_.follow(replica_.raft());
+  const auto reply = [&](MemberOutcome outcome, std::string reason) {
+    return MemberReply{request.number, request.asked_ns, outcome, members_.committed().version,
+                       std::move(reason)};
+  };
+  const raft::Raft& raft = replica_.raft();
+  // Once Raft would take a change, the roster in the log is the committed one.
+  raft::ChangeVerdict verdict = raft.check_change({}, io_.now());
+  if (verdict.outcome != RaftOutcome::unchanged) return reply(MemberOutcome::wait, verdict.reason);
+  if (const uint16_t level = replica_.state().feature_level(); level < feature_level_of_rosters) {
+    if (replica_.state().applied_term() != raft.term() ||
+        replica_.level_of_next_write() >= feature_level_of_rosters)
+      return reply(MemberOutcome::wait, "the leader has not applied its log yet");
+    return reply(MemberOutcome::refused, members_need_upgrade(level));
+  }
+  const Result<Plan> planned = plan(request.change);
+  if (!planned) return reply(MemberOutcome::refused, planned.error().message);
+  if (!*planned) return reply(MemberOutcome::done, {});
+  if (request.version != members_.committed().version && !COTERIE_MUTANT("late-member-request"))
+    return reply(MemberOutcome::wait, request_is_outdated);
+  const auto backlog = backlog_until_.find(request.change.node);
+  if (request.change.kind == MemberChange::Kind::remove && backlog != backlog_until_.end() &&
+      io_.now().monotonic < backlog->second) {
+    return reply(MemberOutcome::wait,
+                 fmt::format("node {0} has writes of EVENTUAL that are not applied yet, and would "
+                             "be lost: run `coterie drain {0}` first",
+                             request.change.node));
+  }
+  verdict = raft.check_change(**planned, io_.now());
+  if (!request.change.dry_run) {
+    if (request.change.kind == MemberChange::Kind::remove &&
+        verdict.outcome == RaftOutcome::accepted &&
+        !options_.is_ready_to_leave(request.change.node)) {
+      return reply(MemberOutcome::wait,
+                   fmt::format("node {} has not confirmed yet that its EVENTUAL writes are applied",
+                               request.change.node));
+    }
+    verdict = replica_.change_membership(**planned);
+  }
+  if (verdict.outcome == RaftOutcome::accepted)
+    return reply(MemberOutcome::accepted, "the change is not committed yet");
+  const bool refused = verdict.outcome == RaftOutcome::refused;
+  return reply(refused ? MemberOutcome::refused : MemberOutcome::wait, verdict.reason);
+}
+
+// Raft's members get a seat if they have none, which is how the first roster is made.
+Roster MemberChanges::next_roster() const {
+  const raft::Membership& membership = replica_.raft().membership();
+  Roster next = roster_in(membership.context, options_.cluster);
+  next.cluster = options_.cluster;
+  ++next.version;
+  for (const raft::Member& member : membership.members) {
+    if (next.find(member.node) != nullptr) continue;
+    const auto named = members_.named().find(member.node);
+    const std::string address = named == members_.named().end() ? "" : named->second;
+    const auto stated = stated_.find(member.node);
+    next.add(
+        {member.node, address, stated == stated_.end() ? "" : stated->second, member.read_replica});
+    next.find(member.node)->generation = 0;  // its directory exists already
+  }
+  return next;
+}
+
+size_t MemberChanges::seats_allowed() const {
+  const bool is_raised = replica_.state().feature_level() >= state::feature_level_of_shards;
+  return is_raised ? seats_max : seats_max_below_level_9;
+}
+
+Result<MemberChanges::Plan> MemberChanges::plan(const MemberChange& change) {
+  using enum MemberChange::Kind;
+  if (!change.node || change.node.value > node_id_max)
+    return fail(Fault::invalid, fmt::format("a node is a number from 1 to {}", node_id_max));
+  if (has_addresses() && (change.kind == add || change.kind == update))
+    COTERIE_CHECK(check_peer_address(change.address));
+  Roster next = next_roster();
+  if (change.kind == add) return plan_add(change, std::move(next));
+  Seat* seat = next.find(change.node);
+  if (change.kind == remove && next.was_removed(change.node)) return Plan();
+  if (seat == nullptr && (change.kind != remove || !members_.named().contains(change.node))) {
+    return fail(Fault::invalid,
+                fmt::format("node {} is not a member: see `coterie member list`", change.node));
+  }
+  if (change.kind == remove) {
+    next.remove(change.node);
+    return Plan(with_roster(RaftChange::Kind::remove, change.node, next));
+  }
+  if (change.kind == promote) {
+    const raft::Member* member = replica_.raft().membership().find(change.node);
+    if (member != nullptr && member->voter) return Plan();
+    seat->read_replica = false;
+    return Plan(with_roster(RaftChange::Kind::promote, change.node, next));
+  }
+  if (change.kind != update || !has_addresses())
+    return fail(Fault::invalid, "the leader does not know this change");
+  if (seat->address == change.address && next.version > 1) return Plan();
+  COTERIE_CHECK(check_address_is_free(next, change));
+  // Without a stated address this node listens at that of its seat, and stops if it cannot.
+  if (change.node == options_.node && options_.peer_address.empty() && !change.dry_run) {
+    if (const Result<void> opened = io_.links()->listen_at(change.address); !opened) {
+      return fail(Fault::invalid, fmt::format("node {} cannot listen for peers at {}: {}",
+                                              change.node, change.address, opened.error().message));
+    }
+  }
+  seat->address = change.address;
+  return Plan(with_roster(RaftChange::Kind::set_context, {}, next));
+}
+
+Result<MemberChanges::Plan> MemberChanges::plan_add(const MemberChange& change, Roster next) {
+  const auto refuse = [](std::string why) { return fail(Fault::invalid, std::move(why)); };
+  if (const Seat* seat = next.find(change.node)) {
+    if (has_addresses() && seat->address != change.address) {
+      return refuse(
+          fmt::format("node {} is already a member{}{}: choose another id, or use `coterie member "
+                      "update` if it "
+                      "has moved",
+                      change.node, seat->address.empty() ? "" : ", at ", seat->address));
+    }
+    if (seat->read_replica == change.read_replica) return Plan();
+    return refuse(fmt::format("node {} is already {}", change.node,
+                              seat->read_replica
+                                  ? "a read replica: `coterie member promote` lets it vote"
+                                  : "a member, and not a read replica: remove it first"));
+  }
+  if (next.seats.size() >= seats_allowed()) {
+    return refuse(fmt::format("a cluster has {} members at most{}: remove one first",
+                              seats_allowed(),
+                              seats_allowed() < seats_max ? " below feature level 9" : ""));
+  }
+  if (has_addresses()) {
+    if (Seat* own = next.find(options_.node); own != nullptr && options_.peer_address.empty())
+      COTERIE_CHECK(open_peer_port(change, *own));
+    COTERIE_CHECK(check_address_is_free(next, change));
+  }
+  next.add({change.node, change.address, "", change.read_replica});
+  using enum RaftChange::Kind;
+  return Plan(with_roster(change.read_replica ? add_read_replica : add_learner, change.node, next));
+}
+
+// A node that was started alone has not listened for peers so far.
+Result<void> MemberChanges::open_peer_port(const MemberChange& change, Seat& own) {
+  const auto refuse = [&](std::string_view why) {
+    return fail(Fault::invalid,
+                fmt::format("node {} {}: restart it with --peer-listen HOST:PORT, an address at "
+                            "which the new node can reach it",
+                            options_.node, why));
+  };
+  if (own.address.empty()) own.address = options_.default_peer_address;
+  if (own.address.empty()) return refuse("listens for no peers");
+  if (is_on_loopback(own.address) && !is_on_loopback(change.address))
+    return refuse(fmt::format("can be reached only from its own machine, at {}", own.address));
+  if (change.dry_run) return {};
+  const Result<void> opened = io_.links()->listen_at(own.address);
+  if (opened) return {};
+  return refuse(fmt::format("cannot listen for peers ({})", opened.error().message));
+}
+
+void MemberChanges::tend(const Hello& hello) {
+  const Instant now = io_.now().monotonic;
+  std::erase_if(backlog_until_,
+                [&](const auto& one) { return one.first == hello.node || one.second <= now; });
+  if (hello.eventual_commands > 0) backlog_until_[hello.node] = now + options_.election_patience;
+  too_old_.erase(hello.node);
+  if (hello.feature_level < feature_level_of_rosters) too_old_.insert(hello.node);
+  const bool states = !hello.peer_address.empty() && check_peer_address(hello.peer_address);
+  members_.follow(replica_.raft());
+  const Roster& roster = members_.committed();
+  if (roster.version == 0 && states) stated_[hello.node] = hello.peer_address;
+  if (roster.version == 0 || replica_.raft().role() != raft::Role::leader) return;
+  if (const Seat* seat = roster.find(hello.node)) {
+    if (!has_addresses()) return;
+    // A node that states no address listens at that of its seat.
+    const std::string& unstated = seat->stated.empty() ? seat->address : seat->stated;
+    const std::string& stated = states ? hello.peer_address : unstated;
+    if (seat->generation == hello.generation && stated != seat->stated) record(hello.node, stated);
+    return;
+  }
+  const auto named = members_.named().find(hello.node);
+  if (named == members_.named().end() || roster.was_removed(hello.node) ||
+      roster.seats.size() >= seats_allowed() || hello.feature_level < feature_level_of_rosters)
+    return;
+  Roster next = next_roster();
+  if (next.find(hello.node) == nullptr) next.add({hello.node, named->second});
+  if (next.version == roster.version + 1)
+    replica_.change_membership(with_roster(RaftChange::Kind::add_learner, hello.node, next));
+}
+
+// A node's address is taken over only when its own word changes. So a node that is still started
+// with its old flags does not undo `coterie member update`, and a new node behind NAT keeps the
+// address with which it was added.
+void MemberChanges::record(NodeId node, const std::string& stated) {
+  Roster next = next_roster();
+  if (next.version != members_.committed().version + 1) return;  // a change is under way
+  // A leader that has been replaced may have heard of another roster with the version of its own.
+  Seat* seat = next.find(node);
+  if (seat == nullptr) return;
+  if (!seat->stated.empty() || seat->address.empty()) seat->address = stated;
+  seat->stated = stated;
+  replica_.change_membership(with_roster(RaftChange::Kind::set_context, {}, next));
+}
+
+}  // namespace coterie::node

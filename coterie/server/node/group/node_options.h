@@ -1,0 +1,38 @@
+// What a node is started with. Its control group runs with these options, and those of its data groups
+// are derived from them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "coterie/server/log/log.h"
+#include "coterie/server/node/replica/replica.h"
+
+namespace coterie::node {
+
+struct NodeOptions {
+  NodeId node{1};
+  std::map<NodeId, std::string> named;  // --cluster: this node and others, with peer addresses
+  // As this node's settings state it. Empty: it listens where the roster says, once there is one,
+  // or else at the default, if that is not empty.
+  std::string peer_address;
+  std::string default_peer_address;
+  bool joins = false;  // it waits to be added to a cluster, and never founds one alone
+  // Is to call shut_down(). Empty: the node does that itself, and then stops its world.
+  std::function<void()> on_removed;
+  std::string resp_address;  // where this node serves clients, as others should know it
+  std::string http_address;
+  int64_t process_id = 0;
+  std::function<MemoryUse()> memory_use;  // of the process; empty: there is none
+  store::LogOptions log;
+  ReplicaOptions replica;  // its raft.group, node, replica and seed are filled in here
+  Duration hello_interval = seconds(1);
+  uint64_t fingerprint = 0;   // state::behaviour_fingerprint(); 0: none is compared
+  std::string zone;           // empty: it has none
+  uint16_t cluster_port = 0;  // as in MemberStatus
+  bool may_found = true;      // false: its group exists, even if all named nodes are empty
+};
+
+}  // namespace coterie::node

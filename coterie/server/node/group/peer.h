@@ -1,0 +1,27 @@
+// What a group knows of each node that it talks to.
+#pragma once
+
+#include <map>
+
+#include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/long_work.h"
+
+namespace coterie::node {
+
+struct Peer {
+  Hello hello;
+  bool heard = false;
+  Instant heard_at;
+  bool linked = false;                   // our link to it is up
+  bool warned = false;                   // of another cluster or a second holder of its id
+  Instant redial_at = Instant::never();  // if what answers at its address stays silent
+
+  // It has said nothing for so long that it may have been replaced.
+  bool is_silent(Instant now, Duration election_timeout) const {
+    return !heard || now - heard_at >= in_proportion(seconds(3), election_timeout);
+  }
+};
+
+using PeerTable = std::map<NodeId, Peer>;
+
+}  // namespace coterie::node

@@ -1,0 +1,106 @@
+// See node.h. What a node reports about itself, over all its groups.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/node/node.h"
+#include "coterie/server/shard/sharding.h"
+#include "coterie/server/state/data/import_record.h"
+
+namespace coterie::node {
+
+namespace {
+void add_encryption(EncryptionStatus& all, const EncryptionStatus& one) {
+  all.plaintext_files += one.plaintext_files;
+  all.old_key_files += one.old_key_files;
+  all.up_to_date = all.up_to_date && one.up_to_date;
+}
+
+void add_saves(SaveStatus& all, const SaveStatus& one) {
+  all.last.ms = std::min(all.last.ms, one.last.ms);
+  all.changes += one.changes;
+  all.failed = all.failed || one.failed;
+  all.running_for = std::max(all.running_for, one.running_for);
+}
+
+void add_group(NodeStatus& status, const shard::GroupStatus& group) {
+  status.keys += group.keys;
+  status.data_bytes += group.bytes;
+  status.databases.resize(std::max(status.databases.size(), group.databases.size()));
+  for (size_t db = 0; db < group.databases.size(); ++db) {
+    status.databases[db].keys += group.databases[db].keys;
+    status.databases[db].expiring += group.databases[db].expiring;
+  }
+}
+}  // namespace
+
+std::string Node::not_ready_reason() const {
+  std::string reason = control_.not_ready_reason();
+  if (!reason.empty() || !sharding_ || caught_up_) return reason;
+  const GroupId behind = first_replica_behind(*groups_);
+  const Group* replica = groups_->replicas().find(behind);
+  const bool is_full = replica != nullptr && replica->disk_is_full();
+  return fmt::format("its replica of group {} is catching up{}",
+                     behind ? behind : state::control_group,
+                     is_full ? ", but the disk is full: make room" : "");
+}
+
+std::string Node::full_disk_warning() const {
+  bool majority = groups_->has_full_disks(state::control_group), own = control_.disk_is_full();
+  if (const state::ShardMap* map = groups_->map()) {
+    for (const state::GroupRecord& group : map->groups) {
+      const Group* replica = groups_->find(group.id);
+      majority = majority || groups_->has_full_disks(group.id);
+      own = own || (replica != nullptr && replica->disk_is_full());
+    }
+  }
+  if (majority) return "the disks of a majority are full: delete keys or make room";
+  return own ? "the disk of this node is full: make room" : "";
+}
+
+NodeStatus Node::status() const {
+  NodeStatus status = control_.status();
+  if (const state::State* control = control_.local_state()) {
+    status.log_time = WallTime{control->now_ms()};
+    if (const auto& import = control->data().current_import)
+      status.import_silent_ms = control->now_ms() - import->heard_ms;
+  }
+  if (!sharding_) return status;
+  status.not_ready_reason = not_ready_reason();
+  status.ready = status.not_ready_reason.empty();
+  status.waiting += sharding_->router.waiting();
+  for (const state::GroupRecord& record : groups_->map()->groups) {
+    if (const shard::HeardStatus* heard = groups_->status_of(record.id))
+      add_group(status, heard->status);
+  }
+  // Files that are being deleted may be under any key.
+  if (status.encryption && groups_->replicas().deletes_files())
+    status.encryption->up_to_date = false;
+  for (const auto& [group, replica] : groups_->replicas().all()) {
+    const NodeStatus own = replica->status();
+    status.log_bytes += own.log_bytes;
+    if (const state::State* local = replica->local_state())
+      status.log_time = std::max(status.log_time, WallTime{local->now_ms()});
+    if (replica->replica() != nullptr) add_saves(status.saves, own.saves);
+    status.disk_full = status.disk_full || own.disk_full;
+    if (status.encryption && own.encryption) add_encryption(*status.encryption, *own.encryption);
+    if (status.divergence.empty() && !own.divergence.empty())
+      status.divergence = fmt::format("group {}: {}", group, own.divergence);
+  }
+  return status;
+}
+
+std::optional<uint64_t> Node::state_digest() const {
+  const state::State* state = local_state();
+  return state == nullptr ? std::nullopt : std::optional(state->digest());
+}
+
+bool Node::misplaced() const {
+  return std::ranges::any_of(held_, [](const auto& one) { return one.second->misplaced(); });
+}
+
+bool Node::rejoins() const {
+  return std::ranges::any_of(held_, [](const auto& one) { return one.second->rejoins(); });
+}
+
+}  // namespace coterie::node

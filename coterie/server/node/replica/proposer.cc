@@ -1,0 +1,287 @@
+// See proposer.h.
+#include "coterie/server/node/replica/proposer.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/successor_vote.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/format/log_time.h"
+#include "coterie/server/state/time_reset.h"
+
+namespace coterie::node {
+
+namespace {
+constexpr Duration housekeeping_interval = seconds(1);
+constexpr Duration overdue_interval = milliseconds(1);
+
+int64_t newest_stamp(const raft::Raft& raft, const state::State& state) {
+  const Entry* last = raft.entry_at(raft.last_index());
+  return std::max(state.now_ms(), last == nullptr ? 0 : last->stamp_ms);
+}
+}  // namespace
+
+void Proposer::follow_role() {
+  const bool leads = core_.raft.role() == raft::Role::leader;
+  if (leads != leads_ || core_.raft.term() != term_) {
+    proposals_.reset();
+    group_commit_ = {};
+    evictor_.reset();
+    ceiling_.reset();
+    if (leads) {
+      newest_stamp_ms_ = newest_stamp(core_.raft, core_.state);
+      levels_.begin_to_lead();
+      log_time_.lead(newest_stamp_ms_, core_.raft.membership().majority(), core_.io.now());
+    }
+  }
+  leads_ = leads;
+  term_ = core_.raft.term();
+}
+
+bool Proposer::may_propose() const { return proposing() && !successor_needs_own_vote(core_.raft); }
+
+void Proposer::propose_entries(Now now) {
+  group_commit_.begin_turn(core_.raft.durable_index(), now.monotonic);
+  if (!may_propose()) return;
+  propose_time_reset(now);
+  propose_batches(now);
+  if (!core_.majority_room.is_last()) propose_housekeeping(now);
+}
+
+void Proposer::applied(const Entry& entry) {
+  if (entry.kind == EntryKind::commands && entry.term == core_.raft.term()) cold_ = false;
+  if (entry.kind == EntryKind::membership && !core_.applied_membership.context.empty())
+    log_time_.set_majority(core_.applied_membership.majority());
+}
+
+void Proposer::after_applying(Now now) {
+  follow_time_reset(now);
+  if (group_commit_.advanced(core_.raft.durable_index(), core_.state.applied(),
+                             proposals_.requests(), now.monotonic))
+    core_.io.want_turn();
+}
+
+void Proposer::after_reads() {
+  if (proposing() && !evictor_.holds_writes(core_.state) && evictor_.due(core_.state) &&
+      !successor_needs_own_vote(core_.raft))
+    core_.io.want_turn();
+}
+
+Instant Proposer::next_deadline() const {
+  if (!may_propose()) return Instant::never();
+  Instant next = batch_closes_at();
+  if (core_.majority_room.is_last()) return next;
+  next = std::min(next, housekeeping_at_);
+  const int64_t due_ms = core_.state.next_deadline_ms();
+  if (due_ms != INT64_MAX && due_ms > newest_stamp_ms_) {
+    const Now now = core_.io.now();
+    // Log time follows the monotonic clock within 1 %; an early look costs a turn and no more.
+    const int64_t away_ms = std::clamp<int64_t>(due_ms - log_time_.reading_ms(now), 1, 1'000);
+    next = std::min(next, now.monotonic + milliseconds(away_ms));
+  }
+  if (overdue()) next = std::min(next, core_.io.now().monotonic + overdue_interval);
+  return next;
+}
+
+void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
+  newest_stamp_ms_ = std::max(newest_stamp_ms_, log_time_.stamp_ms(core_.io.now()));
+  const Entry header{.group = core_.options.raft.group,
+                     .kind = kind,
+                     .feature_level = levels_.of_proposals(),
+                     .term = core_.raft.term(),
+                     .index = core_.raft.last_index().next(),
+                     .stamp_ms = newest_stamp_ms_,
+                     .bytes = {}};
+  core_.step(raft::Propose{seal_entry(header, body)});
+}
+
+// REQUIRES: proposing()
+Instant Proposer::batch_closes_at() const {
+  if (proposals_.empty() || evictor_.holds_writes(core_.state) || catch_up_.room_bytes() == 0)
+    return Instant::never();
+  // Keepalives alone would use it up within a day.
+  if (core_.majority_room.is_last() && proposals_.requests() == 0) return Instant::never();
+  return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
+}
+
+// REQUIRES: proposing()
+void Proposer::propose_batches(Now now) {
+  raise_feature_level();
+  propose_revision_skip();
+  if (ceiling_.may_be_due(core_.raft)) propose_memory_ceiling();
+  propose_eviction();
+  if (now.monotonic < batch_closes_at()) return;
+  const uint64_t requests = proposals_.requests();
+  while (!proposals_.empty() && catch_up_.room_bytes() > 0) {
+    const uint64_t bytes_max = std::min(core_.options.entry_bytes, catch_up_.room_bytes());
+    PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
+    reserve_entry_header(body);
+    std::set<NodeId> from;
+    proposals_.fill(body, bytes_max, core_.raft.last_index().next(), from);
+    catch_up_.proposed(body.size());
+    propose(EntryKind::commands, body);
+    if (core_.options.remote_sessions != nullptr)
+      continue;  // no follower waits for replies of its own
+    for (NodeId node : from) {
+      if (node != core_.options.raft.node)
+        core_.step(raft::EagerCommit{node, core_.raft.last_index()});
+    }
+  }
+  group_commit_.closed(core_.raft.last_index(), requests - proposals_.requests(), now.monotonic);
+}
+
+// A new level begins with an entry of its own kind, which versions without feature levels refuse.
+// REQUIRES: proposing()
+void Proposer::raise_feature_level() {
+  if (!levels_.raise()) return;
+  COTERIE_COVERAGE_MARK("replica: the feature level is raised");
+  core_.io.log(world::LogLevel::info,
+               "all members know feature level " + std::to_string(levels_.of_proposals()) +
+                   ": the log goes on at it, and older versions cannot join any more");
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  propose(EntryKind::level_raised, body);
+}
+
+void Proposer::propose_memory_ceiling() {
+  if (levels_.of_proposals() < state::feature_level_of_memory_limits) return;
+  const auto ceiling = ceiling_.due(core_.raft, core_.state);
+  if (!ceiling) return;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  ceiling_.propose(*ceiling, core_.raft.last_index().next(), body);
+  propose(EntryKind::commands, body);
+}
+
+void Proposer::propose_eviction() {
+  if (!evictor_.due(core_.state)) return;
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  evictor_.decide(core_.state, core_.raft.last_index().next(), body);
+  propose(EntryKind::commands, body);
+}
+
+// Log time ----------------------------------------------------------------------------------------
+
+// One entry removes only so many expired keys. While nobody writes the rest needs entries too, or
+// it would stay, and hide what falls due after it.
+bool Proposer::overdue() const {
+  return core_.state.next_deadline_ms() <= core_.state.now_ms() &&
+         core_.state.applied() == core_.raft.last_index();
+}
+
+// A deadline that has fallen due on an idle cluster gets a stamp; sessions that have been silent
+// are closed, but not because log time has leapt. REQUIRES: proposing()
+void Proposer::propose_housekeeping(Now now) {
+  const int64_t due_ms = core_.state.next_deadline_ms();
+  const bool falls_due = due_ms > newest_stamp_ms_ && due_ms <= log_time_.stamp_ms(now);
+  if ((falls_due || overdue()) && !COTERIE_MUTANT("deadline-waits-for-a-write")) {
+    PayloadBuilder body;
+    reserve_entry_header(body);
+    propose(EntryKind::stamp, body);
+  }
+  if (now.monotonic < housekeeping_at_) return;
+  housekeeping_at_ = now.monotonic + housekeeping_interval;
+  const int64_t now_ms = log_time_.stamp_ms(now);
+  // A transaction can have brought a later time from another group.
+  const int64_t ahead_ms = std::max(now_ms, core_.state.now_ms()) - log_time_.estimate_ms(now);
+  if (!core_.state.settings().time_resets.pending()) {
+    for (const std::string& line : time_warnings_.take(core_.state, ahead_ms, now.monotonic))
+      core_.io.log(world::LogLevel::warning, line);
+  }
+  // What a session has sent since then is in entries that wait, as for a majority that is busy.
+  const Entry* waiting = core_.raft.entry_at(core_.state.applied().next());
+  const int64_t known_ms = waiting == nullptr ? now_ms : std::min(now_ms, waiting->stamp_ms);
+  if (known_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
+  for (SessionId silent : core_.state.silent_sessions(known_ms)) {
+    if (silence_is_excused(silent, now.monotonic)) continue;
+    COTERIE_COVERAGE_MARK("replica: a silent session closed");
+    PayloadBuilder body;
+    reserve_entry_header(body);
+    state::encode_leader_block(body, state::number::close_session, silent.value);
+    propose(EntryKind::commands, body);
+  }
+}
+
+// A node sends nothing while it is busy, and what it sends waits while writes are held back.
+bool Proposer::silence_is_excused(SessionId session, Instant now) const {
+  const auto view = core_.state.session(session);
+  return view && !COTERIE_MUTANT("busy-node-loses-session") &&
+         (long_work_.was_busy_lately(view->node, now) ||
+          long_work_.was_busy_lately(core_.options.raft.node, now));
+}
+
+std::optional<int64_t> Proposer::leader_time_ms(Now now) const {
+  if (leads_) return log_time_.reading_ms(now);
+  return leader_clock_.reading_ms(core_.raft.term(), now.monotonic);
+}
+
+// A leader that has not seen its cluster at work since its process started cannot know whether the
+// log it found is the whole log: the directory may be a copy, or have lost what was not synced. So
+// its first command moves the revision past all that a lost end can have used.
+// REQUIRES: proposing()
+void Proposer::propose_revision_skip() {
+  if (!cold_ || skipped_in_ == core_.raft.term() ||
+      levels_.of_proposals() < state::skip_revisions_level)
+    return;
+  skipped_in_ = core_.raft.term();
+  const auto floor = state::revision_floor_at(state::add_ms(
+      log_time_.stamp_ms(core_.io.now()), core_.state.settings().time_resets.revision_lead_ms));
+  if (!floor) {
+    return core_.io.log(world::LogLevel::warning,
+                        "the clocks are not within the years 2020 to 2088: if this node's data "
+                        "are an old copy, fencing tokens may repeat");
+  }
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  state::encode_revision_skip(*floor, body);
+  propose(EntryKind::commands, body);
+}
+
+// The first entry brings the state up to the wrong time, and the second has the right one as its stamp,
+// like all that follow. REQUIRES: proposing()
+void Proposer::propose_time_reset(Now now) {
+  if (!state::is_time_reset_due(core_.state.data())) return;
+  const state::TimeResets& resets = core_.state.settings().time_resets;
+  if (reset_proposed_ > std::pair(core_.raft.term(), resets.done)) return;  // it is on its way
+  reset_proposed_ = {core_.raft.term(), resets.asked};
+  propose_revision_skip();  // by the time that the lost entries may have had
+  PayloadBuilder stamp;
+  reserve_entry_header(stamp);
+  propose(EntryKind::stamp, stamp);
+  log_time_.drop_outdated_readings();
+  const int64_t present_ms = log_time_.estimate_ms(now);
+  const int64_t ahead_ms = std::max(newest_stamp_ms_, core_.state.now_ms()) - present_ms;
+  if (present_ms > 0 && ahead_ms > state::time_reset_ms_least) {
+    core_.io.log(world::LogLevel::info,
+                 "log time is set back by " + std::to_string(ahead_ms / 1'000) + " s");
+    newest_stamp_ms_ = present_ms;
+    log_time_.lead(present_ms, core_.raft.membership().majority(), now);
+  }
+  PayloadBuilder body;
+  reserve_entry_header(body);
+  state::encode_leader_block(body, state::reset_time_number, resets.asked);
+  propose(EntryKind::commands, body);
+}
+
+// After applying. A replica forgets what it has heard of the wrong time. If it began to lead before it
+// had applied the reset, it has started from that time, but has not proposed anything yet.
+void Proposer::follow_time_reset(Now now) {
+  const uint64_t done = core_.state.settings().time_resets.done;
+  if (state::is_time_reset_due(core_.state.data()) &&
+      reset_proposed_ <= std::pair(core_.raft.term(), done) && may_propose())
+    core_.io.want_turn();
+  if (std::exchange(resets_followed_, done) == done) return;
+  log_time_.drop_outdated_readings();
+  leader_clock_ = {};
+  if (!leads_ || reset_proposed_.first == core_.raft.term()) return;
+  newest_stamp_ms_ = newest_stamp(core_.raft, core_.state);
+  log_time_.lead(newest_stamp_ms_, core_.raft.membership().majority(), now);
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,78 @@
+// What the parts of a replica (replica.h) share: its options, Raft, the log and the state.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "coterie/server/log/log.h"
+#include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/applying.h"
+#include "coterie/server/node/replica/disk_room.h"
+#include "coterie/server/node/replica/group_io.h"
+#include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/raft/raft.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::node {
+
+// Those of the server: with pacing, and timeouts that adapt to slow disks.
+raft::Options default_raft_options();
+
+// For a replica of a data group. Its node keeps no session in it: the sessions of all nodes are served
+// by the leader (server/shard/groups/group_service.h).
+class RemoteSessions {
+ public:
+  // After each entry, with the replies of all sessions.
+  virtual void applied(const state::State& state, const state::ApplyEffects& effects) = 0;
+  virtual void refused(NodeId from, const ForwardRefused& refusal) = 0;
+  // With each heartbeat, while writes wait for a follower that is catching up (catch_up.h).
+  virtual void holds_writes() = 0;
+
+ protected:
+  ~RemoteSessions() = default;
+};
+
+struct ReplicaOptions {
+  raft::Options raft = default_raft_options();  // group, node, replica, seed and timing
+  Duration request_timeout = seconds(10);
+  Duration busy_limit = seconds(120);  // a leader whose turn takes longer is replaced
+  // The most log in memory for a follower that catches up, unless the data are large (catch_up.h)
+  uint64_t catch_up_log_bytes = 128u << 20;
+  // A snapshot is due when the log has this size, and has grown by this share of the last one's.
+  uint64_t snapshot_log_bytes = 64u << 20;
+  uint64_t snapshot_log_percent = 50;
+  // Of the log kept in memory, also behind a snapshot, for followers a little behind
+  uint64_t keep_log_bytes = 8u << 20;
+  uint64_t snapshot_bytes_max = store::snapshot_body_bytes_max;
+  size_t snapshot_step_bytes_max = SIZE_MAX;  // tests make steps smaller than SnapshotPace does
+  const world::BlockCodec* codec = nullptr;   // for snapshots; null: none is compressed
+  uint64_t entry_bytes = 4u << 20;            // a batch is closed above this
+  uint64_t apply_bytes_a_turn = 512u << 10;
+  uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
+  state::Activity* activity = nullptr;           // ClientSink::key_activity
+  uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
+  bool resumes = false;                       // the directory held this replica before this process
+  uint64_t memory_ceiling = 0;                // of this node (MemoryPlan); 0: it has none
+  Applying* applying = nullptr;               // kept up to date if it is set; outlives the replica
+  RemoteSessions* remote_sessions = nullptr;  // likewise
+  // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
+  bool may_have_promised_leases = false;
+  // The simulator lets entries take time in it.
+  std::function<void(const Entry&)> after_apply = {};
+};
+
+struct ReplicaCore {
+  GroupIo& io;
+  store::Log& log;
+  const ReplicaOptions options;
+  raft::Raft raft;
+  state::State state;
+  raft::Membership applied_membership;
+  raft::Effects effects = {};  // that have not been carried out yet
+  DiskRoom majority_room = {};
+
+  void step(raft::Input&& input) { raft.step(std::move(input), io.now(), effects); }
+};
+
+}  // namespace coterie::node

@@ -1,0 +1,185 @@
+// See snapshotter.h.
+#include "coterie/server/node/replica/snapshotter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+
+namespace coterie::node {
+
+namespace {
+// After a snapshot could not be taken in the next is, so much later.
+constexpr Duration receive_retry = seconds(1);
+// A leader has four on their way, and sends again what is not answered for a while.
+constexpr size_t chunks_held_max = 8;
+// A large file is freed in slices, so that syncs need not wait for it.
+constexpr uint64_t freed_bytes_a_second = 256u << 20;
+}  // namespace
+
+Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest,
+                         CatchUp& catch_up, BackupReaders& backup_readers, Callbacks callbacks)
+    : core_(core),
+      catch_up_(catch_up),
+      backup_readers_(backup_readers),
+      callbacks_(std::move(callbacks)),
+      snapshots_(
+          core.io.disk(), std::move(newest), core.options.snapshot_bytes_max,
+          {.made = [this](const raft::SnapshotPoint& point,
+                          const Result<void>& written) { on_snapshot_made(point, written); },
+           .received =
+               [this](const raft::SnapshotPoint& point, std::optional<state::State> received) {
+                 on_snapshot_received(point, std::move(received));
+               },
+           .data = [this](raft::SnapshotData data) { core_.step(std::move(data)); },
+           .note = [this](world::LogLevel level,
+                          const std::string& text) { core_.io.log(level, text); },
+           .keys = [this] { return core_.log.keys(); }},
+          core.options.codec) {
+  if (core_.log.keys() != nullptr) reencryption_.emplace(core_.io, core_.log, snapshots_);
+}
+
+void Snapshotter::give_chunk_to_raft() {
+  if (!chunk_waits()) return;
+  raft::Message& message = chunks_.front();
+  if (auto part = snapshots_.cut_part(std::get<raft::SnapshotChunk>(message.body))) {
+    raft::Message first = message;
+    first.body = *std::move(part);
+    core_.step(raft::ReceivedMessage{std::move(first)});
+  } else {
+    core_.step(raft::ReceivedMessage{std::move(message)});
+    chunks_.pop_front();
+  }
+}
+
+void Snapshotter::carry_out(raft::Effects& effects) {
+  if (distrusted_) effects.snapshot_reads.clear();
+  for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
+  for (raft::SnapshotWrite& chunk : effects.snapshot_writes) snapshots_.write(std::move(chunk));
+}
+
+Instant Snapshotter::next_deadline() const {
+  return std::min(snapshot_step_at_,
+                  reencryption_ ? reencryption_->next_deadline() : Instant::never());
+}
+
+bool Snapshotter::compact(Now now) {
+  // Before advance(): whoever watches the machine between turns sees each committed entry.
+  if (const Index first = compaction_.first_needed(catch_up_); first > core_.raft.first_index())
+    core_.raft.step(raft::Release{first}, now, core_.effects);
+  const uint64_t applied_bytes = compaction_.advance(core_.state.applied());
+  if (snapshots_.receiving()) snapshots_.expand();
+  // The rest of a snapshot never comes to a leader, or to one that has got there by the log.
+  if (snapshots_.receiving())
+    snapshots_.abandon_up_to(core_.raft.role() == raft::Role::leader ? Index(UINT64_MAX)
+                                                                     : core_.state.applied());
+  if (reencryption_ &&
+      reencryption_->step(core_.state.applied(), core_.raft.hard_state().damaged, now.monotonic)) {
+    callbacks_.wants_entry(now.monotonic);
+  }
+  snapshot_if_due(now);
+  snapshot_step_at_ = Instant::never();
+  if (!snapshots_.making()) return false;
+  const size_t step_bytes = std::min(snapshot_pace_.step(applied_bytes, now.monotonic),
+                                     core_.options.snapshot_step_bytes_max);
+  if (step_bytes > 0 && !snapshots_.work(step_bytes)) return false;
+  if (snapshot_pace_.next_step() <= now.monotonic) return true;
+  snapshot_step_at_ = snapshot_pace_.next_step();
+  return false;
+}
+
+void Snapshotter::snapshot_if_due(Now now) {
+  if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
+  // The size of the last one before compression, unless the data have shrunk since.
+  const auto& last = snapshots_.newest();
+  const uint64_t data_bytes = last ? std::min(last->plain_bytes, core_.state.memory_bytes()) : 0;
+  const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
+  disk_budget_.observe(core_.log.space(), core_.state.memory_bytes(), now.monotonic);
+  const bool makes_room =
+      disk_budget_.wants_snapshot() && core_.state.applied() > core_.raft.snapshot().index;
+  if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
+  compaction_.begun();
+  disk_budget_.begun();
+  snapshot_pace_ = {};
+  saves_.begun(core_.state.revision(), now);
+  snapshots_.make(core_.state,
+                  COTERIE_MUTANT("snapshot-with-newest-members") ? core_.raft.membership()
+                                                                 : core_.applied_membership,
+                  compresses_snapshots_);
+}
+
+void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written) {
+  saves_.ended(written, core_.io.now());
+  if (!written && !COTERIE_MUTANT("snapshot-not-written-counts")) {
+    COTERIE_COVERAGE_MARK("replica: a snapshot could not be made");
+    disk_budget_.failed(written.error().fault == Fault::no_space, core_.io.now().monotonic);
+    return compaction_.failed(core_.io.now().monotonic);
+  }
+  compaction_.made();
+  const bool is_tight = disk_budget_.is_tight();
+  disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());
+  const Index keep_from = compaction_.first_kept_behind(point.index);
+  core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made");
+  // Followers are fed from memory, so the disk need not keep what they lack.
+  core_.step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
+  core_.log.compact(backup_readers_.first_kept(is_tight ? point.index : keep_from));
+}
+
+void Snapshotter::on_chunk(raft::Message&& message) {
+  if (chunks_.size() >= chunks_held_max || core_.io.now().monotonic < chunks_from_) {
+    COTERIE_COVERAGE_MARK("replica: a snapshot's chunk dropped");
+    return;
+  }
+  chunks_.push_back(std::move(message));
+}
+
+void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
+                                       std::optional<state::State> state) {
+  if (retired_) return;  // the next start finds it, and goes on from it
+  if (!state) {
+    chunks_from_ = core_.io.now().monotonic + receive_retry;
+    return core_.step(raft::SnapshotInstalled{point, false});
+  }
+  std::erase_if(core_.effects.committed,
+                [&](const Entry& entry) { return entry.index <= point.index; });
+  state->observe_by(core_.state.observer());
+  state->keep_view_copies_of(core_.state);
+  saves_.installed(state->revision(), core_.io.now());
+  core_.state = *std::move(state);
+  core_.applied_membership = point.membership;
+  compaction_.installed(point.index);
+  disk_budget_.installed(sizes_of_snapshot(), old_files_gone_at());
+  core_.log.reset(point.index.next());
+  backup_readers_.log_was_replaced();
+  callbacks_.installed();
+  core_.io.log(world::LogLevel::info,
+               "snapshot at " + std::to_string(point.index.value) + " installed");
+  core_.step(raft::SnapshotInstalled{point, true});
+  core_.io.want_turn();
+}
+
+DiskRoom Snapshotter::measure_room() {
+  const store::LogSpace space = core_.log.space();
+  disk_budget_.observe(space, core_.state.memory_bytes(), core_.io.now().monotonic);
+  core_.log.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
+                      disk_budget_.log_bytes_max());
+  const uint64_t room_bytes = space.room_bytes.value_or(DiskRoom::plenty);
+  const bool full = room_bytes < space.segment_bytes / 2 || disk_budget_.is_outgrown();
+  return DiskRoom::of(full, room_bytes, space.segment_bytes);
+}
+
+// REQUIRES for the size of the data: the state is that of the newest snapshot.
+DiskBudget::Sizes Snapshotter::sizes_of_snapshot() const {
+  const auto& newest = snapshots_.newest();
+  return {newest ? newest->body_bytes : 0, core_.state.memory_bytes()};
+}
+
+// Those that a new snapshot has just replaced.
+Instant Snapshotter::old_files_gone_at() const {
+  const uint64_t bytes = disk_budget_.newest_snapshot_bytes() + core_.log.bytes_on_disk();
+  return core_.io.now().monotonic + core_.log.recent_sync() * 8 +
+         seconds(1 + static_cast<int64_t>(bytes / freed_bytes_a_second));
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,80 @@
+// The Snapshotter keeps a replica's log short. It makes a snapshot when compaction.h, the disk budget,
+// SAVE or a new key asks for one, and takes in the snapshots of the leader.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+
+#include "coterie/server/node/replica/backup_readers.h"
+#include "coterie/server/node/replica/catch_up.h"
+#include "coterie/server/node/replica/compaction.h"
+#include "coterie/server/node/replica/disk_budget.h"
+#include "coterie/server/node/replica/reencryption.h"
+#include "coterie/server/node/replica/replica_core.h"
+#include "coterie/server/node/replica/saves.h"
+
+namespace coterie::node {
+
+class Snapshotter {
+ public:
+  struct Callbacks {
+    std::function<void()> installed;           // a snapshot of the leader has replaced the state
+    std::function<void(Instant)> wants_entry;  // any, so that a new snapshot can follow
+  };
+
+  // `newest`: what the log has found. All references outlive it.
+  Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest, CatchUp& catch_up,
+              BackupReaders& backup_readers, Callbacks callbacks);
+
+  void on_chunk(raft::Message&& message);
+  // In each turn, in this order.
+  void give_chunk_to_raft();
+  void carry_out(raft::Effects& effects);
+  bool compact(Now now);  // returns whether there is more to do at once
+  bool has_work() const { return chunk_waits() || snapshots_.expanding(); }
+  Instant next_deadline() const;
+
+  // Of this node's disk. Once in each turn, also before the log is recovered.
+  DiskRoom measure_room();
+  void set_compression(bool on) { compresses_snapshots_ = on; }
+  // The log is being closed: what its disk completes from now on changes nothing here.
+  void retire() { retired_ = true; }
+  // The state is wrong (group/divergence.h), so no snapshot is sent from now on.
+  void distrust_state() { distrusted_ = true; }
+
+  const Snapshots& files() const { return snapshots_; }
+  const DiskBudget& disk_budget() const { return disk_budget_; }
+  Saves& saves() { return saves_; }
+  const Saves& saves() const { return saves_; }
+  std::optional<Reencryption>& reencryption() { return reencryption_; }  // none: no keyring
+
+ private:
+  bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
+  void snapshot_if_due(Now now);
+  void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
+  void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);
+  DiskBudget::Sizes sizes_of_snapshot() const;
+  Instant old_files_gone_at() const;
+
+  ReplicaCore& core_;
+  CatchUp& catch_up_;
+  BackupReaders& backup_readers_;
+  const Callbacks callbacks_;
+  Snapshots snapshots_;
+  DiskBudget disk_budget_{core_.log.reserve_bytes(), sizes_of_snapshot()};
+  std::optional<Reencryption> reencryption_;  // none: the log has no keyring
+  Saves saves_{core_.state.revision(), core_.io.now()};
+  std::deque<raft::Message> chunks_;  // of a snapshot, not yet given to Raft
+  Instant chunks_from_{0};            // none are taken before
+  Compaction compaction_{core_.raft,
+                         {core_.options.snapshot_log_bytes, core_.options.snapshot_log_percent,
+                          core_.options.keep_log_bytes}};
+  SnapshotPace snapshot_pace_;
+  Instant snapshot_step_at_ = Instant::never();  // the end of a pause
+  bool retired_ = false;
+  bool distrusted_ = false;
+  bool compresses_snapshots_ = true;
+};
+
+}  // namespace coterie::node

@@ -1,0 +1,172 @@
+// See data_group.h.
+#include "coterie/server/shard/groups/data_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+
+namespace {
+// A node holds several replicas, so each keeps a part of the log that a lone one would.
+constexpr uint64_t log_share = 4;
+constexpr uint64_t log_part_bytes_min = 1u << 20;
+
+uint64_t share_of_log(uint64_t bytes) {
+  return bytes / log_share >= log_part_bytes_min ? bytes / log_share : bytes;
+}
+
+node::NodeOptions options_of_data_group(const node::NodeOptions& control,
+                                        const state::GroupRecord* record) {
+  node::NodeOptions options;
+  options.node = control.node;
+  options.named.try_emplace(control.node);
+  const bool is_founder =
+      record != nullptr && std::ranges::count(record->founders, control.node) > 0;
+  if (is_founder) {
+    for (const NodeId node : record->founders) options.named.try_emplace(node);
+  }
+  options.joins = !is_founder;
+  options.may_found = is_founder && (!record->identity || COTERIE_MUTANT("shard-ghost-group"));
+  options.hello_interval = control.hello_interval;
+  options.zone = control.zone;
+  options.log = control.log;
+  options.log.segment_bytes = share_of_log(control.log.segment_bytes) / 4096 * 4096;
+  options.replica = control.replica;
+  options.replica.catch_up_log_bytes = share_of_log(control.replica.catch_up_log_bytes);
+  options.replica.snapshot_log_bytes = share_of_log(control.replica.snapshot_log_bytes);
+  options.replica.keep_log_bytes = share_of_log(control.replica.keep_log_bytes);
+  return options;
+}
+}  // namespace
+
+DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
+                     const state::GroupRecord* record)
+    : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this),
+      answers_(host.answers),
+      files_(files),
+      service_(host.courier, host.control, *this, id) {
+  options_.replica.remote_sessions = &service_;
+}
+
+Result<std::unique_ptr<DataGroup>> DataGroup::start(const GroupHost& host, GroupId id,
+                                                    GroupFiles& files,
+                                                    const state::GroupRecord* record) {
+  std::unique_ptr<DataGroup> group(new DataGroup(host, id, files, record));
+  if (const Result<void> opened = group->open(); !opened)
+    return fail(opened.error().fault, group->io_.fatal_message(opened.error().message));
+  files.set_joining(group->replica() == nullptr);
+  group->set_parameters(host.control.parameters());
+  if (record != nullptr) group->follow(*record);
+  return group;
+}
+
+// A replica that was removed while it was away hears of that from the members of today.
+void DataGroup::follow(const state::GroupRecord& record) {
+  std::map<NodeId, std::string> peers;
+  for (const auto* nodes : {&record.nodes, record.identity ? &record.members : &record.founders}) {
+    for (const NodeId node : *nodes) peers.try_emplace(node);
+  }
+  suggest_peers(std::move(peers));
+}
+
+void DataGroup::set_parameters(const node::NodeParameters& parameters) {
+  node::NodeParameters own = parameters;
+  if (own.feature_level_max != 0)
+    own.feature_level_max = std::max(own.feature_level_max, state::feature_level_of_shards);
+  Group::set_parameters(own);
+}
+
+void DataGroup::set_memory_ceiling(uint64_t bytes) {
+  if (std::exchange(options_.replica.memory_ceiling, bytes) == bytes) return;
+  if (replica_) replica_->ceiling().heard(options_.node, bytes);
+  say_hello_soon();
+  io_.want_turn();
+}
+
+void DataGroup::on_link(NodeId peer, world::LinkChange change) {
+  touch();
+  Group::on_link(peer, change);
+  service_.on_link(peer, change);
+}
+
+// The sign names no term of this group. It can only put off an election while its sender is busy, which
+// is limited; reads are confirmed by rounds, which it does not answer.
+void DataGroup::on_peer_busy(NodeId peer) {
+  touch();
+  if (closing_ || !awake() || !same_cluster(peer)) return;
+  const raft::Raft& raft = replica_->raft();
+  on_busy(peer, {.term = raft.term(), .leads = raft.leader() == peer, .commit = {}});
+}
+
+bool DataGroup::read_locally(CallId call, const GroupRead& read) {
+  const state::State* state = local_state();
+  if (state == nullptr || removed() || has_diverged() || !has_catalog(*state, read.catalog))
+    return false;
+  local_reads_.emplace(Group::read(*read.command, read.db, read.args, true, read.caller), call);
+  io_.want_turn();
+  return true;
+}
+
+bool DataGroup::save_for(CallId call) {
+  const std::optional<node::Ticket> ticket = save();
+  if (ticket) local_reads_.emplace(*ticket, call);
+  return ticket.has_value();
+}
+
+void DataGroup::cancel_read(CallId call) {
+  // They are answered in their turn unless they are long, so the search is short.
+  const auto found =
+      std::ranges::find_if(local_reads_, [&](auto one) { return one.second == call; });
+  if (found == local_reads_.end()) return;
+  cancel(found->first);
+  local_reads_.erase(found);
+}
+
+void DataGroup::send_callers_away() {
+  service_.end_streams();
+  const state::RoutedOutcome moved{.refusal = state::Refusal::moved};
+  for (const auto& [ticket, call] : std::exchange(local_reads_, {}))
+    answers_.emplace_back(call, state::encode_answer(moved));
+}
+
+void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
+  if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
+    answers_.emplace_back(found->second, std::move(reply));
+    local_reads_.erase(found);
+  } else {
+    service_.on_read_reply(ticket, std::move(reply));
+  }
+}
+
+void DataGroup::on_key_accesses() {
+  service_.report_executed();
+  std::vector<state::Published>& published = service_.activity().published;
+  if (!published.empty()) service_.publish({{}, std::exchange(published, {})});
+}
+
+void DataGroup::end_turn(Instant now) {
+  const bool is_due = files_.take_news() || touched_ || io_.wants_turn() || now >= wakes_at_;
+  if (is_due) {
+    touched_ = false;
+    io_.begin_turn();
+    run_replica();
+    talk_to_peers();
+    on_key_accesses();
+    for (auto& [ticket, reply] : take_answers()) on_reply(ticket, std::move(reply));
+    finish_turn();
+    files_.set_joining(replica_ == nullptr);
+    // Its first Hello is due, but must wait for the disk.
+    if (files_.waits_for_room()) wakes_at_ = std::max(wakes_at_, files_.next_deadline());
+  }
+  if ((is_due || now >= service_.next_deadline()) && service_.flush(now)) io_.want_turn();
+}
+
+Instant DataGroup::next_deadline() const {
+  if (touched_ || files_.has_news() || io_.wants_turn()) return Instant{INT64_MIN};
+  return std::min(wakes_at_, service_.next_deadline());
+}
+
+}  // namespace coterie::shard

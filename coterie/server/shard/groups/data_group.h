@@ -1,0 +1,73 @@
+// This node's part in a data group, with the service through which the links of all nodes reach it. The
+// shard map says who its members are and who should lead it. It knows them only by their ids, since the
+// control group keeps the links.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "coterie/server/node/control/control_group.h"
+#include "coterie/server/shard/groups/group_files.h"
+#include "coterie/server/shard/groups/group_link.h"
+#include "coterie/server/shard/groups/group_service.h"
+#include "coterie/server/state/data/activity.h"
+
+namespace coterie::shard {
+
+// What all data groups of a node share. Everything that it refers to outlives them.
+struct GroupHost {
+  world::World& world;
+  Courier& courier;
+  const node::ControlGroup& control;
+  GroupLink::Answers& answers;  // to the calls below
+};
+
+class DataGroup final : private node::ClientSink, public node::Group {
+ public:
+  // `files` outlive it. `record`: nullptr if no map is known that has one.
+  static Result<std::unique_ptr<DataGroup>> start(const GroupHost& host, GroupId id,
+                                                  GroupFiles& files,
+                                                  const state::GroupRecord* record);
+
+  void follow(const state::GroupRecord& record);  // tells it where to look for its peers
+  void set_memory_ceiling(uint64_t bytes);
+  void set_parameters(const node::NodeParameters& parameters) override;
+  void on_link(NodeId peer, world::LinkChange change) override;
+  void on_peer_busy(NodeId peer);  // which has said so only to the control group
+
+  GroupService& service() { return service_; }
+  bool serves() const { return service_.serves(); }
+  bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
+
+  // A stale read from this replica's state. False: it cannot serve that now.
+  bool read_locally(CallId call, const GroupRead& read);
+  // As Group::save. False: it has nothing to save yet.
+  bool save_for(CallId call);
+  void cancel_read(CallId call);
+  // Before it is deleted. Its reads are refused as `moved`.
+  void send_callers_away();
+
+  // Most groups have nothing to do in most turns. So whoever changes one must touch() it.
+  void touch() { touched_ = true; }
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+  // One that waits for room has nothing to lose, and cannot close its log.
+  bool has_ended() const override { return Group::has_ended() || files_.waits_for_room(); }
+
+ private:
+  DataGroup(const GroupHost& host, GroupId id, GroupFiles& files, const state::GroupRecord* record);
+
+  void on_reply(node::Ticket ticket, Reply reply) override;
+  void on_published(const Payload&, const Payload&) override {}  // the service has seen it
+  state::Activity* key_activity() override { return &service_.activity(); }
+  state::Observer* observer() override { return &service_.observer(); }
+  void on_key_accesses() override;
+
+  GroupLink::Answers& answers_;
+  GroupFiles& files_;
+  GroupService service_;
+  std::map<node::Ticket, CallId> local_reads_;  // both rise
+  bool touched_ = false;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,65 @@
+// See sharding.h.
+#include "coterie/server/shard/sharding.h"
+
+#include <algorithm>
+
+namespace coterie::shard {
+
+namespace {
+RouterOptions router_options(world::World& world, const node::ReplicaOptions& replica,
+                             node::ClientSink& clients, bool was_running) {
+  const Duration election_timeout = replica.raft.election_timeout_min;
+  return {.run = world.entropy(),
+          .request_timeout = replica.request_timeout,
+          .patience = node::in_proportion(RouterOptions().patience, election_timeout),
+          .clients = &clients,
+          .follows_direct_requests = was_running};
+}
+
+Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
+  const auto log = [&world](bool is_warning, std::string_view line) {
+    world.log(is_warning ? world::LogLevel::warning : world::LogLevel::info, line);
+  };
+  const auto nodes = [&groups] {
+    std::vector<NodeId> all = groups.control().peers();
+    all.push_back(groups.self());
+    return all;
+  };
+  const node::ReplicaOptions& replica = groups.control().options().replica;
+  // With small entries, as the simulator has them, pieces and batches are small too.
+  BatchLimits limits;
+  limits.piece_work =
+      static_cast<size_t>(std::min<uint64_t>(limits.piece_work, replica.entry_bytes));
+  limits.bytes = std::min(limits.bytes, 4 * replica.entry_bytes);
+  return {log, nodes,
+          node::in_proportion(RouterOptions().patience, replica.raft.election_timeout_min), limits};
+}
+}  // namespace
+
+Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients,
+                   bool was_running)
+    : options(router_options(world, groups.control().options().replica, clients, was_running)),
+      router(groups, options),
+      mover(groups, router.coordinator(), mover_options(world, groups)),
+      backups(groups, router.coordinator(), options,
+              groups.control().options().replica.snapshot_step_bytes_max),
+      watch(groups, router, mover) {}
+
+void Sharding::turn(Instant now) {
+  mover.turn();
+  backups.turn();
+  watch.turn(now);
+  router.turn();
+}
+
+Instant Sharding::next_deadline() const {
+  if (router.has_work()) return Instant{INT64_MIN};
+  return std::min({router.next_deadline(), mover.next_deadline(), backups.next_deadline()});
+}
+
+void Sharding::take_answers(node::Group::Answers& answers) {
+  for (auto& answer : router.take_answers()) answers.push_back(std::move(answer));
+  for (auto& answer : backups.take_answers()) answers.push_back(std::move(answer));
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,29 @@
+// What works across the groups of a sharded cluster. A node makes it when it first knows a shard map.
+#pragma once
+
+#include "coterie/server/shard/backups/cluster_backups.h"
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/shard/health_watch.h"
+#include "coterie/server/shard/moves/mover.h"
+#include "coterie/server/shard/router/router.h"
+
+namespace coterie::shard {
+
+struct Sharding {
+  // `was_running`: the node has served clients without a map. All references outlive it.
+  Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients, bool was_running);
+  ~Sharding() { router.coordinator().close(); }
+
+  void turn(Instant now);
+  Instant next_deadline() const;
+  void take_answers(node::Group::Answers& answers);  // appends them
+  bool idle() const { return router.idle() && mover.idle(); }
+
+  const RouterOptions options;
+  Router router;
+  Mover mover;
+  ClusterBackups backups;
+  HealthWatch watch;
+};
+
+}  // namespace coterie::shard
