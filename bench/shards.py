@@ -83,6 +83,25 @@ def processor_times(arguments: argparse.Namespace) -> dict[str, Figures]:
             | {"9 ÷ 3": ratio(name, SMALL), "9 ÷ three times 3": ratio(name, THREE_SMALL)} for name in DIRECT_LOADS}
 
 
+def leader_times(arguments: argparse.Namespace) -> dict[str, Figures]:
+    """The price of routing alone: one data group has all slots, and its leader has all clients."""
+    with contextlib.ExitStack() as stack:
+        whole, sharded = started(stack, 3, 0)[0], started(stack, 3, 1)[0]
+        leaders = whole.leader(), sharded[sharded[1].shard_list()["groups"][0]["leader"]]
+
+        def microseconds(node: Node, command: str, pipeline: int) -> float:
+            assert node.process is not None
+            requests: int = arguments.requests * (1 if pipeline == 1 else 4)
+            before = processor_seconds(node.process.pid)
+            output_of("redis-benchmark", "-q", "-h", "127.0.0.1", "-p", node.resp_port, "-t", command, "-n", requests,
+                      "-c", arguments.clients_a_node, "-P", pipeline, "-r", 100_000, "-d", 64)
+            return (processor_seconds(node.process.pid) - before) / requests * 1e6
+
+        times = {name: [[microseconds(node, *load) for node in leaders] for _ in range(arguments.rounds)] for name, load in DIRECT_LOADS.items()}
+    return {name: {"not sharded": statistics.median(a for a, _ in both), "one data group": statistics.median(b for _, b in both),
+                   "ratio": statistics.median(b / a for a, b in both)} for name, both in times.items()}
+
+
 def memory(keys: int) -> Figures:
     """The mean resident memory of a node."""
     figures = {}
@@ -124,7 +143,7 @@ def show(title: str, rows: dict[str, Figures]) -> None:
 
 
 def main() -> int:
-    parts = ("processor", "plain", "memory")
+    parts = ("processor", "leader", "plain", "memory")
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=parts, default=parts)
     parser.add_argument("--rounds", type=int, default=5)
@@ -137,6 +156,9 @@ def main() -> int:
     if "processor" in arguments.only:
         results["processor"] = processor_times(arguments)
         show("Microseconds of processor time of all nodes for one request of a client that routes directly", results["processor"])
+    if "leader" in arguments.only:
+        results["leader"] = leader_times(arguments)
+        show("Microseconds of the leader's processor time for one request", results["leader"])
     if "plain" in arguments.only:
         results["plain"] = plain_clients(arguments)
         show("Plain clients", results["plain"])
