@@ -8,14 +8,14 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/permissions.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/transaction.h"
@@ -42,7 +42,7 @@ Admission refused(Client& client, std::string_view error) {
 // Refuses, and counts it among the command's rejected calls. An EXEC ends the transaction even so.
 Admission rejected(Services& services, Client& client, const CommandDefinition& command,
                    std::string_view error) {
-  ++services.recorder().statistics.of(command).rejected;
+  ++services.measurements().commands.of(command).rejected;
   if (!command.has(flag_runs_transaction)) return refused(client, error);
   client.transaction().end();
   client.watches().clear();
@@ -235,7 +235,8 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     if (!error.empty()) return refused(client, error);
   }
   if (info.direct) {
-    const std::string error = cluster_port_error(services, client, command, words);
+    const std::string error =
+        cluster_port_error(services, services.primaries(), client, command, words);
     if (!error.empty()) return rejected(services, client, command, error);
   }
   return admission;

@@ -5,15 +5,17 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/admission.h"
+#include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/clients/logins.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/dispatch.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/reply_plans.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
 
@@ -28,6 +30,42 @@ std::string parsing_error(const Logins& logins, const std::string& error) {
 
 }  // namespace
 
+Connection::Connection(Services& services, ClientInfo info, StreamHost& host)
+    : Client({services, services.measurements(), services.requests(), services.known_users(),
+              services.primaries()},
+             services.clients(), services.watched_keys(), std::move(info), host),
+      services_(services) {}
+
+void Connection::on_disconnect() {
+  if (disconnected_) return;
+  disconnected_ = true;
+  if (Audit* audit = services_.settings().audit) audit->left(*this);
+  pipeline_.withdraw_all();
+  if (info_.reads_backup) services_.durability().end_backup(info_.id);
+  services_.logins().log_out(*this);
+  services_.tracking().stop(*this);
+  services_.pubsub().abandon(*this);
+  services_.recorder().set_monitor(info_, false);
+  release_memory();
+  services_.counters().output_bytes += outbox_.total_bytes();
+  services_.other_nodes().forget(info_.id);
+  services_.failovers().forget(info_.id);
+  services_.bounded_reads().forget(*this);
+  services_.tenants().left(*this);
+  services_.clients().remove(info_.id);
+  ending_ = closed_ = true;
+}
+
+bool Connection::wants_input() const {
+  if (ending_ || closed_ || end_of_input_ || services_.scheduler().overloaded()) return false;
+  // What it waits for may be done by its own client, once all that follows here is written.
+  if (pipeline_.blocked()) return true;
+  if (info_.throttled) return false;
+  const size_t waiting_bytes = parser_.waiting_bytes();
+  if (!services_.clients().input().may_read(info_.id, waiting_bytes)) return false;
+  return !input_waits_ || waiting_bytes < services_.limits().held_input_bytes_max;
+}
+
 void Connection::turn_away(std::string_view error) {
   outbox_.add(reply_error(error), info_.protocol);
   ending_ = closed_ = true;
@@ -41,7 +79,7 @@ void Connection::on_bytes(std::string_view bytes) {
   // A refresh of the users holds only for the requests that had arrived when it began.
   info_.input_after_refresh = info_.refresh == ClientInfo::Refresh::awaited;
   if (!info_.input_after_refresh) info_.refresh = ClientInfo::Refresh::none;
-  pipeline_.input_arrived(services_.recorder().response_times.time_of_input());
+  pipeline_.input_arrived(services_.measurements().response_times.time_of_input());
   if (info_.bounded_reads) [[unlikely]]
     services_.bounded_reads().on_input(*this);
   parser_.feed(bytes);
@@ -96,6 +134,23 @@ void Connection::on_end_of_input() {
   finish();
 }
 
+void Connection::begin_plan(uint64_t sequence, const ReplyPlan& plan) {
+  services_.other_nodes().ask({info_.id, sequence}, plan);
+}
+
+bool Connection::end_plan(uint64_t sequence, ReplyPlan& plan, Reply& answer) {
+  answer = resolve(services_, *this, plan, std::move(answer));
+  return services_.other_nodes().complete({info_.id, sequence}, answer);
+}
+
+void Connection::charge_reply(size_t bytes) {
+  services_.tenants().charge_work(*this, bytes / Tenants::bytes_per_request);
+}
+
+void Connection::on_tracked_reply() { services_.tracking().replied(info_.id); }
+
+void Connection::resume_next_turn() { services_.scheduler().schedule(*this); }
+
 void Connection::resume() {
   if (closed_ || ending_) return;
   process();
@@ -131,7 +186,7 @@ void Connection::process() {
     if (commands_left-- == 0) {
       COTERIE_COVERAGE_MARK("a pipeline goes on in the next turn");
       input_waits_ = true;
-      services_.scheduler().schedule(*this);
+      resume_next_turn();
       break;
     }
     if (execute(parser_.words()) == Outcome::held) {

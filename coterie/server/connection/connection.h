@@ -18,17 +18,16 @@ namespace coterie::server {
 
 class Connection final : public ByteStream, public Client {
  public:
-  Connection(Services& services, ClientInfo info, StreamHost& host)
-      : Client(services, std::move(info), host) {}
+  Connection(Services& services, ClientInfo info, StreamHost& host);
 
   void on_bytes(std::string_view bytes) override;
   void on_end_of_input() override;
-  bool wants_input() const override { return Client::wants_input(); }
+  bool wants_input() const override;
   bool closed() const override { return Client::closed(); }
   bool cut_off() const override { return Client::cut_off(); }
   std::vector<Payload>& output() override;
   void on_sent() override { account_memory(); }
-  void on_disconnect() override { leave(); }
+  void on_disconnect() override;  // withdraws all that the client has asked for and registered
 
   // Like output(), but a very large reply comes whole. For hosts that have no socket to wait for.
   std::vector<Payload>& all_output() { return outbox_.pieces(); }
@@ -36,6 +35,11 @@ class Connection final : public ByteStream, public Client {
   void turn_away(std::string_view error);
 
  private:
+  void begin_plan(uint64_t sequence, const ReplyPlan& plan) override;
+  bool end_plan(uint64_t sequence, ReplyPlan& plan, Reply& answer) override;
+  void charge_reply(size_t bytes) override;
+  void on_tracked_reply() override;
+  void resume_next_turn() override;
   void resume() override;
   void process();
   Outcome execute(Words words);
@@ -48,6 +52,7 @@ class Connection final : public ByteStream, public Client {
     uint64_t sequence = UINT64_MAX;  // of its reply
     uint64_t output_total_bytes = 0;
   };
+  Services& services_;
   AwaitedExec awaited_exec_;
 };
 

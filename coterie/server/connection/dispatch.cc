@@ -11,7 +11,8 @@
 #include "coterie/server/connection/admission.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
 
@@ -43,8 +44,8 @@ Outcome dispatch_locally(Services& services, Client& client, const CommandDefini
     return Outcome::held;
   ReplyBuilder reply;
   LocalCall call{services, client, words, reply};
-  if (run_recorded(command, call) == Outcome::held) return Outcome::held;
-  if (reply.size() > 0) client.pipeline().answer_for_all_nodes(command, words, reply.take());
+  if (services.recorder().run_local(command, call) == Outcome::held) return Outcome::held;
+  if (reply.size() > 0) services.other_nodes().answer(client, command, words, reply.take());
   return Outcome::done;
 }
 

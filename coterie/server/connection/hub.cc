@@ -1,18 +1,20 @@
 // See hub.h.
 #include "coterie/server/connection/hub.h"
 
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/access/protection.h"
+#include "coterie/server/connection/access/tenants.h"
+#include "coterie/server/connection/client_limits.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/clients/drain.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/messages.h"
-#include "coterie/server/connection/clients/permissions.h"
-#include "coterie/server/connection/clients/protection.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/redirects.h"
-#include "coterie/server/connection/clients/tenants.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/pubsub/pubsub.h"
+#include "coterie/server/connection/pubsub/redirects.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/continuous_backups.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/topology/drain.h"
 
 namespace coterie::server {
 
@@ -20,10 +22,17 @@ namespace {
 
 constexpr std::string_view clients_max_error = "ERR max number of clients reached";
 
+class NoSocket final : public StreamHost {
+  void touch() override {}
+  size_t unsent_bytes() const override { return 0; }
+};
+
 }  // namespace
 
 Hub::Hub(Settings settings) : Services(std::move(settings), command_table()) {
-  permissions().describe_client = describe_client;
+  permissions().describe_client = [this](const Client& client) {
+    return describe_client(*this, client);
+  };
 }
 
 std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& host) {
@@ -48,7 +57,7 @@ std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& hos
   }
   ++counters().connections_accepted;
   tenants().connected(*connection);
-  clients().add(*connection);
+  clients().add(connection->info().id, *connection);
   logins().log_in_implicitly(*connection);  // admission reports a refusal
   return connection;
 }
@@ -56,15 +65,15 @@ std::unique_ptr<Connection> Hub::accept(std::string_view remote, StreamHost& hos
 void Hub::turn(Now now) {
   set_time(now);
   follow_cluster_size();
-  recorder().response_times.end_input(now.monotonic);
-  if (traffic().sample_if_due(now.monotonic)) clients().close_idle();
+  measurements().response_times.end_input(now.monotonic);
+  if (traffic().sample_if_due(now.monotonic)) close_idle(*this);
   scheduler().end_pause_if_over();
   scheduler().check_load();
-  clients().keep_memory_limit();
-  clients().share_input();
+  keep_memory_limit(*this);
+  share_input(*this);
   tenants().release_throttled();
   failovers().turn();
-  if (settings().has_cluster_port) update_primaries_if_due(*this);
+  if (settings().has_cluster_port) update_primaries_if_due(*this, primaries());
   drain().turn();
   logins().turn();
   scheduler().resume_held();
@@ -83,7 +92,7 @@ void Hub::on_reply(node::Ticket ticket, Reply reply) {
 
 // The replies of a pipeline follow each other: their client is looked after once for all.
 void Hub::on_replies(std::span<std::pair<node::Ticket, Reply>> replies) {
-  recorder().response_times.set_time(process().monotonic());
+  measurements().response_times.set_time(process().monotonic());
   Client* answered = nullptr;
   const auto end_answers = [&] {
     if (answered != nullptr) std::exchange(answered, nullptr)->end_answers();
@@ -108,12 +117,12 @@ void Hub::on_replies(std::span<std::pair<node::Ticket, Reply>> replies) {
 
 void Hub::on_published(const Payload& channel, const Payload& message) {
   logins().follow_users();
-  deliver_message(*this, channel.view(), message.view(), Audience::all);
+  pubsub().deliver(channel.view(), message.view(), Audience::all);
 }
 
 void Hub::on_shard_published(const Payload& channel, const Payload& message) {
   logins().follow_users();
-  deliver_message(*this, channel.view(), message.view(), Audience::shard);
+  pubsub().deliver(channel.view(), message.view(), Audience::shard);
 }
 
 void Hub::on_key_accesses() {
@@ -129,7 +138,19 @@ Payload Hub::on_question(const std::vector<std::string>& words) {
   if (ProtectionBoard* board = settings().protections) {
     if (auto answer = board->on_question(words)) return *std::move(answer);
   }
-  return other_nodes().on_question(words);
+  ReplyBuilder reply;
+  if (const auto backup = answer_about_backups(*this, words)) {
+    reply.bulk(*backup);
+    return reply.take();
+  }
+  // The client of the other node, as the function of its command sees it. Clients does not list it.
+  NoSocket host;
+  Connection client(*this, {}, host);
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  LocalCall call{*this, client, views, reply};
+  Payload answer = other_nodes().on_question(call);
+  client.on_disconnect();
+  return answer;
 }
 
 void Hub::on_answers(node::Ticket ticket, const std::vector<Payload>& answers) {

@@ -1,5 +1,5 @@
 // The Hub is the node's side of all its client connections. It accepts them, brings them the node's
-// answers and the published messages, and gives the parts that they share (clients/services.h) their
+// answers and the published messages, and gives the parts that they share (services/services.h) their
 // turns. Nothing in this module calls the Hub: connections and commands see only its Services.
 //
 // The server calls turn() once in every turn of its loop, after the clients' bytes and before the
@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/connection.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/gateway.h"
 
 namespace coterie::server {

@@ -1,6 +1,6 @@
 // Statistics, the slow log, spikes and MONITOR, as clients see them, under a clock that advances by
 // a fixed step at each reading.
-#include "coterie/server/connection/clients/recorder.h"
+#include "coterie/server/connection/services/recorder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -123,7 +123,7 @@ TEST_F(Recorded, CallsFailuresAndRefusalsAreCountedApart) {
 
 TEST_F(Recorded, AResponseTimeIncludesTheWaitForTheNodeAndForEarlierReplies) {
   using Series = std::pair<std::string_view, RequestKind>;
-  const auto& histograms = node.hub.recorder().response_times.histograms();
+  const auto& histograms = node.hub.measurements().response_times.histograms();
   const auto whole_seconds = [&](Series series) {
     return static_cast<int>(histograms.at(series).sum_ns / 1e9);
   };

@@ -1,12 +1,12 @@
 // Allow-lists, and the limits on connections and rates, on a clock that the test moves.
-#include "coterie/server/connection/clients/tenants.h"
+#include "coterie/server/connection/access/tenants.h"
 
 #include <deque>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/clients/host_process.h"
+#include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {

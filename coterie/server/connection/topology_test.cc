@@ -1,5 +1,5 @@
 // A node that listens on all addresses never gives a client that wildcard as an address.
-#include "coterie/server/connection/clients/topology.h"
+#include "coterie/server/connection/topology/topology.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // CLIENT TRACKING in front of a state, whose reads, writes and answers come in any order.
-#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/pubsub/tracking.h"
 
 #include <gmock/gmock.h>
 

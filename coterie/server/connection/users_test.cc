@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/connection/clients/logins.h"
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/testing/test_client.h"
 
 namespace coterie::server {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/server/connection/clients/statistics.h"
+#include "coterie/server/connection/statistics/statistics.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/monitor/events.h"
 #include "coterie/server/monitor/history.h"

@@ -6,7 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "coterie/server/connection/clients/statistics.h"
+#include "coterie/server/connection/statistics/statistics.h"
 #include "coterie/server/monitor/reading.h"
 
 namespace coterie::monitor {

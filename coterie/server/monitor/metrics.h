@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "coterie/server/connection/clients/response_times.h"
+#include "coterie/server/connection/statistics/response_times.h"
 #include "coterie/server/monitor/history.h"
 #include "coterie/server/monitor/queue_census.h"
 #include "coterie/server/monitor/reading.h"

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/server/connection/clients/protection.h"
-#include "coterie/server/connection/clients/traffic.h"
+#include "coterie/server/connection/access/protection.h"
+#include "coterie/server/connection/statistics/measurements.h"
 #include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/node/messages/status.h"
 #include "coterie/server/state/changes/view_figures.h"

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 
@@ -82,7 +81,7 @@ void BoundedReads::command_done(Client& client) {
 }
 
 BoundedReads::Finding BoundedReads::examine(const Reader& reader) const {
-  const node::NodeView& view = services_.view();
+  const node::NodeView& view = context_.view();
   const ReadBounds& bounds = reader.bounds;
   const state::State* state = view.local_state();
   const std::optional<Duration> staleness = staleness_at(*reader.asked, view.freshness());
@@ -103,14 +102,14 @@ std::string BoundedReads::refusal(Finding finding, const Reader& reader) const {
                                : fmt::format("cannot prove that it is at most {} ms behind",
                                              reader.bounds.staleness->ms());
   return fmt::format("STALE not executed: after {} ms, node {} {}. Ask another node",
-                     reader.bounds.timeout.ms(), services_.node(), what);
+                     reader.bounds.timeout.ms(), context_.node(), what);
 }
 
 std::optional<Outcome> BoundedReads::stop_read(Client& client) {
   ClientInfo& info = client.info();
   if (!info.bounded_reads || !info.stale_reads) return std::nullopt;
   Reader& reader = readers_.at(info.id);
-  if (!reader.asked) reader.asked = services_.view().now();
+  if (!reader.asked) reader.asked = context_.view().now();
   const Finding finding = examine(reader);
   if (finding == Finding::wait) {
     info.awaits_catch_up = true;
@@ -120,7 +119,7 @@ std::optional<Outcome> BoundedReads::stop_read(Client& client) {
   }
   if (const auto bound = reader.bounds.staleness) {
     // In good time, so that a busy reader never waits.
-    const auto staleness = staleness_at(*reader.asked, services_.view().freshness());
+    const auto staleness = staleness_at(*reader.asked, context_.view().freshness());
     if (!staleness || *staleness > *bound / 2) want_refresh();
   }
   if (finding == Finding::serve) return std::nullopt;
@@ -135,14 +134,14 @@ std::optional<Outcome> BoundedReads::stop_read(Client& client) {
 
 void BoundedReads::want_refresh() {
   if (refresh_ != 0 || std::exchange(refresh_wanted_, true)) return;
-  if (services_.settings().want_turn) services_.settings().want_turn();
+  context_.want_turn();
 }
 
 void BoundedReads::turn() {
   if (!std::exchange(refresh_wanted_, false) || refresh_ != 0) return;
   const std::string_view any_key[] = {""};
-  refresh_ = services_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
-                                      any_key, false, {});
+  refresh_ = context_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
+                                     any_key, false, {});
 }
 
 // Some may have come after it began.
@@ -159,7 +158,7 @@ void BoundedReads::on_reply(node::Ticket ticket, const Reply& reply) {
 void BoundedReads::resume_waiting() {
   std::erase_if(waiting_, [this](ClientId id) {
     if (examine(readers_.at(id)) == Finding::wait) return false;
-    services_.scheduler().schedule(*services_.clients().find(id));
+    scheduler_.schedule(*clients_.find(id));
     return true;
   });
 }

@@ -19,6 +19,7 @@
 #include <string_view>
 
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/scheduler.h"
 
 namespace coterie::server {
 
@@ -41,7 +42,8 @@ struct ReadBounds {
 
 class BoundedReads {
  public:
-  explicit BoundedReads(Services& services) : services_(services) {}
+  BoundedReads(const NodeContext& context, const Clients& clients, Scheduler& scheduler)
+      : context_(context), clients_(clients), scheduler_(scheduler) {}
 
   ReadBounds bounds_of(const Client& client) const;  // the defaults, if it has none
   void set_bounds(Client& client, const ReadBounds& bounds);
@@ -72,7 +74,9 @@ class BoundedReads {
   void resume_waiting();
   void want_refresh();
 
-  Services& services_;
+  const NodeContext& context_;
+  const Clients& clients_;
+  Scheduler& scheduler_;
   std::map<ClientId, Reader> readers_;
   std::set<ClientId> waiting_;
   bool refresh_wanted_ = false;

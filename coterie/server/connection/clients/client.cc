@@ -5,50 +5,30 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/server/connection/clients/audit.h"
-#include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
-#include "coterie/server/connection/clients/tracking.h"
 
 namespace coterie::server {
 
-Client::Client(Services& services, ClientInfo info, StreamHost& host)
-    : services_(services),
-      info_(std::move(info)),
-      parser_(services.limits().request),
+Client::Client(const Pipeline::Shared& shared, Clients& clients, WatchedKeys& watched_keys,
+               ClientInfo info, StreamHost& host)
+    : PipelineOwner(std::move(info)),
+      parser_(shared.context.limits().request),
+      pipeline_(shared, *this, *this, outbox_),
+      context_(shared.context),
+      counters_(shared.measurements.counters),
+      clients_(clients),
       host_(host),
-      watches_(services.watched_keys()) {
+      watches_(watched_keys) {
   parser_.set_authenticated(info_.authenticated);
 }
 
 Client::~Client() { COTERIE_ASSERT(disconnected_); }
 
-void Client::leave() {
-  if (disconnected_) return;
-  disconnected_ = true;
-  if (Audit* audit = services_.settings().audit) audit->left(*this);
-  pipeline_.withdraw_all();
-  if (info_.reads_backup) services_.durability().end_backup(info_.id);
-  services_.logins().log_out(*this);
-  services_.tracking().stop(*this);
-  subscriptions_.abandon();
+void Client::release_memory() {
   watches_.clear();
-  services_.recorder().set_monitor(info_, false);
   transaction_.end();
-  Clients& clients = services_.clients();
-  clients.input().update(info_.id, std::exchange(accounted_bytes_, 0), 0, false);
-  clients.account_memory(std::exchange(accounted_memory_, 0), 0);
-  services_.counters().output_bytes += outbox_.total_bytes();
-  services_.other_nodes().forget(info_.id);
-  services_.failovers().forget(info_.id);
-  services_.bounded_reads().forget(*this);
-  services_.tenants().left(*this);
-  clients.remove(info_.id);
-  ending_ = closed_ = true;
+  clients_.input().update(info_.id, std::exchange(accounted_bytes_, 0), 0, false);
+  clients_.account_memory(std::exchange(accounted_memory_, 0), 0);
 }
 
 void Client::set_authenticated(bool authenticated) {
@@ -56,31 +36,20 @@ void Client::set_authenticated(bool authenticated) {
   parser_.set_authenticated(authenticated);
 }
 
-bool Client::wants_input() const {
-  if (ending_ || closed_ || end_of_input_ || services_.scheduler().overloaded()) return false;
-  // What it waits for may be done by its own client, once all that follows here is written.
-  if (pipeline_.blocked()) return true;
-  if (info_.throttled) return false;
-  const size_t waiting_bytes = parser_.waiting_bytes();
-  if (!services_.clients().input().may_read(info_.id, waiting_bytes)) return false;
-  return !input_waits_ || waiting_bytes < services_.limits().held_input_bytes_max;
-}
-
 // What waits behind a BLPOP is in memory_bytes() instead: it may have to wait for long.
 void Client::account_input() {
   const size_t bytes = pipeline_.blocked() ? 0 : parser_.waiting_bytes();
-  services_.clients().input().update(info_.id, std::exchange(accounted_bytes_, bytes), bytes,
-                                     !input_waits_ && !ending_);
+  clients_.input().update(info_.id, std::exchange(accounted_bytes_, bytes), bytes,
+                          !input_waits_ && !ending_);
 }
 
 void Client::give_up_request() {
   if (closed_ || ending_) return;
-  services_.warn(
-      fmt::format("client {} closed: the rest of its request did not come in time, while the "
-                  "incomplete requests of all clients take {} bytes; the limit is {} bytes",
-                  info_.remote, services_.clients().input().total_bytes(),
-                  services_.limits().input.total_bytes_max));
-  ++services_.counters().input_limit_closed;
+  context_.warn(fmt::format(
+      "client {} closed: the rest of its request did not come in time, while the "
+      "incomplete requests of all clients take {} bytes; the limit is {} bytes",
+      info_.remote, clients_.input().total_bytes(), context_.limits().input.total_bytes_max));
+  ++counters_.input_limit_closed;
   pipeline_.answer(reply_error(request_late_error));
   ending_ = true;
   account_input();
@@ -115,7 +84,7 @@ void Client::end_answers() {
   flush();
   finish();
   host_.touch();
-  if (input_waits_ && !ending_) services_.scheduler().schedule(*this);
+  if (input_waits_ && !ending_) resume_next_turn();
 }
 
 void Client::flush() {
@@ -139,12 +108,12 @@ size_t Client::total_bytes() const {
 
 void Client::account_memory() {
   const size_t bytes = cut_off_ || disconnected_ ? 0 : memory_bytes();
-  services_.clients().account_memory(std::exchange(accounted_memory_, bytes), bytes);
+  clients_.account_memory(std::exchange(accounted_memory_, bytes), bytes);
 }
 
 void Client::check_output() {
   account_memory();
-  const ConnectionLimits& limits = services_.limits();
+  const ConnectionLimits& limits = context_.limits();
   const bool subscriber = subscriptions_.any() || info_.monitor;
   const size_t bound = subscriber ? limits.output_bytes_subscribed_max : limits.output_bytes_max;
   const size_t bytes = output_bytes();
@@ -155,8 +124,8 @@ void Client::check_output() {
 }
 
 void Client::close_for(const std::string& reason) {
-  ++services_.counters().output_limit_closed;
-  services_.warn(fmt::format("client {} closed: {}", info_.remote, reason));
+  ++counters_.output_limit_closed;
+  context_.warn(fmt::format("client {} closed: {}", info_.remote, reason));
   close_at_once();
   host_.touch();
 }

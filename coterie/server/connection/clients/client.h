@@ -11,6 +11,7 @@
 #include "coterie/server/connection/clients/byte_stream.h"
 #include "coterie/server/connection/clients/client_info.h"
 #include "coterie/server/connection/clients/client_subscriptions.h"
+#include "coterie/server/connection/clients/clients.h"
 #include "coterie/server/connection/clients/outbox.h"
 #include "coterie/server/connection/clients/pipeline.h"
 #include "coterie/server/connection/clients/transaction.h"
@@ -19,14 +20,12 @@
 
 namespace coterie::server {
 
-class Client {
+class Client : public PipelineOwner {
  public:
   virtual ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  ClientInfo& info() { return info_; }
-  const ClientInfo& info() const { return info_; }
   Transaction& transaction() { return transaction_; }
   const Transaction& transaction() const { return transaction_; }
   Watches& watches() { return watches_; }
@@ -51,20 +50,17 @@ class Client {
   void touch() { host_.touch(); }
 
   // --- Closing.
-  void close_after_replies() { ending_ = true; }  // from its own command
-  void close_when_sent();                         // the same from elsewhere
-  void close_at_once();                           // unsent replies are dropped
+  void close_when_sent();  // the same from elsewhere
+  void close_at_once();    // unsent replies are dropped
   // At once, with a line in the log: "client 127.0.0.1:5 closed: `reason`".
   void close_for(const std::string& reason);
   // Its request has not become complete in its time: it is told so and closed.
   void give_up_request();
   bool ending() const { return ending_; }
-  bool closed() const { return closed_; }  // see ByteStream, as for the next two
-  bool cut_off() const { return cut_off_; }
+  bool cut_off() const { return cut_off_; }  // see ByteStream
 
   // --- Input and memory.
-  bool wants_input() const;
-  bool input_ended() const { return end_of_input_; }
+  virtual bool wants_input() const = 0;
   bool paused() const { return paused_; }
   SocketFacts socket() const { return host_.socket(); }
   size_t input_bytes() const { return parser_.waiting_bytes(); }
@@ -78,27 +74,23 @@ class Client {
   size_t total_bytes() const;  // all memory that it takes, about
 
  protected:
-  Client(Services& services, ClientInfo info, StreamHost& host);
+  Client(const Pipeline::Shared& shared, Clients& clients, WatchedKeys& watched_keys,
+         ClientInfo info, StreamHost& host);
 
-  // Withdraws all that the client has asked for and registered. Due before it is destroyed.
-  void leave();
+  // Gives up its transaction, its watches, and its part in the sums of all clients.
+  void release_memory();
   void flush();
   void finish();
   void account_input();
   void account_memory();
 
-  Services& services_;
-  ClientInfo info_;
   resp::RequestParser parser_;
   Outbox outbox_;
-  Pipeline pipeline_{services_, *this, outbox_};
+  Pipeline pipeline_;
 
   bool input_waits_ = false;  // input waits for something other than more input
-  bool end_of_input_ = false;
-  bool paused_ = false;     // its next command is held back by CLIENT PAUSE
-  bool scheduled_ = false;  // to be resumed in the next turn
-  bool ending_ = false;     // no more is read or started; closed when the replies have gone
-  bool closed_ = false;
+  bool paused_ = false;       // its next command is held back by CLIENT PAUSE
+  bool scheduled_ = false;    // to be resumed in the next turn
   bool cut_off_ = false;
   bool disconnected_ = false;
 
@@ -106,12 +98,16 @@ class Client {
   friend class Scheduler;
   // Takes up the input that was held back.
   virtual void resume() = 0;
+  virtual void resume_next_turn() = 0;
   void check_output();
 
+  const NodeContext& context_;
+  Counters& counters_;
+  Clients& clients_;
   StreamHost& host_;
   Transaction transaction_;
   Watches watches_;
-  ClientSubscriptions subscriptions_{services_, *this};
+  ClientSubscriptions subscriptions_;
   size_t accounted_bytes_ = 0;   // of what the parser holds, in the node's InputBudget
   size_t accounted_memory_ = 0;  // of memory_bytes(), in the sum of all clients
 };

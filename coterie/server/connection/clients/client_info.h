@@ -6,7 +6,6 @@
 #include <string>
 
 #include "coterie/base/time.h"
-#include "coterie/server/connection/clients/subscriptions.h"
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
@@ -16,6 +15,8 @@ struct Account;  // server/state/users.h
 }
 
 namespace coterie::server {
+
+using ClientId = uint64_t;
 
 struct RdbTransfer;  // rdb_transfer.h
 struct TenantShare;  // tenants.h
@@ -34,7 +35,7 @@ struct ClientInfo {
   std::string user = "default";  // also while it is not authenticated, as in Redis
   // nullptr: it is not authenticated, or the cluster has no users and it may do everything.
   std::shared_ptr<const state::Account> account;
-  state::Caller caller;      // as of the login; see Logins::caller
+  state::Caller caller;      // as of the login; see KnownUsers::caller
   uint64_t login_round = 0;  // the login is confirmed when Freshness::applied_round is this far
   enum class Refresh : uint8_t { none, awaited, done, failed } refresh = Refresh::none;
   bool input_after_refresh = false;  // bytes have arrived since its refresh began
@@ -59,7 +60,7 @@ struct ClientInfo {
   // it has reached one.
   enum class Use : uint8_t { unknown, sentinel, server } use = Use::unknown;
   std::shared_ptr<RdbTransfer> rdb_transfer;  // nullptr: it has not asked for an RDB file
-  int64_t redirect_token = 0;  // Tracking::make_target; 0: it gets no other client's invalidations
+  int64_t redirect_token = 0;  // Redirects::make_target; 0: it gets no other client's invalidations
   uint64_t token_queue_place = 0;  // TokenLogins::may_check; 0: it does not wait there
   const state::CommandDefinition* last_command = nullptr;  // nullptr: it has sent none
 

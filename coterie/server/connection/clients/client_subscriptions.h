@@ -1,7 +1,4 @@
-// The channels, patterns and shard channels that one client subscribes to. Each change is entered in
-// the node's Subscriptions and reported to the cluster (subscription_reports.h), and the client's
-// output is withheld until it is counted. REQUIRES of every change: no command of the client is
-// under way.
+// The channels, patterns and shard channels that one client subscribes to. PubSub changes them.
 #pragma once
 
 #include <array>
@@ -9,34 +6,32 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/server/connection/clients/subscriptions.h"
+#include "coterie/server/connection/context/settings.h"
+#include "coterie/server/state/data/subscriber_counts.h"
 
 namespace coterie::server {
 
-class Client;
-class Services;
+using state::Subscription;
 
 class ClientSubscriptions {
  public:
   using Names = std::set<std::string, std::less<>>;
 
-  ClientSubscriptions(Services& services, Client& client) : services_(services), client_(client) {}
-
-  // Returns the error if a limit leaves no room for the name; otherwise an empty string.
-  std::string add(Subscription kind, std::string_view name);
-  void remove(Subscription kind, std::string_view name);
-  void clear() { remove_all(&client_); }
-  void abandon() { remove_all(nullptr); }  // the client is gone, and waits for no confirmation
+  // REQUIRES: it does not have the name
+  void add(Subscription kind, std::string_view name) {
+    names_[static_cast<size_t>(kind)].emplace(name);
+    bytes_ += name.size() + subscription_overhead;
+  }
+  void remove(Subscription kind, Names::const_iterator name) {
+    bytes_ -= name->size() + subscription_overhead;
+    names_[static_cast<size_t>(kind)].erase(name);
+  }
 
   const Names& of(Subscription kind) const { return names_[static_cast<size_t>(kind)]; }
   bool any() const { return bytes_ > 0; }
   size_t bytes() const { return bytes_; }  // the names, and subscription_overhead for each
 
  private:
-  void remove_all(Client* waiting);
-
-  Services& services_;
-  Client& client_;
   std::array<Names, 3> names_;
   size_t bytes_ = 0;
 };

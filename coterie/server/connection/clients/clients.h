@@ -1,18 +1,20 @@
-// The clients of a node by their ids, and the limits that hold for all of them together.
+// The clients of a node by their ids, and what they hold together.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string_view>
 
-#include "coterie/server/connection/clients/client.h"
+#include "coterie/base/ids.h"
 #include "coterie/server/connection/clients/input_budget.h"
 
 namespace coterie::server {
 
+class Client;
+
 class Clients {
  public:
-  explicit Clients(Services& services);
+  explicit Clients(const InputLimits& limits) : input_(limits) {}
 
   // Of n nodes the k-th gives out the ids k, k + n, k + 2n ...: no two clients of a cluster share one.
   void number_from(ClientId k, size_t nodes) {
@@ -26,7 +28,7 @@ class Clients {
   // Whether a client with this id is, was or will be one of this node.
   bool gives_out(ClientId id) const;
 
-  void add(Client& client) { by_id_.emplace(client.info().id, &client); }
+  void add(ClientId id, Client& client) { by_id_.emplace(id, &client); }
   void remove(ClientId id) { by_id_.erase(id); }
   const std::map<ClientId, Client*>& all() const { return by_id_; }
   Client* find(ClientId id) const;  // nullptr: none
@@ -39,13 +41,7 @@ class Clients {
   InputBudget& input() { return input_; }
   const InputBudget& input() const { return input_; }
 
-  // For the hub's turn.
-  void close_idle();
-  void keep_memory_limit();
-  void share_input();
-
  private:
-  Services& services_;
   ClientId next_id_ = 0;
   ClientId id_step_ = 1;
   std::pair<ClientId, ClientId> earlier_ids_{0, 0};  // next id and step before number_by_node()

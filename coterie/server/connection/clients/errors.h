@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/clients/pipeline.h"
 
 namespace coterie::server {
 

@@ -4,7 +4,7 @@
 // other: the one whose turn it is can complete its request, which is then carried out and gone. A
 // client that does not send the rest in its turn is closed.
 //
-// It knows connections by their numbers only; Clients::share_input does what it decides.
+// It knows connections by their numbers only; share_input() in client_limits.h does what it decides.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +12,10 @@
 #include <set>
 
 #include "coterie/base/time.h"
-#include "coterie/server/connection/clients/subscriptions.h"
+#include "coterie/server/connection/clients/client_info.h"
+#include "coterie/server/connection/context/settings.h"
 
 namespace coterie::server {
-
-struct InputLimits {
-  size_t total_bytes_max = 256u << 20;  // of all clients; beyond: one at a time
-  size_t free_bytes = 16u << 10;        // a client that holds no more may always send
-  Duration turn_max = seconds(15);      // to complete a request, while the others wait
-};
 
 class InputBudget {
  public:

@@ -5,8 +5,6 @@
 #include <vector>
 
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
 
 namespace coterie::server {
 
@@ -20,11 +18,6 @@ void add_lines(std::vector<std::string>& lines, std::string_view text) {
     end = text.find('\n');
     lines.push_back("    " + std::string(text.substr(0, end)));
   }
-}
-
-Outcome run_help(LocalCall& call) {
-  reply_help(*call.services.commands().find(call.words[0]), call.reply);
-  return Outcome::done;
 }
 
 }  // namespace
@@ -64,26 +57,8 @@ Outcome LocalCall::text(std::string_view lines) {
 }
 
 const LocalCommand& local_part(const CommandDefinition& command) {
-  if (command.local == nullptr) return runs<run_help>;
+  if (command.local == nullptr) return runs<nullptr>;
   return static_cast<const LocalCommand&>(*command.local);
-}
-
-Outcome run_recorded(const CommandDefinition& command, LocalCall& call) {
-  Services& services = call.services;
-  const ReplyQueue& replies = call.client.pipeline().replies();
-  const size_t writes_before = replies.log_under_way();
-  const Instant began = services.process().monotonic();
-  if (local_part(command).run(call) == Outcome::held) return Outcome::held;
-  // A transaction that went to the log is recorded when it is applied.
-  if (replies.log_under_way() > writes_before && command.has(state::flag_runs_transaction))
-    return Outcome::done;
-  state::ObservedCall done{command, call.client.info().db, call.words.subspan(command.name_words)};
-  done.spent = services.process().monotonic() - began;
-  services.recorder().response_times.set_time(began + done.spent);
-  const bool failed = call.reply.view().starts_with('-');
-  if (failed && call.in_transaction) services.recorder().count_error(call.reply.view().substr(1));
-  services.recorder().executed_locally(call.client, done, failed);
-  return Outcome::done;
 }
 
 bool same_word(std::string_view any_case, std::string_view lower_case) {

@@ -10,6 +10,8 @@
 
 namespace coterie::server {
 
+class Services;  // services/services.h
+
 enum class Outcome : uint8_t {
   done,
   held,  // nothing has been done: the command is to be tried again later
@@ -68,11 +70,8 @@ inline bool is_local(const state::CommandDefinition& command) {
   return command.kind == state::CommandClass::connection ||
          command.kind == state::CommandClass::cluster;
 }
-// A definition that has none, such as that of HELP, gets one that writes its command's HELP.
+// A definition that has none, such as that of HELP, gets one without a function.
 const LocalCommand& local_part(const state::CommandDefinition& command);
-// Runs the command and tells the Recorder. REQUIRES: is_local(command), and it is not one that holds
-// subcommands and nothing else.
-Outcome run_recorded(const state::CommandDefinition& command, LocalCall& call);
 // HELP: written from the definitions of the subcommands.
 void reply_help(const state::CommandDefinition& command, ReplyBuilder& reply);
 

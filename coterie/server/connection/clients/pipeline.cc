@@ -6,12 +6,6 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/clients/audit.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/reply_plans.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/node/messages/shards.h"
 
@@ -28,15 +22,15 @@ RequestKind request_kind_of(const PendingReply& reply) {
   return reads ? RequestKind::read : RequestKind::write;
 }
 
-node::Asker asker_of(const Services& services, const ClientInfo& client) {
+node::Asker asker_of(const Primaries& primaries, const ClientInfo& client) {
   if (!client.direct) return {client.id};
-  return {client.id, true, services.primaries().groups_here()};
+  return {client.id, true, primaries.groups_here()};
 }
 
 // Bounds and tokens speak of the control group's log alone. A linearizable read keeps every bound.
-bool may_read_stale(Services& services, const ClientInfo& client) {
+bool may_read_stale(const NodeContext& context, const ClientInfo& client) {
   if (!client.bounded_reads) return true;
-  const node::Shards* shards = services.administration().shards();
+  const node::Shards* shards = context.administration().shards();
   return shards == nullptr || shards->map() == nullptr;
 }
 
@@ -46,7 +40,7 @@ bool may_read_stale(Services& services, const ClientInfo& client) {
 uint64_t Pipeline::owe_reply(Words args) {
   size_t bytes = 0;
   for (std::string_view word : args) bytes += word.size() + sizeof(uint32_t);
-  const uint64_t sequence = replies_.push(bytes, client_.info().protocol, client_.info().silent());
+  const uint64_t sequence = replies_.push(bytes, owner_.info().protocol, owner_.info().silent());
   PendingReply& reply = replies_.at(sequence);
   reply.timed = std::exchange(timed_, nullptr);
   reply.asked_at = input_at_;
@@ -54,28 +48,28 @@ uint64_t Pipeline::owe_reply(Words args) {
 }
 
 void Pipeline::end_timing_at_once(bool done) {
-  if (done) services_.recorder().response_times.add(*timed_, RequestKind::other, input_at_);
+  if (done) shared_.measurements.response_times.add(*timed_, RequestKind::other, input_at_);
   timed_ = nullptr;
 }
 
 void Pipeline::expect(uint64_t sequence, node::Ticket ticket, Route route) {
   replies_.sent(sequence, ticket, route);
-  services_.requests().expect(ticket, client_, sequence);
+  shared_.requests.expect(ticket, client_, sequence, owner_.info().no_touch);
 }
 
 void Pipeline::decide_reads(Route route) {
-  auto& [reads, words] = services_.requests().undecided_reads();
+  auto& [reads, words] = shared_.requests.undecided_reads();
   if (reads.empty()) return;
   Words rest = words;
-  const node::Asker asker = asker_of(services_, client_.info());
+  const node::Asker asker = asker_of(shared_.primaries, owner_.info());
   for (const UndecidedReads::Read& read : reads) {
     const Words args = rest.first(read.words_count);
     rest = rest.subspan(read.words_count);
     const node::Ticket ticket =
         route == Route::log
-            ? services_.gateway().write(asker, *read.command, read.db, args, read.caller)
-            : services_.gateway().read(asker, *read.command, read.db, args, read.stale,
-                                       read.caller);
+            ? shared_.context.gateway().write(asker, *read.command, read.db, args, read.caller)
+            : shared_.context.gateway().read(asker, *read.command, read.db, args, read.stale,
+                                             read.caller);
     expect(read.sequence, ticket, route);
   }
   reads.clear();
@@ -85,25 +79,25 @@ void Pipeline::decide_reads(Route route) {
 }
 
 void Pipeline::answer(Reply reply) {
-  if (Audit* audit = services_.settings().audit) [[unlikely]]
+  if (Audit* audit = shared_.context.settings().audit) [[unlikely]]
     audit->answered(client_, replies_.end_sequence(), reply.view());
-  if (is_error(reply)) services_.recorder().count_error(reply.view().substr(1));
+  if (is_error(reply)) shared_.measurements.count_error(reply.view().substr(1));
   if (waiting()) return replies_.answered(owe_reply(), std::move(reply));
-  if (!client_.info().silent()) client_.push(reply);
+  if (!owner_.info().silent() && !owner_.closed()) outbox_.push(reply, owner_.info().protocol);
 }
 
 void Pipeline::defer_read(const CommandDefinition& command, Words args) {
-  auto& [reads, words] = services_.requests().undecided_reads();
-  const ClientInfo& info = client_.info();
-  const bool stale = info.stale_reads && may_read_stale(services_, info);
+  auto& [reads, words] = shared_.requests.undecided_reads();
+  const ClientInfo& info = owner_.info();
+  const bool stale = info.stale_reads && may_read_stale(shared_.context, info);
   reads.emplace_back() = {&command,    info.db,         stale,
-                          args.size(), owe_reply(args), services_.logins().caller(info)};
+                          args.size(), owe_reply(args), shared_.known_users.caller(info)};
   for (const std::string_view& word : args) words.emplace_back(word.data(), word.size());
 }
 
 void Pipeline::block_in_log(const CommandDefinition& command, Words args) {
-  if (client_.input_ended()) return client_.close_after_replies();  // it would be withdrawn at once
-  ask_log(command, client_.info().db, args);
+  if (owner_.input_ended()) return owner_.close_after_replies();  // it would be withdrawn at once
+  ask_log(command, owner_.info().db, args);
   barrier_ = blocking_ = replies_.at(replies_.end_sequence() - 1).blocking = true;
 }
 
@@ -111,13 +105,12 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
                        std::unique_ptr<ReplyPlan> plan) {
   COTERIE_ASSERT(replies_.reads_under_way() == 0);
   decide_reads(Route::log);
-  if (plan != nullptr)
-    services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, *plan);
+  if (plan != nullptr) owner_.begin_plan(replies_.end_sequence(), *plan);
   const uint64_t sequence = owe_reply(args);
   if (plan != nullptr) replies_.at(sequence).plan = std::move(plan);
-  const state::Caller caller = services_.logins().caller(client_.info());
-  const node::Asker asker = asker_of(services_, client_.info());
-  expect(sequence, services_.gateway().write(asker, command, db, args, caller), Route::log);
+  const state::Caller caller = shared_.known_users.caller(owner_.info());
+  const node::Asker asker = asker_of(shared_.primaries, owner_.info());
+  expect(sequence, shared_.context.gateway().write(asker, command, db, args, caller), Route::log);
 }
 
 void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
@@ -126,25 +119,26 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
   decide_reads(Route::read);
   const uint64_t sequence = owe_reply(args);
   replies_.at(sequence).plan = std::move(plan);
-  const state::Caller caller = services_.logins().caller(client_.info());
-  const node::Asker asker = asker_of(services_, client_.info());
-  stale = stale && may_read_stale(services_, client_.info());
-  expect(sequence, services_.gateway().read(asker, command, db, args, stale, caller), Route::read);
+  const state::Caller caller = shared_.known_users.caller(owner_.info());
+  const node::Asker asker = asker_of(shared_.primaries, owner_.info());
+  stale = stale && may_read_stale(shared_.context, owner_.info());
+  expect(sequence, shared_.context.gateway().read(asker, command, db, args, stale, caller),
+         Route::read);
 }
 
 uint64_t Pipeline::answer_later(node::Ticket ticket) {
   const uint64_t sequence = owe_reply();
-  replies_.sent(sequence, ticket, Route::none);
+  if (ticket != 0) expect(sequence, ticket, Route::none);
   barrier_ = true;
   return sequence;
 }
 
 void Pipeline::block_on(node::Ticket ticket) {
-  if (client_.input_ended()) {
-    client_.close_after_replies();
-    return services_.gateway().cancel(ticket);
+  if (owner_.input_ended()) {
+    owner_.close_after_replies();
+    return shared_.context.gateway().cancel(ticket);
   }
-  services_.requests().expect(ticket, client_, answer_later(ticket));
+  answer_later(ticket);
   blocking_ = replies_.at(replies_.end_sequence() - 1).blocking = true;
 }
 
@@ -152,27 +146,12 @@ void Pipeline::answer_by(node::Ticket ticket, Words args) {
   expect(owe_reply(args), ticket, Route::none);
 }
 
-void Pipeline::answer_for_all_nodes(const CommandDefinition& command, Words words, Reply own) {
-  services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, command, words);
-  answer_when_complete(std::move(own));
-}
-
-void Pipeline::answer_for_all_nodes(const ReplyPlan& plan, Reply own) {
-  services_.other_nodes().ask({client_.info().id, replies_.end_sequence()}, plan);
-  answer_when_complete(std::move(own));
-}
-
-void Pipeline::answer_when_complete(Reply own) {
-  if (services_.other_nodes().complete({client_.info().id, replies_.end_sequence()}, own))
-    return answer(std::move(own));
-  answer_later();
-}
-
 // The log decides: what was given to the command before the entry that ends it is its reply.
 bool Pipeline::unblock(Reply reply) {
   if (!blocking_) return false;
   PendingReply& waiting = replies_.at(replies_.end_sequence() - 1);
-  if (waiting.ready || waiting.plan != nullptr || !services_.gateway().unblock(waiting.ticket))
+  if (waiting.ready || waiting.plan != nullptr ||
+      !shared_.context.gateway().unblock(waiting.ticket))
     return false;
   const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
   waiting.plan =
@@ -186,14 +165,13 @@ bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
   PendingReply& pending = replies_.at(sequence);
   if (pending.plan != nullptr) {
     const std::unique_ptr<ReplyPlan> plan = std::move(pending.plan);
-    reply = resolve(services_, client_, *plan, std::move(reply));
-    if (!services_.other_nodes().complete({client_.info().id, sequence}, reply)) return false;
+    if (!owner_.end_plan(sequence, *plan, reply)) return false;
   }
-  if (client_.info().share != nullptr && reply.size() >= Tenants::bytes_per_request)
-    services_.tenants().charge_work(client_, reply.size() / Tenants::bytes_per_request);
-  if (Audit* audit = services_.settings().audit) [[unlikely]]
+  if (owner_.info().share != nullptr && reply.size() >= PipelineOwner::charged_bytes)
+    owner_.charge_reply(reply.size());
+  if (Audit* audit = shared_.context.settings().audit) [[unlikely]]
     audit->answered(client_, sequence, reply.view());
-  const size_t bound = services_.limits().output_bytes_max;
+  const size_t bound = shared_.context.limits().output_bytes_max;
   if (reply.size() > bound) {
     COTERIE_COVERAGE_MARK("a reply larger than may wait for a client");
     reply = reply_error(fmt::format(
@@ -201,7 +179,7 @@ bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
         "has been carried out",
         reply.size(), bound));
   }
-  if (is_error(reply)) services_.recorder().count_error(reply.view().substr(1));
+  if (is_error(reply)) shared_.measurements.count_error(reply.view().substr(1));
   replies_.answered(sequence, std::move(reply));
   output_ready_replies();
   return true;
@@ -209,27 +187,28 @@ bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
 
 void Pipeline::output_ready_replies() {
   while (PendingReply* reply = replies_.front_ready()) {
-    if (!reply->silent && !client_.closed()) outbox_.add(reply->reply, reply->protocol);
+    if (!reply->silent && !owner_.closed()) outbox_.add(reply->reply, reply->protocol);
     if (reply->timed != nullptr) {
-      ResponseTimes& times = services_.recorder().response_times;
+      ResponseTimes& times = shared_.measurements.response_times;
       times.add(*reply->timed, request_kind_of(*reply), reply->asked_at);
       if (reply->blocking) input_at_ = times.time();  // the client has chosen to wait until now
     }
     replies_.pop_front();
-    if (client_.info().tracking) services_.tracking().replied(client_.info().id);
+    if (owner_.info().tracking) owner_.on_tracked_reply();
   }
 }
 
 void Pipeline::flush() {
   output_ready_replies();
   if (waiting()) return;
-  if (barrier_) client_.info().last_active = services_.now().monotonic;  // it was waiting, not idle
+  if (barrier_)
+    owner_.info().last_active = shared_.context.now().monotonic;  // it was waiting, not idle
   barrier_ = blocking_ = false;
 }
 
 void Pipeline::withdraw(node::Ticket ticket) {
-  services_.requests().forget(ticket);
-  services_.gateway().cancel(ticket);
+  shared_.requests.forget(ticket);
+  shared_.context.gateway().cancel(ticket);
 }
 
 void Pipeline::withdraw_blocked() {

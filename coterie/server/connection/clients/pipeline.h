@@ -24,22 +24,64 @@
 #include <span>
 #include <string_view>
 
+#include "coterie/server/connection/clients/known_users.h"
 #include "coterie/server/connection/clients/outbox.h"
 #include "coterie/server/connection/clients/reply_queue.h"
-#include "coterie/server/connection/clients/settings.h"
-#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/connection/clients/requests.h"
+#include "coterie/server/connection/context/node_context.h"
+#include "coterie/server/connection/statistics/measurements.h"
 #include "coterie/server/state/execution/command.h"
 
 namespace coterie::server {
 
 class Client;
-class Services;
+class Primaries;
 using Words = std::span<const std::string_view>;
+
+// What a pipeline needs of its client. An ordinary read or write calls none of the virtual functions.
+class PipelineOwner {
+ public:
+  static constexpr uint64_t charged_bytes = 4'096;
+
+  ClientInfo& info() { return info_; }
+  const ClientInfo& info() const { return info_; }
+  bool input_ended() const { return end_of_input_; }
+  void close_after_replies() { ending_ = true; }  // from its own command
+  bool closed() const { return closed_; }         // see ByteStream
+
+  // The command that is owed the reply `sequence` is about to go to the log.
+  virtual void begin_plan(uint64_t sequence, const ReplyPlan& plan) = 0;
+  // Turns the node's answer into the reply. False: the reply comes later, through Client::on_answer.
+  virtual bool end_plan(uint64_t sequence, ReplyPlan& plan, Reply& answer) = 0;
+  // A client with a TenantShare gets a reply of `charged_bytes` or more.
+  virtual void charge_reply(size_t bytes) = 0;
+  // A reply to a client that tracks keys has gone to the outbox.
+  virtual void on_tracked_reply() = 0;
+
+ protected:
+  explicit PipelineOwner(ClientInfo info) : info_(std::move(info)) {}
+  ~PipelineOwner() = default;
+
+  ClientInfo info_;
+  bool end_of_input_ = false;
+  bool ending_ = false;  // no more is read or started; closed when the replies have gone
+  bool closed_ = false;
+};
 
 class Pipeline {
  public:
-  Pipeline(Services& services, Client& client, Outbox& outbox)
-      : services_(services), client_(client), outbox_(outbox) {}
+  // What the pipelines of a node have in common.
+  struct Shared {
+    const NodeContext& context;
+    Measurements& measurements;
+    Requests& requests;
+    const KnownUsers& known_users;
+    const Primaries& primaries;
+  };
+
+  // `client` is the owner, as Requests and the audit log name it.
+  Pipeline(const Shared& shared, PipelineOwner& owner, Client& client, Outbox& outbox)
+      : shared_(shared), owner_(owner), client_(client), outbox_(outbox) {}
 
   // Commands are under way, or replies wait for them.
   bool waiting() const { return !replies_.empty(); }
@@ -63,11 +105,8 @@ class Pipeline {
   // --- The ways in which the current command gets its reply.
   // The reply is known now.
   void answer(Reply reply);
-  // The same, with the replies of the other nodes merged in where the command, or a command of the
-  // transaction, is about all of them (other_nodes.h).
-  void answer_for_all_nodes(const state::CommandDefinition& command, Words words, Reply own);
-  void answer_for_all_nodes(const ReplyPlan& plan, Reply own);
-  // The reply will be given to Client::on_answer with the number that is returned; rule 4.
+  // Rule 4. The reply is that of the ticket. Without one, it will be given to Client::on_answer with
+  // the number that is returned.
   uint64_t answer_later(node::Ticket ticket = 0);
   // The reply is that of the ticket, which may wait for ever, as WAIT does.
   void block_on(node::Ticket ticket);
@@ -101,11 +140,11 @@ class Pipeline {
   uint64_t owe_reply(Words args = {});
   void expect(uint64_t sequence, node::Ticket ticket, Route route);
   void withdraw(node::Ticket ticket);
-  void answer_when_complete(Reply own);
   void output_ready_replies();
   void end_timing_at_once(bool done);
 
-  Services& services_;
+  const Shared shared_;
+  PipelineOwner& owner_;
   Client& client_;
   Outbox& outbox_;
   ReplyQueue replies_;

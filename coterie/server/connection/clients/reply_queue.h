@@ -43,15 +43,6 @@ enum class Route : uint8_t {
   log,
 };
 
-// What a command waits for; see response_times.h.
-enum class RequestKind : uint8_t {
-  read,
-  write,
-  blocking,  // other clients, perhaps for ever
-  other,     // neither a read of the data nor an entry of the log: PING, INFO, SAVE
-};
-inline constexpr size_t request_kinds = 4;
-
 struct PendingReply {
   Reply reply;  // canonical
   std::unique_ptr<ReplyPlan> plan;

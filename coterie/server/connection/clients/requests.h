@@ -5,11 +5,12 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/server/connection/clients/client.h"
 #include "coterie/server/connection/clients/ticket_table.h"
 #include "coterie/server/state/data/activity.h"
 
 namespace coterie::server {
+
+class Client;
 
 // The reads whose route is not decided yet (pipeline.h, rule 2), of the client whose input is being
 // processed. None is left when that is done, so all clients of a node share the room for them.
@@ -34,9 +35,9 @@ class Requests {
     Client* client;
     uint64_t sequence;  // in its ReplyQueue
   };
-  void expect(node::Ticket ticket, Client& client, uint64_t sequence) {
+  void expect(node::Ticket ticket, Client& client, uint64_t sequence, bool no_touch) {
     expected_.insert(ticket, Expected{&client, sequence});
-    if (client.info().no_touch) activity_.not_touching.insert(ticket);
+    if (no_touch) activity_.not_touching.insert(ticket);
   }
   void forget(node::Ticket ticket) {
     expected_.erase(ticket);

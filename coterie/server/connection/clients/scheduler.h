@@ -12,7 +12,8 @@ namespace coterie::server {
 
 class Scheduler {
  public:
-  explicit Scheduler(Services& services) : services_(services) {}
+  Scheduler(const NodeContext& context, const Clients& clients, Counters& counters)
+      : context_(context), clients_(clients), counters_(counters) {}
 
   // The client is resumed in the next turn.
   void schedule(Client& client);
@@ -29,9 +30,9 @@ class Scheduler {
   void end_pause_if_over();
 
  private:
-  void want_turn() const;
-
-  Services& services_;
+  const NodeContext& context_;
+  const Clients& clients_;
+  Counters& counters_;
   std::vector<ClientId> runnable_;
   bool overloaded_ = false;
   Pause pause_;

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "coterie/base/reply.h"
-#include "coterie/server/connection/clients/subscriptions.h"
+#include "coterie/server/connection/clients/client_subscriptions.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/command.h"
 

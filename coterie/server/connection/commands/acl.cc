@@ -5,15 +5,15 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/host_process.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/permissions.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/acl_commands.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/traits.h"
+#include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/text/errors.h"

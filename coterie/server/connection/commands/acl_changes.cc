@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/commands/acl_commands.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/user_changes.h"

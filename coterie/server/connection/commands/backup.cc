@@ -4,9 +4,9 @@
 #include <memory>
 #include <optional>
 
+#include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/permissions.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/backup_times.h"
 #include "coterie/server/state/text/numbers.h"
@@ -72,7 +72,7 @@ Outcome run_coterie_backup(LocalCall& call) {
   client.info().reads_backup = true;
   // Older programs do not say that they are continuous.
   if (use == ClientInfo::BackupUse::recorded) use = ClientInfo::BackupUse::continuous;
-  call.services.requests().expect(ticket, client, client.pipeline().answer_later(ticket));
+  client.pipeline().answer_later(ticket);
   return Outcome::done;
 }
 

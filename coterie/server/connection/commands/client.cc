@@ -5,12 +5,12 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/pubsub/tracking.h"
 
 namespace coterie::server {
 

@@ -1,14 +1,15 @@
 // CLUSTER, SENTINEL and FAILOVER: the nodes as the shards of a Redis Cluster, and as one primary
 // with its replicas, of which every node is a Sentinel too. See topology.h.
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/primaries/primaries.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -26,9 +27,10 @@ using enum state::CommandTip;
 using state::CommandDefinition;
 using Function = Outcome (*)(LocalCall&);
 
-template <Failovers::Describe describe>
+template <void (*describe)(const Services&, const Topology&, ReplyBuilder&)>
 Outcome about_primary(LocalCall& call) {
-  return call.services.failovers().reply_about_primary(call, describe);
+  return call.services.failovers().reply_about_primary(
+      call, std::bind_front(describe, std::cref(call.services)));
 }
 
 // --- FAILOVER. It runs on all nodes (other_nodes.h), and the leader acts.
@@ -87,8 +89,8 @@ Outcome run_failover(LocalCall& call) {
 
 // As if the client had sent these words.
 Outcome run_as_failover(LocalCall& call, const std::vector<std::string_view>& words) {
-  call.client.pipeline().answer_for_all_nodes(*command_table().find(words), words,
-                                              fail_over(call.services, words));
+  call.services.other_nodes().answer(call.client, *command_table().find(words), words,
+                                     fail_over(call.services, words));
   return Outcome::done;
 }
 
@@ -119,7 +121,7 @@ struct ShownCluster {
       shards.push_back({topology.all(), {{0, state::slots - 1}}});
       return;
     }
-    update_primaries(services, topology);
+    update_primaries(services, services.primaries(), topology);
     const Primaries& primaries = services.primaries();
     epoch = static_cast<int64_t>(primaries.version());
     serves = primaries.any_group_is_led();

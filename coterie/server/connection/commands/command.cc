@@ -8,9 +8,9 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/traits.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/glob.h"

@@ -5,14 +5,14 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -68,7 +68,7 @@ Outcome run_reset(LocalCall& call) {
   if (client.subscriptions().any() && client.pipeline().waiting()) return Outcome::held;
   client.transaction().end();
   client.watches().clear();
-  client.subscriptions().clear();
+  call.services.pubsub().unsubscribe_all(client);
   call.services.tracking().stop(client);
   call.services.failovers().stop_notifying(client);
   call.services.bounded_reads().forget(client);

@@ -4,7 +4,6 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/backup.h"
 #include "coterie/server/connection/commands/eventual.h"
 #include "coterie/server/connection/commands/limits.h"
@@ -13,6 +12,7 @@
 #include "coterie/server/connection/commands/shard.h"
 #include "coterie/server/connection/commands/sites.h"
 #include "coterie/server/connection/commands/status_json.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/time_reset.h"

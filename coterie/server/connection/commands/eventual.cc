@@ -2,8 +2,8 @@
 // within EVENTUAL, and the user's permission for it. The rest is in server/node/eventual_writes.h.
 #include "coterie/server/connection/commands/eventual.h"
 
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/data/eventual_marks.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/format/eventual_write.h"
@@ -27,9 +27,9 @@ Outcome run_eventual(LocalCall& call) {
   const Words words = call.words.subspan(1);
   const CommandDefinition& command = *call.services.commands().find(words);
   const ClientInfo& info = call.client.info();
-  const node::Ticket ticket =
-      call.services.eventual().write_eventually(command, info.db, words.subspan(command.name_words),
-                                                call.services.logins().caller(info), info.user);
+  const node::Ticket ticket = call.services.eventual().write_eventually(
+      command, info.db, words.subspan(command.name_words), call.services.known_users().caller(info),
+      info.user);
   if (ticket == 0) return call.refuse(without_backlog_error);
   pipeline.answer_by(ticket, words);
   return Outcome::done;

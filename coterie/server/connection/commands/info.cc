@@ -11,14 +11,14 @@
 
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/commands/parameters.h"
 #include "coterie/server/connection/commands/sites.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/shard_health.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/state/blocking_counts.h"
@@ -305,7 +305,7 @@ std::string modules_section(const Facts& facts) {
 
 std::string commandstats_section(const Facts& facts) {
   Fields out("Commandstats");
-  for (const auto& [name, counts] : facts.services.recorder().statistics.commands()) {
+  for (const auto& [name, counts] : facts.services.measurements().commands.commands()) {
     const auto ns = static_cast<uint64_t>(counts.spent.ns);
     out.text += fmt::format(
         "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
@@ -317,7 +317,7 @@ std::string commandstats_section(const Facts& facts) {
 
 std::string errorstats_section(const Facts& facts) {
   Fields out("Errorstats");
-  for (const auto& [code, count] : facts.services.recorder().statistics.errors())
+  for (const auto& [code, count] : facts.services.measurements().commands.errors())
     out.text += fmt::format("errorstat_{}:count={}\r\n", code, count);
   return out.text;
 }
@@ -325,7 +325,7 @@ std::string errorstats_section(const Facts& facts) {
 std::string latencystats_section(const Facts& facts) {
   Fields out("Latencystats");
   if (!facts.services.settings().latency_histograms) return out.text;
-  for (const auto& [name, counts] : facts.services.recorder().statistics.commands()) {
+  for (const auto& [name, counts] : facts.services.measurements().commands.commands()) {
     if (counts.latencies.count() == 0) continue;
     std::string values;
     for (const double percent : facts.services.settings().latency_percentiles) {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 

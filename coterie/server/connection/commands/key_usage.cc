@@ -9,7 +9,7 @@
 
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/state_data.h"

@@ -7,9 +7,9 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -167,7 +167,7 @@ Outcome run_latency_histogram(LocalCall& call) {
     if (const CommandDefinition* command = find_by_whole_name(word)) named.insert(command->name);
   }
   std::map<std::string_view, const LatencyHistogram*> histograms;
-  for (const auto& [name, counts] : call.services.recorder().statistics.commands()) {
+  for (const auto& [name, counts] : call.services.measurements().commands.commands()) {
     const bool wanted = call.words.size() == 2 || named.contains(name) ||
                         named.contains(name.substr(0, name.find('|')));
     if (wanted && counts.latencies.count() > 0) histograms[name] = &counts.latencies;

@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
 #include "coterie/server/connection/commands/node_facts.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/user_limits.h"

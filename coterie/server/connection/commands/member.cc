@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/messages/roster.h"
 #include "coterie/server/node/messages/shards.h"
 #include "coterie/server/state/text/numbers.h"
@@ -112,7 +112,7 @@ Outcome run_coterie_member(LocalCall& call) {
     ticket = shards->vacate(change->node, change->dry_run);
   if (ticket == 0) ticket = call.services.administration().change_members(*change);
   if (ticket == 0) return call.refuse("LOADING not executed: this node is in no cluster yet");
-  call.services.requests().expect(ticket, call.client, call.client.pipeline().answer_later(ticket));
+  call.client.pipeline().answer_later(ticket);
   return Outcome::done;
 }
 

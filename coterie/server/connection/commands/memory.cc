@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/node_facts.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
 

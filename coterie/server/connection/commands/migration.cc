@@ -5,11 +5,11 @@
 #include <memory>
 
 #include "coterie/base/digest.h"
+#include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/host_process.h"
-#include "coterie/server/connection/clients/permissions.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/state.h"

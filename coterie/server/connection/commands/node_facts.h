@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "coterie/server/connection/clients/host_process.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::node {
 struct ShardHealth;

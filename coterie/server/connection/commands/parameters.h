@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
-#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/connection/context/settings.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::server {

@@ -2,8 +2,8 @@
 // log (dispatch.cc), and messages come from it (Hub::on_published).
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {
@@ -42,7 +42,8 @@ Outcome subscribe(LocalCall& call, const SubscriptionKind& kind) {
   Client& client = call.client;
   if (client.pipeline().waiting()) return Outcome::held;
   for (std::string_view name : call.words.subspan(1)) {
-    if (const std::string error = client.subscriptions().add(kind.table, name); !error.empty()) {
+    if (const std::string error = call.services.pubsub().subscribe(client, kind.table, name);
+        !error.empty()) {
       client.pipeline().answer(reply_error(error));
       break;
     }
@@ -56,7 +57,7 @@ Outcome unsubscribe(LocalCall& call, const SubscriptionKind& kind) {
   if (client.pipeline().waiting()) return Outcome::held;
   const ClientSubscriptions::Names& names = client.subscriptions().of(kind.table);
   const auto leave = [&](std::string_view name) {
-    client.subscriptions().remove(kind.table, name);
+    call.services.pubsub().unsubscribe(client, kind.table, name);
     confirm(client, kind, kind.unsubscribed, &name);
   };
   if (call.words.size() > 1) {

@@ -7,11 +7,11 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/host_process.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/migration.h"
+#include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -34,8 +34,7 @@ Outcome run_save(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   const auto ticket = call.services.durability().save();
   if (!ticket) return call.refuse(no_state_error);
-  call.services.requests().expect(*ticket, call.client,
-                                  call.client.pipeline().answer_later(*ticket));
+  call.client.pipeline().answer_later(*ticket);
   return Outcome::done;
 }
 

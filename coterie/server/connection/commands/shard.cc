@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/server/connection/clients/continuous_backups.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/continuous_backups.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/text/numbers.h"
@@ -272,7 +272,7 @@ Outcome run_coterie_shard(LocalCall& call) {
   }
   const node::Ticket ticket = shards->change(*change);
   if (ticket == 0) return call.refuse(no_cluster);
-  call.services.requests().expect(ticket, call.client, call.client.pipeline().answer_later(ticket));
+  call.client.pipeline().answer_later(ticket);
   call.client.pipeline().hold_what_follows();
   return Outcome::done;
 }

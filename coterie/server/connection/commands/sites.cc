@@ -9,10 +9,10 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/clients/drain.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/status_json.h"
+#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/topology/drain.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/state.h"

@@ -1,5 +1,5 @@
 // The subcommands of COTERIE for clusters with several sites, whose definitions are in coterie.cc.
-// See clients/drain.h and clients/bounded_reads.h.
+// See topology/drain.h and clients/bounded_reads.h.
 #pragma once
 
 #include <string>

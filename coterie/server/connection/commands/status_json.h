@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "coterie/server/connection/clients/protection.h"
+#include "coterie/server/connection/access/protection.h"
 #include "coterie/server/node/messages/shards.h"
 #include "coterie/server/state/data/drains.h"
 

@@ -1,5 +1,5 @@
 // CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO. See tracking.h.
-#include "coterie/server/connection/clients/tracking.h"
+#include "coterie/server/connection/pubsub/tracking.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/redirects.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/pubsub/redirects.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -129,7 +129,8 @@ Outcome start_tracking(LocalCall& call, TrackingOptions options) {
   Tracking& tracking = call.services.tracking();
   const ClientId redirect = options.redirect.id;
   if (redirect == 0 || call.services.clients().gives_out(redirect)) {
-    if (redirect != 0) tracking.make_target(*call.services.clients().find(redirect));
+    if (redirect != 0)
+      call.services.redirects().make_target(*call.services.clients().find(redirect));
     tracking.start(call.client, std::move(options));
     return call.ok();
   }

@@ -9,8 +9,8 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/reply_plans.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/reply_plans.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {
@@ -32,7 +32,7 @@ void exec_here(LocalCall& call, ReplyPlan plan) {
   ReplyBuilder empty;
   empty.array(0);
   Reply reply = resolve(call.services, call.client, plan, empty.take());
-  call.client.pipeline().answer_for_all_nodes(plan, std::move(reply));
+  call.services.other_nodes().answer(call.client, plan, std::move(reply));
 }
 
 void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {

@@ -2,7 +2,7 @@
 // of the connection are answered, its writes are among what is applied here. The node finds out who
 // has that (server/node/replica/copies.h). The replicas of these commands are the other nodes, whichever leads.
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 

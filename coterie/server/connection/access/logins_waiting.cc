@@ -1,0 +1,198 @@
+// See logins.h: how a node finds out that it knows the users, and what it does about them at its start.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
+#include "coterie/server/state/user_changes.h"
+#include "coterie/server/state/users.h"
+
+namespace coterie::server {
+
+namespace {
+
+using Refresh = ClientInfo::Refresh;
+
+constexpr Duration announce_users_interval = seconds(1);
+
+// What no replica checks when it is executed, and could show or change something of value.
+bool is_decided_here(const ClientInfo& client, const state::CommandDefinition& command) {
+  if (!is_local(command)) return client.stale_reads && command.has(state::flag_readonly);
+  return command.has(state::flag_admin) || local_part(command).merge_rule != nullptr;
+}
+
+// A pipeline must not go on without such a command: its writes would be unguarded, or in another database.
+bool governs_what_follows(const state::CommandDefinition& command) {
+  return command.name == "select" || command.name == "multi" || command.name == "watch";
+}
+
+bool are_the_users(const std::vector<std::string>& pairs, const state::Users& users) {
+  size_t others = 0;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const state::SharedAccount account = users.named(pairs[i]);
+    if (account == nullptr || state::acl::describe(account->rules) != pairs[i + 1]) return false;
+    others += account->id != 0 ? 1 : 0;
+  }
+  return others + 1 == users.all().size();
+}
+
+}  // namespace
+
+bool Logins::awaits_file() const {
+  return !has_users() && !context_.settings().acl_file.path.empty();
+}
+
+bool Logins::users_pending() const {
+  return starting_ && (awaits_file() || context_.view().freshness().users_pending);
+}
+
+bool Logins::guards_start() const {
+  const Settings& settings = context_.settings();
+  if (!starting_ || !settings.guards_start) return false;
+  if (has_users() || users_pending()) return true;
+  return settings.password.empty() && (began_empty_ || context_.view().local_state() == nullptr);
+}
+
+bool Logins::is_catching_up() const {
+  if (!guards_start()) return false;
+  const node::NodeView& view = context_.view();
+  if (view.local_state() != nullptr) return static_cast<bool>(view.leader());
+  // A node with an empty disk hears of no leader until it has been taken in.
+  return std::ranges::any_of(view.status().members, [&](const node::MemberStatus& member) {
+    return member.connected && member.node != context_.node();
+  });
+}
+
+std::string Logins::users_unknown_error() const {
+  if (awaits_file())
+    return "LOADING not executed: the users of --aclfile are not known yet. That needs a majority, "
+           "and this version on all nodes";
+  return "LOADING not executed: this node has just started, and knows the users when it has caught "
+         "up with a majority";
+}
+
+bool Logins::can_refresh() const { return !is_never_behind() && !failovers_.majority_lost(); }
+
+bool Logins::is_never_behind() const {
+  return !starting_ && (context_.nodes() == 1 || context_.view().freshness().next_round == 0);
+}
+
+bool Logins::awaits_refresh(Client& client) {
+  Refresh& refresh = client.info().refresh;
+  if (refresh == Refresh::none && can_refresh()) {
+    refresh = Refresh::awaited;
+    next_refresh_.push_back(client.info().id);
+    context_.want_turn();
+  }
+  return refresh == Refresh::awaited;
+}
+
+bool Logins::holds_input(Client& client) {
+  if (!users_pending() && client.socket().certificate_user.empty() &&
+      client.info().refresh == Refresh::none)
+    return false;
+  if (awaits_refresh(client)) return true;
+  log_in_implicitly(client);  // admission reports a refusal
+  return false;
+}
+
+Progress Logins::readiness(Client& client, const state::CommandDefinition& command) {
+  if (command.has(state::flag_no_auth)) return {};
+  if (!users_pending() && !(guards_start() && is_decided_here(client.info(), command))) return {};
+  if (awaits_refresh(client)) return {.held = true};
+  if (!users_pending() && !is_catching_up()) return {};
+  if (users_pending() && governs_what_follows(command)) client.close_after_replies();
+  return {.error = users_unknown_error()};
+}
+
+// In this order: a login is confirmed only if it has outlasted the changes that were applied with it.
+void Logins::end_of_applying() {
+  follow_users();
+  const node::Freshness freshness = context_.view().freshness();
+  const bool caught_up = freshness.applied_round > 0 || freshness.next_round == 0;
+  if (starting_ && caught_up && !awaits_file()) starting_ = false;
+  known_users_.confirmed_round =
+      !starting_ && context_.nodes() == 1 ? UINT64_MAX : freshness.applied_round;
+  if (caught_up && !std::exchange(caught_up_, true) && has_announcements()) context_.want_turn();
+}
+
+void Logins::turn() {
+  if (starting_ && context_.view().local_state() == nullptr) began_empty_ = true;
+  const Instant now = context_.now().monotonic;
+  if (caught_up_ && now >= announce_at_) announce_start();
+  if (!refreshing_.empty()) {
+    if ((refresh_ != 0 || users_pending()) && now < refresh_until_) return;
+    end_refresh();
+  }
+  if (!next_refresh_.empty()) begin_refresh();
+}
+
+// One at a time, so all clients together cost the leader as much as one that reads.
+void Logins::begin_refresh() {
+  const std::string_view any_key[] = {""};
+  refresh_ = context_.gateway().read({}, *state::command_by_number(state::number::revisions), 0,
+                                     any_key, false, {});
+  refreshed_ = false;
+  refresh_until_ = context_.now().monotonic + context_.settings().election_patience;
+  refreshing_.swap(next_refresh_);
+  for (const ClientId id : refreshing_) {
+    if (Client* client = clients_.find(id)) client->info().input_after_refresh = false;
+  }
+}
+
+void Logins::on_reply(node::Ticket ticket, const Reply& reply) {
+  if (ticket != refresh_) return;
+  refresh_ = 0;
+  refreshed_ = !is_error(reply);
+  context_.want_turn();
+}
+
+void Logins::end_refresh() {
+  if (refresh_ != 0) context_.gateway().cancel(std::exchange(refresh_, 0));
+  for (const ClientId id : std::exchange(refreshing_, {})) {
+    Client* client = clients_.find(id);
+    if (client == nullptr || client->info().refresh != Refresh::awaited) continue;
+    client->info().refresh = refreshed_ ? Refresh::done : Refresh::failed;
+    scheduler_.schedule(*client);
+  }
+}
+
+bool Logins::has_announcements() const {
+  const Settings& settings = context_.settings();
+  return !settings.acl_file.path.empty() || !settings.reset_default_user.empty();
+}
+
+// Asks again until the state shows the effect. The state sees to it that each has an effect only once.
+void Logins::announce_start() {
+  const Settings& settings = context_.settings();
+  announce_at_ = Instant::never();
+  if (!has_announcements()) return;
+  const auto pairs = state::users_in_file(settings.acl_file.text_at_start, settings.acl_file.path,
+                                          context_.commands());
+  std::vector<std::string_view> args;
+  if (awaits_file() && pairs) {
+    args.push_back(state::user_change::seed);
+    args.insert(args.end(), pairs->begin(), pairs->end());
+  } else if (const std::string& label = settings.reset_default_user;
+             !label.empty() && !users().was_reset_by(label)) {
+    args = {state::user_change::reset, label};
+    context_.warn("--reset-default-user: the default user is reset, and may do everything");
+  } else {
+    if (!settings.acl_file.path.empty() && pairs && !are_the_users(*pairs, users()))
+      context_.warn(
+          fmt::format("the cluster's users differ from {}, and stay as they are: send ACL LOAD to "
+                      "replace them, "
+                      "or ACL SAVE to update the file",
+                      settings.acl_file.path));
+    return;
+  }
+  announce_at_ = context_.now().monotonic + announce_users_interval;
+  const state::CommandDefinition& change = *state::command_by_number(state::number::change_users);
+  const node::NodeView& view = context_.view();
+  if (view.leader() && state::is_known_at(change, view.local_state()->feature_level()))
+    context_.gateway().write({}, change, 0, args, {});
+}
+
+}  // namespace coterie::server

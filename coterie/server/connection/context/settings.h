@@ -1,0 +1,165 @@
+// The settings of a node's client connections: their limits, the password, and what CONFIG GET
+// shows. CONFIG SET changes some of them (parameters.h).
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/networks.h"
+#include "coterie/base/result.h"
+#include "coterie/base/time.h"
+#include "coterie/server/resp/request_parser.h"
+
+namespace coterie::server {
+
+// See clients/input_budget.h.
+struct InputLimits {
+  size_t total_bytes_max = 256u << 20;  // of all clients; beyond: one at a time
+  size_t free_bytes = 16u << 10;        // a client that holds no more may always send
+  Duration turn_max = seconds(15);      // to complete a request, while the others wait
+};
+
+// What a connection may cost. docs/internals/ARCHITECTURE.md, "Flow control", says what happens at each bound
+// and what frees it. A limit that ends a connection says so to the client first where it can, and
+// in the log.
+struct ConnectionLimits {
+  resp::RequestLimits request;           // beyond: a protocol error, closed
+  size_t clients_max = 10'000;           // beyond: refused with an error
+  size_t commands_per_turn_max = 1'024;  // beyond: the others first, then this one goes on
+  // Of all connections that go on with what was held back; beyond: the rest in the next turn.
+  size_t commands_resumed_per_turn_max = 4'096;
+
+  // What the node itself frees, however slow the clients are: beyond, input waits.
+  size_t unanswered_max = 16'384;  // commands of one connection under way
+  size_t unanswered_bytes_max = 64u << 20;
+  size_t pending_bytes_max = 128u << 20;   // of all connections: Gateway::pending_bytes
+  size_t held_input_bytes_max = 1u << 20;  // read from one connection, and not yet begun
+  InputLimits input;                       // of the incomplete requests of all connections
+
+  // What only the clients free. They may be writing still and read afterwards, as every library's
+  // pipeline does, so nothing waits for them: beyond, a connection is closed.
+  size_t output_bytes_max = 1u << 30;  // replies that one client has not taken
+  // The same for a subscriber, who asked for it once and may be slow for ever. More than the
+  // largest message.
+  size_t output_bytes_subscribed_max = 64u << 20;
+  size_t blocked_input_bytes_max = 64u
+                                   << 20;  // sent behind a command that waits for others (BLPOP)
+  // All of that, with what is queued after MULTI, watched and subscribed to, of all connections
+  // together; beyond: the one with the most is closed.
+  size_t clients_bytes_max = size_t{2} << 30;
+  bool clients_bytes_given = false;  // if not, a small memory limit lowers clients_bytes_max
+  size_t clients_percent_max = 0;    // of maxmemory: holds instead, if both are set
+
+  // Beyond these a command is refused with an error that names the limit.
+  size_t subscription_bytes_max = 256u << 20;  // of one connection, subscription_overhead for each
+  // Of the different channels and patterns of all connections (Subscriptions::bytes). Not more than
+  // the state keeps for a node. A memory ceiling lowers it to the node's share of the working memory.
+  size_t subscribed_names_bytes_max = 256u << 20;
+  size_t watched_max = 131'072;         // keys of one connection
+  size_t watched_bytes_max = 8u << 20;  // their names
+  // Queued after MULTI, as they are written into the log; with the watched keys they fit into an
+  // entry.
+  size_t transaction_bytes_max = 36u << 20;
+  size_t transaction_memory_max = 256u << 20;  // what they take until EXEC
+  size_t name_bytes_max = 1'024;               // CLIENT SETNAME, SETINFO
+};
+
+// What a subscription takes in memory beside its name, about.
+inline constexpr size_t subscription_overhead = 256;
+
+using ConfigTable = std::vector<std::pair<std::string, std::string>>;
+
+inline constexpr size_t parameter_bytes_max = 1'024;  // of a value in CONFIG SET
+
+// For CONFIG REWRITE.
+struct ParameterValue {
+  std::string_view name, alias;
+  std::string text;
+  bool is_default = false;
+};
+using RewriteFile = std::function<Result<void>(const std::vector<ParameterValue>&)>;
+
+// The kind of Redis that a node appears as: docs/develop/cluster-and-sentinel.md.
+enum class Personality {
+  any,       // a single server in INFO, HELLO and ROLE, which also answers CLUSTER and SENTINEL
+  single,    // and which sends no client to another node
+  cluster,   // cluster mode, and followers say that they are replicas
+  sentinel,  // followers say so too
+};
+
+class HostProcess;      // host_process.h
+class Audit;            // audit.h
+class TokenLogins;      // token_logins.h
+class ProtectionBoard;  // protection.h
+
+enum class DebugAccess : uint8_t { no, local, yes };  // who may send DEBUG
+
+inline constexpr int64_t slow_log_length_max = 100'000;
+
+// The file of --aclfile. The errors name it.
+struct AclFile {
+  std::string path;           // empty: there is none
+  std::string text_at_start;  // makes the first users of a cluster that has never had any
+  std::function<Result<std::string>()> read;
+  std::function<Result<void>(std::string_view text)> write;
+};
+
+inline constexpr int64_t acl_log_length_max = 10'000;
+
+struct Settings {
+  ConnectionLimits limits;
+  std::string password;        // empty: none is asked for
+  bool protected_mode = true;  // without a password, clients from other machines are refused
+  AclFile acl_file;
+  int64_t acl_log_length = 128;
+  std::string reset_default_user;  // the label of --reset-default-user; empty: none
+  bool guards_start = false;       // see Logins::guards_start
+  AllowList allowed_clients;
+  // Of each client address (tenants.h). 0: no limit.
+  int64_t clients_per_address_max = 0;
+  int64_t request_rate_per_address = 0;        // a second
+  int64_t failed_login_rate_per_address = 20;  // a second
+  bool failed_login_rate_given = false;        // false: that rate holds only once there are users
+  Personality personality = Personality::any;
+  bool has_cluster_port = false;
+  std::string sentinel_name = "mymaster";
+  // A node that has known no leader for this long says that the primary is down.
+  Duration election_patience = seconds(2);
+  std::string version = "0.4.0";
+  std::string redis_version = "7.4.0";  // that HELLO and INFO report
+  std::string listen;               // the address that clients connect to, for CLIENT LIST and INFO
+  int64_t idle_seconds_max = 0;     // then a client is closed; 0: never
+  uint64_t memory_limit_bytes = 0;  // that the process may use; 0: not known
+  bool io_threads_active = false;   // for INFO
+  DebugAccess debug_access = DebugAccess::no;
+  int64_t slow_microseconds = 10'000;  // for the slow log; negative: there is none
+  int64_t slow_log_length = 128;
+  int64_t spike_ms = 0;  // for LATENCY; 0: no spikes are kept
+  bool latency_histograms = true;
+  std::vector<double> latency_percentiles = {50, 99, 99.9};  // that INFO shows
+  HostProcess* process = nullptr;  // outlives the hub; nullptr: the node has none of its own
+  Audit* audit = nullptr;          // outlives the clients; nullptr: there is no audit log
+  TokenLogins* tokens = nullptr;   // likewise; nullptr: tokens are not accepted
+  ProtectionBoard* protections = nullptr;      // outlives the hub; nullptr: nodes are not compared
+  size_t tracking_table_max_keys = 1'000'000;  // 0: only the bytes are limited
+  size_t tracking_table_bytes_max = 256u << 20;
+  // As in node::NodeParameters.
+  uint16_t feature_level_max = 0;
+  uint64_t eventual_backlog_bytes_max = 32u << 20;
+  bool snapshot_compression = true;
+  uint8_t read_leases = 0;
+  std::map<std::string_view, std::string> without_effect;  // parameters that are only remembered
+  std::string config_file;                                 // its path, for INFO
+  RewriteFile rewrite_file;                                // empty: there is no configuration file
+  std::function<ConfigTable()> config;    // what CONFIG GET shows beside the limits; may be empty
+  std::function<std::string()> tls_info;  // the lines of INFO tls; may be empty
+  std::function<void()> want_turn;  // asks for a turn soon: see Hub::turn; may be empty in tests
+  std::function<void(const std::string&)> warn;  // a line for the node's log; may be empty
+};
+
+}  // namespace coterie::server

@@ -1,0 +1,85 @@
+// See services.h.
+#include "coterie/server/connection/services/services.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/access/tenants.h"
+#include "coterie/server/connection/clients/bounded_reads.h"
+#include "coterie/server/connection/primaries/primaries.h"
+#include "coterie/server/connection/pubsub/redirects.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/topology/drain.h"
+
+namespace coterie::server {
+
+namespace {
+node::NodeParameters parameters_of_node(const Settings& settings) {
+  return {settings.feature_level_max, settings.eventual_backlog_bytes_max,
+          settings.snapshot_compression,
+          static_cast<node::NodeParameters::ReadLeases>(settings.read_leases)};
+}
+}  // namespace
+
+Services::Services(Settings settings, const state::CommandTable& commands)
+    : NodeContext(std::move(settings), commands),
+      failovers_(*this, clients_, std::bind_front(&PubSub::deliver_sentinel_event, &pubsub_)) {
+  ReplyBuilder queued;
+  queued.simple("QUEUED");
+  queued_ = queued.take();
+  primaries_ = std::make_unique<Primaries>();
+  bounded_reads_ = std::make_unique<BoundedReads>(*this, clients_, scheduler_);
+  drain_ = std::make_unique<Drain>(*this, clients_, failovers_);
+  tenants_ = std::make_unique<Tenants>(*this, clients_, counters(), known_users_, scheduler_);
+  permissions_ = std::make_unique<Permissions>(*this, counters(), known_users_);
+  logins_ = std::make_unique<Logins>(*this, clients_, known_users_, scheduler_, failovers_,
+                                     *tenants_, *permissions_);
+  redirects_ = std::make_unique<Redirects>(
+      *this, clients_,
+      [this](RedirectTarget target, bool gone) { tracking_->lose_target(target, gone); });
+  tracking_ =
+      std::make_unique<Tracking>(*this, clients_, requests_, activity_, failovers_, *redirects_);
+  recorder_ = std::make_unique<Recorder>(*this, clients_, measurements_, requests_, *tenants_,
+                                         *permissions_);
+}
+
+Services::~Services() = default;
+
+void Services::attach(const node::Interfaces& interfaces) {
+  interfaces_ = interfaces;
+  administration().set_parameters(parameters_of_node(settings_));
+  const node::NodeStatus status = view().status();
+  node_ = status.node;
+  nodes_ = std::max<size_t>(status.members.size(), 1);
+  ClientId first = 1;
+  for (const node::MemberStatus& member : status.members) first += member.node < node_ ? 1 : 0;
+  clients_.number_from(first, nodes_);
+  follow_cluster_size();
+  logins_->end_of_applying();
+}
+
+void Services::follow_cluster_size() {
+  const node::ClusterSize size = view().cluster_size();
+  if (!size.may_change) return;
+  nodes_ = size.nodes;
+  clients_.number_by_node(node_);
+}
+
+void Services::change_settings(Settings settings) {
+  settings_ = std::move(settings);
+  if (interfaces_.administration != nullptr)
+    administration().set_parameters(parameters_of_node(settings_));
+  recorder_->settings_changed();
+  tenants_->settings_changed();
+}
+
+void Services::reset_statistics() {
+  activity_.counters = {};
+  traffic_.reset();
+  measurements_.commands.reset();
+}
+
+}  // namespace coterie::server
