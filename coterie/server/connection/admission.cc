@@ -39,6 +39,11 @@ Admission refused(Client& client, std::string_view error) {
   return {Verdict::refused};
 }
 
+Admission held_for(Client& client, Wait reason) {
+  client.wait_for(reason);
+  return {Verdict::held};
+}
+
 // Refuses, and counts it among the command's rejected calls. An EXEC ends the transaction even so.
 Admission rejected(Services& services, Client& client, const CommandDefinition& command,
                    std::string_view error) {
@@ -225,7 +230,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     return rejected(services, client, command, "ERR Replica can't interact with the keyspace");
   const Words args = words.subspan(command.name_words);
   if (services.scheduler().pause().active() && is_paused(services, client, command, args))
-    return {Verdict::paused};
+    return held_for(client, Wait::pause);
   Admission admission{Verdict::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))
     admission = admit_to_transaction(services, client, command, args);
@@ -247,7 +252,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
 Admission admit(Services& services, Client& client, Words words) {
   const CommandDefinition* named = services.commands().find(words[0]);
   if (client.outbox().withholds() && (named == nullptr || !named->has(flag_changes_subscriptions)))
-    return {Verdict::held};
+    return held_for(client, Wait::subscriptions);
   if (client.info().share != nullptr && !services.tenants().may_request(client))
     return {Verdict::held};
   if (named == nullptr) return refused_as_unknown(client, words);
@@ -270,10 +275,9 @@ Admission admit(Services& services, Client& client, Words words) {
   return admit_command(services, client, *command, words);
 }
 
-bool admit_incomplete(Services& services, Client& client) {
-  return client.info().share == nullptr ||
-         client.input_bytes() <= services.limits().input.free_bytes ||
-         services.tenants().may_request(client);
+void admit_incomplete(Services& services, Client& client) {
+  if (client.info().share != nullptr && client.input_bytes() > services.limits().input.free_bytes)
+    services.tenants().may_request(client);
 }
 
 void refuse_request(Client& client, std::string_view error) {

@@ -19,9 +19,7 @@ enum class Verdict : uint8_t {
   execute,
   queue,    // in the client's transaction
   refused,  // it has been answered with an error, or the connection is being closed
-  held,    // to be tried again when the client's subscriptions are counted (pipeline.h, rule 6), or
-           // the users are known (logins.h), or a rate allows it (tenants.h)
-  paused,  // to be tried again when CLIENT PAUSE ends
+  held,     // to be tried again; the client knows what it waits for
 };
 
 struct Admission {
@@ -33,9 +31,9 @@ struct Admission {
 // REQUIRES: `words` is not empty
 Admission admit(Services& services, Client& client, Words words);
 
-// Whether the rest of an incomplete request may be read. A large one first waits for its turn at the
-// rate limits (tenants.h), so that it does not wait later with all its bytes in memory.
-bool admit_incomplete(Services& services, Client& client);
+// Makes a large request that is still incomplete wait for its turn at the rate limits (tenants.h), so
+// that it does not wait later with all its bytes in memory.
+void admit_incomplete(Services& services, Client& client);
 
 // Answers a request with `error`. If the client is in a transaction, its EXEC will fail.
 void refuse_request(Client& client, std::string_view error);

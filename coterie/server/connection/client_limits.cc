@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/access/tenants.h"
+#include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 
@@ -18,8 +20,8 @@ void close_idle(Services& services) {
   if (seconds_max == 0) return;
   for (const auto& [id, client] : clients.all()) {
     if (client->pipeline().waiting() || client->paused() || client->output_bytes() > 0 ||
-        client->subscriptions().any() || client->info().monitor || client->info().throttled ||
-        client->info().awaits_catch_up ||
+        client->subscriptions().any() || client->info().monitor || is_throttled(client->info()) ||
+        services.bounded_reads().holds(id) ||
         services.now().monotonic - client->info().last_active <= seconds(seconds_max))
       continue;
     services.failovers().close(*client);

@@ -60,10 +60,10 @@ bool Connection::wants_input() const {
   if (ending_ || closed_ || end_of_input_ || services_.scheduler().overloaded()) return false;
   // What it waits for may be done by its own client, once all that follows here is written.
   if (pipeline_.blocked()) return true;
-  if (info_.throttled) return false;
+  if (is_throttled(info_)) return false;
   const size_t waiting_bytes = parser_.waiting_bytes();
   if (!services_.clients().input().may_read(info_.id, waiting_bytes)) return false;
-  return !input_waits_ || waiting_bytes < services_.limits().held_input_bytes_max;
+  return !input_waits() || waiting_bytes < services_.limits().held_input_bytes_max;
 }
 
 void Connection::turn_away(std::string_view error) {
@@ -128,7 +128,7 @@ void Connection::on_end_of_input() {
     pipeline_.withdraw_blocked();
     ending_ = true;
     flush();
-  } else if (!input_waits_ || paused_) {
+  } else if (!input_waits() || paused()) {
     ending_ = true;
   }
   finish();
@@ -161,20 +161,22 @@ void Connection::resume() {
 void Connection::process() {
   COTERIE_ASSERT(services_.requests().undecided_reads().reads.empty());
   size_t commands_left = services_.limits().commands_per_turn_max;
-  paused_ = false;
+  wait_ = Wait::nothing;
   // The request that has asked for a refresh stays the first until that refresh has ended.
-  input_waits_ = info_.refresh == ClientInfo::Refresh::awaited ||
-                 (!info_.authenticated && parser_.waiting_bytes() > 0 &&
-                  services_.logins().holds_input(*this));
-  while (!ending_ && !input_waits_) {
+  if (info_.refresh == ClientInfo::Refresh::awaited ||
+      (!info_.authenticated && parser_.waiting_bytes() > 0 &&
+       services_.logins().holds_input(*this)))
+    wait_ = Wait::users;
+  while (!ending_ && !input_waits()) {
     if (services_.scheduler().overloaded() || !pipeline_.has_room(services_.limits())) {
-      input_waits_ = parser_.waiting_bytes() > 0;
+      if (parser_.waiting_bytes() > 0)
+        wait_ = services_.scheduler().overloaded() ? Wait::load : Wait::replies;
       break;
     }
     if (!info_.authenticated) parser_.set_authenticated(services_.logins().may_need_no_auth(*this));
     const auto found = parser_.next();
     if (found == resp::RequestParser::Outcome::incomplete) {
-      input_waits_ = !admit_incomplete(services_, *this);
+      admit_incomplete(services_, *this);
       break;
     }
     if (found == resp::RequestParser::Outcome::malformed) {
@@ -185,12 +187,12 @@ void Connection::process() {
     }
     if (commands_left-- == 0) {
       COTERIE_COVERAGE_MARK("a pipeline goes on in the next turn");
-      input_waits_ = true;
+      wait_ = Wait::turn;
       resume_next_turn();
       break;
     }
     if (execute(parser_.words()) == Outcome::held) {
-      input_waits_ = true;
+      if (!input_waits()) wait_ = Wait::replies;
       break;
     }
     if (info_.share != nullptr) services_.tenants().charge_request(*this, parser_.words());
@@ -202,13 +204,9 @@ void Connection::process() {
   pipeline_.decide_reads(Route::read);
   parser_.keep_rest();
   account_input();
-  if (end_of_input_ && (!input_waits_ || paused_)) ending_ = true;
+  if (end_of_input_ && (!input_waits() || paused())) ending_ = true;
   // What is held back has somebody who will take it up.
-  COTERIE_ASSERT(!input_waits_ || pipeline_.waiting() || services_.scheduler().overloaded() ||
-                 info_.awaits_catch_up || info_.throttled || scheduled_ || paused_ ||
-                 outbox_.withholds() || info_.token_queue_place != 0 ||
-                 info_.refresh == ClientInfo::Refresh::awaited ||
-                 services_.other_nodes().is_inquiring(info_.id));
+  COTERIE_ASSERT(wait_ != Wait::replies || pipeline_.waiting());
   services_.scheduler().check_load();
   flush();
   finish();
@@ -231,9 +229,6 @@ Outcome Connection::execute(Words words) {
       return Outcome::done;
     case Verdict::refused:
       return Outcome::done;
-    case Verdict::paused:
-      paused_ = true;
-      break;
     case Verdict::held:
       break;
   }
@@ -245,7 +240,7 @@ void Connection::command_done() {
     info_.input_after_refresh = false;
     info_.refresh = ClientInfo::Refresh::none;
   }
-  if (info_.awaits_catch_up) services_.bounded_reads().command_done(*this);
+  if (info_.bounded_reads) services_.bounded_reads().command_done(*this);
   if (info_.caching_given) services_.tracking().command_done(*this);
   ++services_.counters().commands;
   if (info_.replies == ClientInfo::Replies::skip_this) info_.replies = ClientInfo::Replies::on;

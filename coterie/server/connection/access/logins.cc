@@ -148,7 +148,10 @@ Progress Logins::authenticate_token(LocalCall& call, std::string_view user,
     return refuse_login(call, "token", user, "ERR a token cannot be sent inside MULTI");
   if (awaits_refresh(client)) return {.held = true};
   if (users_pending()) return {.error = users_unknown_error()};
-  if (!tokens.may_check(client)) return {.held = true};
+  if (!tokens.may_check(client)) {
+    client.wait_for(Wait::token_check);
+    return {.held = true};
+  }
   Result<TokenLogins::Grant> grant = tokens.check(user, token);
   if (!grant && grant.error().fault == Fault::not_found && is_catching_up())
     return refuse_login(call, "token", user, users_unknown_error());

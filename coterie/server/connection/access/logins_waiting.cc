@@ -86,7 +86,9 @@ bool Logins::awaits_refresh(Client& client) {
     next_refresh_.push_back(client.info().id);
     context_.want_turn();
   }
-  return refresh == Refresh::awaited;
+  if (refresh != Refresh::awaited) return false;
+  client.wait_for(Wait::users);
+  return true;
 }
 
 bool Logins::holds_input(Client& client) {

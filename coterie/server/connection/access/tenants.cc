@@ -160,18 +160,18 @@ void Tenants::settings_changed() {
 void Tenants::stop_waiting(Client& client) {
   TenantShare* share = client.info().share;
   if (share == nullptr) return;
+  if (is_throttled(client.info())) scheduler_.schedule(client);
   if (share->user != nullptr) share->user->requests.withdraw(share->at_user, agenda_);
   if (share->address != nullptr) {
     share->address->requests.withdraw(share->at_address, agenda_);
     share->address->failed_logins.withdraw(share->at_login, agenda_);
   }
-  if (std::exchange(client.info().throttled, false)) scheduler_.schedule(client);
 }
 
 void Tenants::leave_user(Client& client) {
   TenantShare* share = client.info().share;
   if (share == nullptr) return;
-  if (client.info().throttled) stop_waiting(client);
+  if (is_throttled(client.info())) stop_waiting(client);
   if (share->user != nullptr) --share->user->connections;
   share->user = nullptr;
   share->user_name.reset();
@@ -282,16 +282,20 @@ bool Tenants::may_log_in(Client& client) {
   return passes(client, share.address->failed_logins, share.at_login);
 }
 
+// REQUIRES: the client is not throttled yet
 bool Tenants::passes(Client& client, Throttle& throttle, Throttle::Place& place) {
   if (place.credit > 0 || throttle.pass(place, agenda_, now())) return true;
-  if (!std::exchange(client.info().throttled, true))
-    ++(&place == &client.info().share->at_login ? counters_.login_waits
-                                                : counters_.rate_limit_waits);
+  client.wait_for(Wait::rate);
+
+  ++(&place == &client.info().share->at_login ? counters_.login_waits : counters_.rate_limit_waits);
   return false;
 }
 
 bool Tenants::may_request(Client& client) {
-  if (client.info().throttled) return false;
+  if (is_throttled(client.info())) {
+    client.wait_for(Wait::rate);
+    return false;
+  }
   TenantShare& share = *client.info().share;
   return (share.address == nullptr || passes(client, share.address->requests, share.at_address)) &&
          (share.user == nullptr || passes(client, share.user->requests, share.at_user));
@@ -327,7 +331,6 @@ void Tenants::release_throttled() {
   if (agenda_.empty()) return;
   Throttle::serve(agenda_, now(), [this](ClientId id) {
     Client& client = *clients_.find(id);
-    client.info().throttled = false;
     client.info().last_active = context_.now().monotonic;  // it was waiting, not idle
     scheduler_.schedule(client);
   });

@@ -43,6 +43,13 @@ struct TenantShare {
   Throttle::Place at_address, at_user, at_login;
 };
 
+// Whether the client stands in the queue of a throttle. That can last while it waits for something else.
+inline bool is_throttled(const ClientInfo& client) {
+  const TenantShare* share = client.share;
+  return share != nullptr &&
+         (share->at_address.waits || share->at_user.waits || share->at_login.waits);
+}
+
 class Tenants {
  public:
   // A request counts once, and once more for each of these that it or its reply takes.

@@ -63,18 +63,19 @@ void BoundedReads::forget(Client& client) {
   if (!info.bounded_reads) return;
   readers_.erase(info.id);
   waiting_.erase(info.id);
-  info.bounded_reads = info.awaits_catch_up = false;
+  held_.erase(info.id);
+  info.bounded_reads = false;
 }
 
 // The reads of a pipeline share one time, so one read index serves them all, and they share a timeout.
 void BoundedReads::on_input(const Client& client) {
   Reader& reader = readers_.at(client.info().id);
-  reader.newer_input = client.info().awaits_catch_up;
+  reader.newer_input = holds(client.info().id);
   if (!reader.newer_input) reader.asked.reset();
 }
 
 void BoundedReads::command_done(Client& client) {
-  if (!std::exchange(client.info().awaits_catch_up, false)) return;
+  if (held_.empty() || held_.erase(client.info().id) == 0) return;
   waiting_.erase(client.info().id);
   Reader& reader = readers_.at(client.info().id);
   if (std::exchange(reader.newer_input, false)) reader.asked.reset();
@@ -112,7 +113,8 @@ std::optional<Outcome> BoundedReads::stop_read(Client& client) {
   if (!reader.asked) reader.asked = context_.view().now();
   const Finding finding = examine(reader);
   if (finding == Finding::wait) {
-    info.awaits_catch_up = true;
+    client.wait_for(Wait::catch_up);
+    held_.insert(info.id);
     waiting_.insert(info.id);
     want_refresh();
     return Outcome::held;
@@ -154,7 +156,7 @@ void BoundedReads::on_reply(node::Ticket ticket, const Reply& reply) {
   if (!is_error(reply) && std::ranges::any_of(waiting_, still_waits)) want_refresh();
 }
 
-// A client stays marked until its read is examined again, which may be turns later.
+// A client stays in held_ until its read is examined again, which may be turns later.
 void BoundedReads::resume_waiting() {
   std::erase_if(waiting_, [this](ClientId id) {
     if (examine(readers_.at(id)) == Finding::wait) return false;

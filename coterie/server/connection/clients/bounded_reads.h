@@ -55,6 +55,7 @@ class BoundedReads {
   void on_input(const Client& client);  // REQUIRES: it has bounds
   void command_done(Client& client);    // ends the wait, however the command was answered
 
+  bool holds(ClientId client) const { return held_.contains(client); }
   void turn();
   void end_of_applying() {
     if (!waiting_.empty()) resume_waiting();
@@ -78,7 +79,8 @@ class BoundedReads {
   const Clients& clients_;
   Scheduler& scheduler_;
   std::map<ClientId, Reader> readers_;
-  std::set<ClientId> waiting_;
+  std::set<ClientId> held_;     // their next read has had to wait
+  std::set<ClientId> waiting_;  // those of them that are not scheduled yet
   bool refresh_wanted_ = false;
   node::Ticket refresh_ = 0;  // one at a time, so all readers cost the leader as much as one
 };

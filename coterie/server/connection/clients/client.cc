@@ -40,7 +40,7 @@ void Client::set_authenticated(bool authenticated) {
 void Client::account_input() {
   const size_t bytes = pipeline_.blocked() ? 0 : parser_.waiting_bytes();
   clients_.input().update(info_.id, std::exchange(accounted_bytes_, bytes), bytes,
-                          !input_waits_ && !ending_);
+                          !input_waits() && !ending_);
 }
 
 void Client::give_up_request() {
@@ -84,7 +84,7 @@ void Client::end_answers() {
   flush();
   finish();
   host_.touch();
-  if (input_waits_ && !ending_) resume_next_turn();
+  if (input_waits() && !ending_) resume_next_turn();
 }
 
 void Client::flush() {

@@ -20,6 +20,22 @@
 
 namespace coterie::server {
 
+// Why a client's next request was held back when it was last tried. Each value names who resumes the
+// client. If several reasons hold, this is the first that was met, and the next try finds the others.
+enum class Wait : uint8_t {
+  nothing,        // but more input
+  turn,           // Scheduler: the others come first
+  load,           // Scheduler: the node has too much under way
+  pause,          // Scheduler: CLIENT PAUSE
+  replies,        // Pipeline: earlier commands are under way
+  subscriptions,  // SubscriptionReports: a change has yet to be counted
+  rate,           // Tenants
+  users,          // Logins: a refresh
+  token_check,    // TokenLogins
+  catch_up,       // BoundedReads
+  other_nodes,    // OtherNodes::inquire
+};
+
 class Client : public PipelineOwner {
  public:
   virtual ~Client();
@@ -61,7 +77,10 @@ class Client : public PipelineOwner {
 
   // --- Input and memory.
   virtual bool wants_input() const = 0;
-  bool paused() const { return paused_; }
+  // Called by the part that holds back the current request, and will schedule the client.
+  void wait_for(Wait reason) { wait_ = reason; }
+  bool input_waits() const { return wait_ != Wait::nothing; }
+  bool paused() const { return wait_ == Wait::pause; }
   SocketFacts socket() const { return host_.socket(); }
   size_t input_bytes() const { return parser_.waiting_bytes(); }
   size_t input_buffer_bytes() const { return parser_.buffer_bytes(); }
@@ -88,9 +107,8 @@ class Client : public PipelineOwner {
   Outbox outbox_;
   Pipeline pipeline_;
 
-  bool input_waits_ = false;  // input waits for something other than more input
-  bool paused_ = false;       // its next command is held back by CLIENT PAUSE
-  bool scheduled_ = false;    // to be resumed in the next turn
+  Wait wait_ = Wait::nothing;
+  bool scheduled_ = false;  // to be resumed in the next turn
   bool cut_off_ = false;
   bool disconnected_ = false;
 

@@ -42,9 +42,7 @@ struct ClientInfo {
   bool has_acted = false;            // it has sent a command that needs a login, and no RESET since
   bool stale_reads = false;          // READONLY
   bool bounded_reads = false;        // COTERIE READONLY; see bounded_reads.h
-  bool awaits_catch_up = false;      // its next read waits there
   bool uses_data = false;            // it has sent a command that is not local
-  bool throttled = false;            // its next request waits for a rate limit
   bool direct = false;               // it has come in by the cluster port; see topology.h
   bool no_evict = false;
   bool no_touch = false;

@@ -14,7 +14,9 @@ class Services;  // services/services.h
 
 enum class Outcome : uint8_t {
   done,
-  held,  // nothing has been done: the command is to be tried again later
+  // Nothing has been done, and the command is to be tried again: when earlier ones are answered,
+  // unless Client::wait_for was given another reason.
+  held,
 };
 
 // All that the function of a local command gets.

@@ -114,8 +114,9 @@ std::string limits_section(const NodeFacts& facts) {
   Services& services = facts.services;
   const Counters& counters = services.counters();
   const auto& clients = services.clients().all();
-  const auto throttled = std::count_if(
-      clients.begin(), clients.end(), [](const auto& one) { return one.second->info().throttled; });
+  const auto throttled = std::count_if(clients.begin(), clients.end(), [](const auto& one) {
+    return is_throttled(one.second->info());
+  });
   std::string text = fmt::format(
       "# Limits\r\nrefused_by_allow_list:{}\r\nrefused_by_connection_limit:{}\r\n"
       "rate_limit_waits:{}\r\nlogin_waits:{}\r\nthrottled_clients:{}\r\ntracked_addresses:{}\r\n",

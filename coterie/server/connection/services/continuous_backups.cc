@@ -25,12 +25,12 @@ std::string continuous_backup_here(const Services& services) {
 
 }  // namespace
 
-std::optional<std::string> find_continuous_backup(Services& services, const Client& client) {
+std::optional<std::string> find_continuous_backup(Services& services, Client& client) {
   std::string here = continuous_backup_here(services);
   // Every backup records its time after its first round.
   const int64_t taken_ms = services.cluster_settings().backups.taken_ms;
   if (!here.empty() || taken_ms == 0) return here;
-  const auto answers = services.other_nodes().inquire(client.info().id, question_about_backups());
+  const auto answers = services.other_nodes().inquire(client, question_about_backups());
   if (!answers) return std::nullopt;
   for (const std::string& answer : *answers) {
     if (!answer.empty()) return readable(answer);

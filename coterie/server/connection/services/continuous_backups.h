@@ -15,7 +15,7 @@ class Services;
 // One of them, as in "from 10.0.0.5:50412 at node 2". Empty: there is none. None: the other nodes are
 // being asked, and the client's command is to be held (OtherNodes::inquire). Shortly after any backup,
 // a node that does not answer is assumed to have one, which is about to turn to another node.
-std::optional<std::string> find_continuous_backup(Services& services, const Client& client);
+std::optional<std::string> find_continuous_backup(Services& services, Client& client);
 
 // This node's answer, if `words` are that question of another node.
 std::optional<std::string> answer_about_backups(const Services& services,

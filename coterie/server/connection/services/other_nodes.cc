@@ -350,9 +350,14 @@ Reply OtherNodes::merged(const Owed& owed) const {
   return out.take();
 }
 
-std::optional<std::vector<std::string>> OtherNodes::inquire(ClientId client,
+std::optional<std::vector<std::string>> OtherNodes::inquire(Client& asker,
                                                             const std::vector<std::string>& words) {
-  if (is_inquiring(client)) return std::nullopt;
+  const ClientId client = asker.info().id;
+  if (const auto open = inquiries_.find(client);
+      open != inquiries_.end() && !open->second->answered_at) {
+    asker.wait_for(Wait::other_nodes);
+    return std::nullopt;
+  }
   std::vector<std::string> texts;
   // Answers are left over if the command that has asked was refused when it was tried again.
   if (const auto last = inquiries_.extract(client);
@@ -366,12 +371,8 @@ std::optional<std::vector<std::string>> OtherNodes::inquire(ClientId client,
   if (ticket == 0) return texts;
   open_[ticket] = inquiries_[client] =
       std::make_shared<Question>(Question{.words = words, .inquirer = client});
+  asker.wait_for(Wait::other_nodes);
   return std::nullopt;
-}
-
-bool OtherNodes::is_inquiring(ClientId client) const {
-  const auto found = inquiries_.find(client);
-  return found != inquiries_.end() && !found->second->answered_at;
 }
 
 void OtherNodes::forget(ClientId client) {

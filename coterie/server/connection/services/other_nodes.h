@@ -57,9 +57,8 @@ class OtherNodes {
   bool complete(ReplyId id, Reply& reply);
   // For a command that depends on the others: the texts that they answer, without errors. None: they
   // are being asked. The command is then held, and its client is resumed when they have answered.
-  std::optional<std::vector<std::string>> inquire(ClientId client,
+  std::optional<std::vector<std::string>> inquire(Client& asker,
                                                   const std::vector<std::string>& words);
-  bool is_inquiring(ClientId client) const;
   void forget(ClientId client);
 
   // See node::ClientSink. The client of `call` stands for that of the other node.
