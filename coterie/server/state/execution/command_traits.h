@@ -47,6 +47,15 @@ enum CommandTip : uint16_t {
   tip_response_special = 1 << 11,
 };
 
+// What the audit log records of a command. If that depends on the arguments, the command is one of
+// the connection, and its LocalCommand says which requests count and which arguments are secret.
+enum class Audit : uint8_t {
+  if_admin,        // its name, if it has flag_admin
+  never,           // an administrative command that only asks
+  name_only,       // also without flag_admin
+  with_arguments,  // likewise. Only for a command whose secret arguments, if any, are declared
+};
+
 // What a command goes through. Of a value each element is a unit, and each 64 bytes are.
 enum class CostUnit : uint8_t {
   nothing,
