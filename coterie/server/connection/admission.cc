@@ -193,8 +193,7 @@ std::optional<Admission> admit_user(Services& services, Client& client,
   // The permission may just have been granted through another node.
   if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
   if (queued) denial->context = state::DeniedRequest::Context::multi;
-  // Client libraries send this by themselves and go on without it. Redis lacks it, and logs nothing.
-  if (command.name != "client|maint_notifications") services.permissions().deny(&client, *denial);
+  if (!local_part(command).has(local_denied_quietly)) services.permissions().deny(&client, *denial);
   return rejected(services, client, command, denial->error);
 }
 

@@ -1,7 +1,6 @@
 // See dispatch.h. The rules about order are in clients/pipeline.h.
 #include "coterie/server/connection/dispatch.h"
 
-#include <algorithm>
 #include <memory>
 
 #include <fmt/format.h>
@@ -31,11 +30,7 @@ bool counts_receivers_here(Services& services, const CommandDefinition& command)
 bool observes_earlier_commands(const Client& client, const CommandDefinition& command) {
   if (command.has(state::flag_runs_transaction))
     return client.transaction().commands() > 0 && !client.transaction().has_state_commands();
-  constexpr std::string_view prefixes[] = {
-      "info",    "memory|",        "slowlog|",       "latency|",        "config|resetstat",
-      "acl|log", "coterie|status", "coterie|quotas", "coterie|backlog", "lastsave"};
-  return std::ranges::any_of(prefixes,
-                             [&](std::string_view one) { return command.name.starts_with(one); });
+  return local_part(command).has(local_observes);
 }
 
 Outcome dispatch_locally(Services& services, Client& client, const CommandDefinition& command,

@@ -1,5 +1,5 @@
 // Which commands the audit log records, and what it may show of them. An argument is shown only if
-// this file knows that it is no secret.
+// the command's definition says that it is no secret.
 #pragma once
 
 #include <span>

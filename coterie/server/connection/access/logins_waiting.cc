@@ -23,11 +23,6 @@ bool is_decided_here(const ClientInfo& client, const state::CommandDefinition& c
   return command.has(state::flag_admin) || local_part(command).merge_rule != nullptr;
 }
 
-// A pipeline must not go on without such a command: its writes would be unguarded, or in another database.
-bool governs_what_follows(const state::CommandDefinition& command) {
-  return command.name == "select" || command.name == "multi" || command.name == "watch";
-}
-
 bool are_the_users(const std::vector<std::string>& pairs, const state::Users& users) {
   size_t others = 0;
   for (size_t i = 0; i < pairs.size(); i += 2) {
@@ -105,7 +100,7 @@ Progress Logins::readiness(Client& client, const state::CommandDefinition& comma
   if (!users_pending() && !(guards_start() && is_decided_here(client.info(), command))) return {};
   if (awaits_refresh(client)) return {.held = true};
   if (!users_pending() && !is_catching_up()) return {};
-  if (users_pending() && governs_what_follows(command)) client.close_after_replies();
+  if (users_pending() && local_part(command).has(local_governs)) client.close_after_replies();
   return {.error = users_unknown_error()};
 }
 

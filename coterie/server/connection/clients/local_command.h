@@ -35,13 +35,33 @@ struct LocalCall {
 
 struct MergeRule;  // other_nodes.h
 
+enum LocalTrait : uint8_t {
+  // It shows or resets what the commands before it have done, so it waits for their replies.
+  local_observes = 1,
+  // A pipeline must not go on without it: its writes would be unguarded, or in another database.
+  local_governs = 2,
+  // Libraries send it by themselves and go on without it, so a denial is not logged.
+  local_denied_quietly = 4,
+};
+
+// Refines CommandDefinition::audit by the arguments of a request.
+struct AuditRule {
+  bool (*applies)(Words args) = nullptr;  // nullptr: always
+  // What is recorded in the place of an argument. nullptr: LocalCommand::is_secret decides.
+  std::string_view (*shown)(std::string_view argument) = nullptr;
+  // Of the recorded arguments. False: one may be a misplaced password. nullptr: none can be.
+  bool (*could_accept)(Words args) = nullptr;
+};
+
 // The part of a definition that only connections know (CommandDefinition::local).
 struct LocalCommand : state::LocalPart {
   using Run = Outcome (*)(LocalCall& call);
   using Queue = void (*)(Services& services, Transaction& transaction, Words words);
   using IsSecret = bool (*)(Words args, size_t i);
 
-  constexpr explicit LocalCommand(Run function) : run(function) {}
+  constexpr explicit LocalCommand(Run function, uint8_t local_traits = 0)
+      : run(function), traits(local_traits) {}
+  constexpr bool has(LocalTrait trait) const { return (traits & trait) != 0; }
   constexpr LocalCommand queued_by(Queue function) const {
     LocalCommand changed = *this;
     changed.queue = function;
@@ -57,16 +77,23 @@ struct LocalCommand : state::LocalPart {
     changed.is_secret = function;
     return changed;
   }
+  constexpr LocalCommand audited_by(AuditRule rule) const {
+    LocalCommand changed = *this;
+    changed.audit = rule;
+    return changed;
+  }
 
   Run run;
+  uint8_t traits;  // LocalTrait
+  AuditRule audit;
   Queue queue = nullptr;                  // after MULTI; nullptr: Transaction::queue_local
   const MergeRule* merge_rule = nullptr;  // set: the other nodes answer it as well
   IsSecret is_secret = nullptr;           // the arguments that MONITOR and the slow log hide
 };
 
 // For most definitions: `.local = &runs<run_ping>`.
-template <LocalCommand::Run function>
-inline constexpr LocalCommand runs{function};
+template <LocalCommand::Run function, uint8_t traits = 0>
+inline constexpr LocalCommand runs{function, traits};
 
 inline bool is_local(const state::CommandDefinition& command) {
   return command.kind == state::CommandClass::connection ||

@@ -14,6 +14,7 @@
 #include "coterie/server/connection/commands/traits.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/rules.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/text/errors.h"
@@ -198,8 +199,31 @@ constexpr uint32_t user_flags = flag_noscript | flag_loading | flag_stale;
 constexpr uint32_t acl_admin_flags = user_flags | flag_admin;
 
 constexpr uint16_t on_all_nodes = tip_request_all_nodes | tip_response_all_succeeded;
-constexpr auto local_acl_change = LocalCommand(run_acl_change).queued_by(queue_acl_change);
-constexpr auto local_acl_setuser = local_acl_change.hiding(every_argument);
+// Also in the place of the user's name, where the name was forgotten.
+std::string_view without_password(std::string_view rule) {
+  if (rule.find_first_of("><#!") != 0) return rule;
+  return rule[0] == '<' || rule[0] == '!' ? "<(redacted)" : ">(redacted)";
+}
+
+bool are_user_and_rules(Words args) {
+  if (args.empty() || !state::acl::check_user_name(args[0])) return false;
+  const state::acl::Preparation preparation{
+      [](std::string_view name) { return state::command_shape(command_table(), name); },
+      [](std::string_view /*password*/) { return std::string(64, '0'); }};
+  return state::acl::prepare_rules(args.subspan(1), preparation).has_value();
+}
+
+bool resets_acl_log(Words args) { return !args.empty() && same_word(args[0], "reset"); }
+
+constexpr auto local_acl_change = LocalCommand(run_acl_change)
+                                      .queued_by(queue_acl_change)
+                                      .audited_by({.shown = without_password});
+constexpr auto local_acl_setuser =
+    local_acl_change.hiding(every_argument)
+        .audited_by({.shown = without_password, .could_accept = are_user_and_rules});
+constexpr auto local_acl_log =
+    LocalCommand(run_acl_log, local_observes)
+        .audited_by({.applies = resets_acl_log, .shown = without_password});
 
 // The command that is tried may be AUTH or ACL SETUSER.
 bool is_secret_of_dryrun(Words /*args*/, size_t i) { return i > 1; }
@@ -215,6 +239,7 @@ constexpr CommandDefinition acl_subcommands[] = {
     {.name = "acl|dryrun",
      .arity = -4,
      .flags = acl_admin_flags,
+     .audit = state::Audit::never,
      .summary = "Whether a user may send this command.",
      .arguments = "<username> <command> [<arg> ...]",
      .local = &local_acl_dryrun},
@@ -227,17 +252,20 @@ constexpr CommandDefinition acl_subcommands[] = {
     {.name = "acl|getuser",
      .arity = 3,
      .flags = acl_admin_flags,
+     .audit = state::Audit::never,
      .summary = "What a user may do.",
      .arguments = "<username>",
      .local = &runs<run_acl_getuser>},
     {.name = "acl|list",
      .arity = 2,
      .flags = acl_admin_flags,
+     .audit = state::Audit::never,
      .summary = "The users with their rules.",
      .local = &runs<run_acl_list>},
     {.name = "acl|users",
      .arity = 2,
      .flags = acl_admin_flags,
+     .audit = state::Audit::never,
      .summary = "The names of the users.",
      .local = &runs<run_acl_users>},
     {.name = "acl|whoami",
@@ -249,6 +277,7 @@ constexpr CommandDefinition acl_subcommands[] = {
      .arity = -3,
      .flags = acl_admin_flags,
      .tips = on_all_nodes,
+     .audit = state::Audit::with_arguments,
      .summary = "Delete users, and close their connections on all nodes.",
      .arguments = "<username> [<username> ...]",
      .local = &local_acl_change},
@@ -260,9 +289,10 @@ constexpr CommandDefinition acl_subcommands[] = {
     {.name = "acl|log",
      .arity = -2,
      .flags = acl_admin_flags,
+     .audit = state::Audit::with_arguments,
      .summary = "The latest denials of this node's clients, or forget them.",
      .arguments = "[<count> | RESET]",
-     .local = &runs<run_acl_log>},
+     .local = &local_acl_log},
     {.name = "acl|save",
      .arity = 2,
      .flags = acl_admin_flags,
@@ -273,6 +303,7 @@ constexpr CommandDefinition acl_subcommands[] = {
      .arity = -3,
      .flags = acl_admin_flags,
      .tips = on_all_nodes,
+     .audit = state::Audit::with_arguments,
      .summary = "Create or change a user, on all nodes.",
      .arguments = "<username> [<rule> ...]",
      .local = &local_acl_setuser},

@@ -182,13 +182,23 @@ bool is_secret_parameter(Words args, size_t i) {
          follows(args, i, "tls-client-key-file-pass");
 }
 
-constexpr auto local_config_set =
-    LocalCommand(run_config_set).queued_by(queue_config_set).hiding(is_secret_parameter);
+bool names_only_parameters(Words args) {
+  for (size_t i = 0; i < args.size(); i += 2) {
+    if (find_parameter(args[i]) == nullptr) return false;
+  }
+  return true;
+}
+
+constexpr auto local_config_set = LocalCommand(run_config_set)
+                                      .queued_by(queue_config_set)
+                                      .hiding(is_secret_parameter)
+                                      .audited_by({.could_accept = names_only_parameters});
 
 constexpr CommandDefinition config_subcommands[] = {
     {.name = "config|get",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .audit = state::Audit::never,
      .summary = "The parameters whose names match, with their values.",
      .arguments = "<pattern> [<pattern> ...]",
      .local = &runs<run_config_get>},
@@ -197,7 +207,7 @@ constexpr CommandDefinition config_subcommands[] = {
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .tips = tip_request_all_nodes | tip_response_all_succeeded,
      .summary = "Set the counters of INFO to zero.",
-     .local = &runs<run_config_resetstat>},
+     .local = &runs<run_config_resetstat, local_observes>},
     {.name = "config|rewrite",
      .arity = 2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
@@ -208,6 +218,7 @@ constexpr CommandDefinition config_subcommands[] = {
      .arity = -4,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .tips = tip_request_all_nodes | tip_response_all_succeeded,
+     .audit = state::Audit::with_arguments,
      .summary = "Set parameters, all of them or none.",
      .arguments = "<parameter> <value> [<parameter> <value> ...]",
      .local = &local_config_set},

@@ -248,7 +248,7 @@ void queue_select(Services& /*services*/, Transaction& transaction, Words words)
   transaction.queue_local(words);
 }
 
-constexpr auto local_select = LocalCommand(run_select).queued_by(queue_select);
+constexpr auto local_select = LocalCommand(run_select, local_governs).queued_by(queue_select);
 
 constexpr CommandDefinition connection_definitions[] = {
     {.number = 1000,

@@ -77,6 +77,28 @@ Outcome run_coterie_resettime(LocalCall& call) {
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
 constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi;
 
+bool is_audited_backup(Words args) { return args.empty() || !same_word(args[0], "next"); }
+
+bool is_audited_member(Words args) {
+  return !args.empty() && !same_word(args[0], "list") && !same_word(args.back(), "dryrun");
+}
+
+// A tag or a zone may be named "dryrun".
+bool is_audited_shard(Words args) {
+  const Result<node::ShardChange> change = parse_shard_change(args);
+  return change ? !change->dry_run : !args.empty() && !same_word(args[0], "list");
+}
+
+// A busy import takes hundreds of steps a second.
+bool is_audited_import(Words args) {
+  return !args.empty() && !same_word(args[0], "step") && !same_word(args[0], "status");
+}
+
+constexpr auto local_backup = LocalCommand(run_coterie_backup).audited_by({is_audited_backup});
+constexpr auto local_member = LocalCommand(run_coterie_member).audited_by({is_audited_member});
+constexpr auto local_shard = LocalCommand(run_coterie_shard).audited_by({is_audited_shard});
+constexpr auto local_import = LocalCommand(run_coterie_import).audited_by({is_audited_import});
+
 constexpr CommandDefinition coterie_subcommands[] = {
     {.name = "coterie|status",
      .arity = -2,
@@ -86,10 +108,11 @@ constexpr CommandDefinition coterie_subcommands[] = {
          "This node and the cluster as it sees it, in JSON. DIGEST adds state_digest:\nnodes "
          "that have applied the same entries give the same. It may read every key.",
      .arguments = "[DIGEST]",
-     .local = &runs<run_coterie_status>},
+     .local = &runs<run_coterie_status, local_observes>},
     {.name = "coterie|transfer",
      .arity = -2,
      .flags = flag_admin | flag_loading | flag_stale | flag_refused_in_multi,
+     .audit = state::Audit::with_arguments,
      .summary = "Hand leadership to a node, or to the one that is furthest. For the leader only.",
      .arguments = "[<node>]",
      .local = &runs<run_coterie_transfer>},
@@ -101,30 +124,34 @@ constexpr CommandDefinition coterie_subcommands[] = {
     {.name = "coterie|backup",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .audit = state::Audit::with_arguments,
      .summary = "Read a snapshot or the log in pieces, or record a backup. For `coterie backup`.",
      .arguments =
          "SNAPSHOT | LOG <index> | NEXT | CONTINUOUS | RECORD (TAKEN | VERIFIED) <unix-time-ms>",
-     .local = &runs<run_coterie_backup>},
+     .local = &local_backup},
     {.name = "coterie|backlog",
      .arity = 2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .summary = "The writes of EVENTUAL that wait on this node, and the last that failed on any.",
-     .local = &runs<run_coterie_backlog>},
+     .local = &runs<run_coterie_backlog, local_observes>},
     {.name = "coterie|drain",
      .arity = -3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Move leadership and clients away from a node or a zone, until UNDRAIN.",
      .arguments = "(<node>|<zone>) [GRACE <seconds>]",
      .local = &runs<run_coterie_drain>},
     {.name = "coterie|undrain",
      .arity = 3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Let a drained node or zone lead and take clients again.",
      .arguments = "(<node>|<zone>)",
      .local = &runs<run_coterie_undrain>},
     {.name = "coterie|drains",
      .arity = 2,
      .flags = shows_limits,
+     .audit = state::Audit::never,
      .summary =
          "What is drained, how far that has come, and whether the rest is a majority, in JSON.",
      .local = &runs<run_coterie_drains>},
@@ -147,15 +174,17 @@ constexpr CommandDefinition coterie_subcommands[] = {
     {.name = "coterie|member",
      .arity = -3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary =
          "List the nodes of the cluster, or change them while it serves. An address is a\n"
          "peer address, as <host>:<port>. DRYRUN only checks whether the change is possible.",
      .arguments = "LIST | ADD <node> <address> [READREPLICA] | REMOVE <node> | PROMOTE <node> | "
                   "UPDATE <node> <address> [DRYRUN]",
-     .local = &runs<run_coterie_member>},
+     .local = &local_member},
     {.name = "coterie|shard",
      .arity = -3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary =
          "List the groups of the cluster in JSON, or change them while it serves. The first ADD\n"
          "shards the cluster. Options: COPIES <n>, ZONES <a,b>, PINNEDONLY (YES|NO), RATE "
@@ -165,45 +194,52 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .arguments = "LIST | ADD [<count> | TOTAL <count>] | REMOVE <group> | REBALANCE | MOVE "
                   "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> "
                   "[<option> ...]",
-     .local = &runs<run_coterie_shard>},
+     .local = &local_shard},
     {.name = "coterie|import",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .audit = state::Audit::with_arguments,
      .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.",
      .arguments = "STATUS | END | BEGIN ... | STEP ...",
-     .local = &runs<run_coterie_import>},
+     .local = &local_import},
     {.name = "coterie|setquota",
      .arity = -4,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Limit the memory of the keys with a prefix, of a database, or both.",
      .arguments = "<name> <bytes> [PREFIX <prefix>] [DB <db>] [STEP <keys>]",
      .local = &runs<run_coterie_change_limits>},
     {.name = "coterie|delquota",
      .arity = 3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Remove a memory quota.",
      .arguments = "<name>",
      .local = &runs<run_coterie_change_limits>},
     {.name = "coterie|quotas",
      .arity = 2,
      .flags = shows_limits,
+     .audit = state::Audit::never,
      .summary = "The memory quotas, and how much of each is used.",
-     .local = &runs<run_coterie_quotas>},
+     .local = &runs<run_coterie_quotas, local_observes>},
     {.name = "coterie|setlimits",
      .arity = -5,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Limit a user's connections and requests a second on each node, and its addresses.",
      .arguments = "<user> [CONNECTIONS <count>] [RATE <requests>] [FROM <networks>]",
      .local = &runs<run_coterie_setlimits>},
     {.name = "coterie|dellimits",
      .arity = 3,
      .flags = changes_limits,
+     .audit = state::Audit::with_arguments,
      .summary = "Remove all limits of a user.",
      .arguments = "<user>",
      .local = &runs<run_coterie_change_limits>},
     {.name = "coterie|limits",
      .arity = 2,
      .flags = shows_limits,
+     .audit = state::Audit::never,
      .summary = "The limits of all users, and their connections to this node.",
      .local = &runs<run_coterie_limits>},
     state::help_of("coterie|help"),

@@ -470,7 +470,7 @@ constexpr CommandDefinition info_definitions[] = {
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "About this node, the cluster and its keys.",
      .arguments = "[section [section ...]]",
-     .local = &runs<run_info>},
+     .local = &runs<run_info, local_observes>},
     {.number = 1104,
      .name = "role",
      .arity = 1,
@@ -478,6 +478,7 @@ constexpr CommandDefinition info_definitions[] = {
      .kind = state::CommandClass::cluster,
      .group = "server",
      .categories = acl_admin | acl_dangerous,
+     .audit = state::Audit::never,
      .summary = "The role as Redis clients expect it: by default master on every node.",
      .local = &runs<run_role>},
 };
