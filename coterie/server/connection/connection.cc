@@ -31,9 +31,8 @@ std::string parsing_error(const Logins& logins, const std::string& error) {
 }  // namespace
 
 Connection::Connection(Services& services, ClientInfo info, StreamHost& host)
-    : Client({services, services.measurements(), services.requests(), services.known_users(),
-              services.primaries()},
-             services.clients(), services.watched_keys(), std::move(info), host),
+    : Client(services.of_pipelines(), services.clients(), services.watched_keys(), std::move(info),
+             host),
       services_(services) {}
 
 void Connection::on_disconnect() {

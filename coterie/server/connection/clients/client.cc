@@ -14,8 +14,7 @@ Client::Client(const Pipeline::Shared& shared, Clients& clients, WatchedKeys& wa
     : PipelineOwner(std::move(info)),
       parser_(shared.context.limits().request),
       pipeline_(shared, *this, *this, outbox_),
-      context_(shared.context),
-      counters_(shared.measurements.counters),
+
       clients_(clients),
       host_(host),
       watches_(watched_keys) {
@@ -45,11 +44,11 @@ void Client::account_input() {
 
 void Client::give_up_request() {
   if (closed_ || ending_) return;
-  context_.warn(fmt::format(
+  context().warn(fmt::format(
       "client {} closed: the rest of its request did not come in time, while the "
       "incomplete requests of all clients take {} bytes; the limit is {} bytes",
-      info_.remote, clients_.input().total_bytes(), context_.limits().input.total_bytes_max));
-  ++counters_.input_limit_closed;
+      info_.remote, clients_.input().total_bytes(), context().limits().input.total_bytes_max));
+  ++counters().input_limit_closed;
   pipeline_.answer(reply_error(request_late_error));
   ending_ = true;
   account_input();
@@ -113,7 +112,7 @@ void Client::account_memory() {
 
 void Client::check_output() {
   account_memory();
-  const ConnectionLimits& limits = context_.limits();
+  const ConnectionLimits& limits = context().limits();
   const bool subscriber = subscriptions_.any() || info_.monitor;
   const size_t bound = subscriber ? limits.output_bytes_subscribed_max : limits.output_bytes_max;
   const size_t bytes = output_bytes();
@@ -124,8 +123,8 @@ void Client::check_output() {
 }
 
 void Client::close_for(const std::string& reason) {
-  ++counters_.output_limit_closed;
-  context_.warn(fmt::format("client {} closed: {}", info_.remote, reason));
+  ++counters().output_limit_closed;
+  context().warn(fmt::format("client {} closed: {}", info_.remote, reason));
   close_at_once();
   host_.touch();
 }

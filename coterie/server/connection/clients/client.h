@@ -66,7 +66,7 @@ class Client : public PipelineOwner {
   void touch() { host_.touch(); }
 
   // --- Closing.
-  void close_when_sent();  // the same from elsewhere
+  void close_when_sent();  // close_after_replies() from outside its own command
   void close_at_once();    // unsent replies are dropped
   // At once, with a line in the log: "client 127.0.0.1:5 closed: `reason`".
   void close_for(const std::string& reason);
@@ -118,9 +118,9 @@ class Client : public PipelineOwner {
   virtual void resume() = 0;
   virtual void resume_next_turn() = 0;
   void check_output();
+  const NodeContext& context() const { return pipeline_.shared().context; }
+  Counters& counters() const { return pipeline_.shared().measurements.counters; }
 
-  const NodeContext& context_;
-  Counters& counters_;
   Clients& clients_;
   StreamHost& host_;
   Transaction transaction_;

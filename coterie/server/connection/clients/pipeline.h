@@ -70,7 +70,7 @@ class PipelineOwner {
 
 class Pipeline {
  public:
-  // What the pipelines of a node have in common.
+  // What the pipelines of a node have in common. It outlives them.
   struct Shared {
     const NodeContext& context;
     Measurements& measurements;
@@ -83,6 +83,7 @@ class Pipeline {
   Pipeline(const Shared& shared, PipelineOwner& owner, Client& client, Outbox& outbox)
       : shared_(shared), owner_(owner), client_(client), outbox_(outbox) {}
 
+  const Shared& shared() const { return shared_; }
   // Commands are under way, or replies wait for them.
   bool waiting() const { return !replies_.empty(); }
   bool reads_under_way() const { return replies_.reads_under_way() > 0; }
@@ -143,7 +144,7 @@ class Pipeline {
   void output_ready_replies();
   void end_timing_at_once(bool done);
 
-  const Shared shared_;
+  const Shared& shared_;
   PipelineOwner& owner_;
   Client& client_;
   Outbox& outbox_;

@@ -26,11 +26,12 @@ node::NodeParameters parameters_of_node(const Settings& settings) {
 
 Services::Services(Settings settings, const state::CommandTable& commands)
     : NodeContext(std::move(settings), commands),
-      failovers_(*this, clients_, std::bind_front(&PubSub::deliver_sentinel_event, &pubsub_)) {
+      failovers_(*this, clients_, std::bind_front(&PubSub::deliver_sentinel_event, &pubsub_)),
+      primaries_(std::make_unique<Primaries>()),
+      of_pipelines_{*this, measurements_, requests_, known_users_, *primaries_} {
   ReplyBuilder queued;
   queued.simple("QUEUED");
   queued_ = queued.take();
-  primaries_ = std::make_unique<Primaries>();
   bounded_reads_ = std::make_unique<BoundedReads>(*this, clients_, scheduler_);
   drain_ = std::make_unique<Drain>(*this, clients_, failovers_);
   tenants_ = std::make_unique<Tenants>(*this, clients_, counters(), known_users_, scheduler_);

@@ -38,6 +38,7 @@ class Services : public NodeContext {
   Scheduler& scheduler() { return scheduler_; }
   const Scheduler& scheduler() const { return scheduler_; }
   Requests& requests() { return requests_; }
+  const Pipeline::Shared& of_pipelines() const { return of_pipelines_; }
   WatchedKeys& watched_keys() { return watched_keys_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   const Subscriptions& subscriptions() const { return subscriptions_; }
@@ -93,6 +94,7 @@ class Services : public NodeContext {
   PubSub pubsub_{*this, clients_, counters(), subscriptions_, subscription_reports_};
   OtherNodes other_nodes_{*this, clients_, known_users_, scheduler_, subscriptions_};
   std::unique_ptr<Primaries> primaries_;
+  Pipeline::Shared of_pipelines_;
   std::unique_ptr<BoundedReads> bounded_reads_;
   std::unique_ptr<Drain> drain_;
   std::unique_ptr<Tenants> tenants_;
