@@ -8,14 +8,14 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/permissions.h"
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/permissions.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/transaction.h"
@@ -39,10 +39,15 @@ Admission refused(Client& client, std::string_view error) {
   return {Verdict::refused};
 }
 
+Admission held_for(Client& client, Wait reason) {
+  client.wait_for(reason);
+  return {Verdict::held};
+}
+
 // Refuses, and counts it among the command's rejected calls. An EXEC ends the transaction even so.
 Admission rejected(Services& services, Client& client, const CommandDefinition& command,
                    std::string_view error) {
-  ++services.recorder().statistics.of(command).rejected;
+  ++services.measurements().commands.of(command).rejected;
   if (!command.has(flag_runs_transaction)) return refused(client, error);
   client.transaction().end();
   client.watches().clear();
@@ -188,8 +193,7 @@ std::optional<Admission> admit_user(Services& services, Client& client,
   // The permission may just have been granted through another node.
   if (services.logins().awaits_refresh(client)) return Admission{Verdict::held};
   if (queued) denial->context = state::DeniedRequest::Context::multi;
-  // Client libraries send this by themselves and go on without it. Redis lacks it, and logs nothing.
-  if (command.name != "client|maint_notifications") services.permissions().deny(&client, *denial);
+  if (!local_part(command).has(local_denied_quietly)) services.permissions().deny(&client, *denial);
   return rejected(services, client, command, denial->error);
 }
 
@@ -225,7 +229,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     return rejected(services, client, command, "ERR Replica can't interact with the keyspace");
   const Words args = words.subspan(command.name_words);
   if (services.scheduler().pause().active() && is_paused(services, client, command, args))
-    return {Verdict::paused};
+    return held_for(client, Wait::pause);
   Admission admission{Verdict::execute, &command};
   if (client.transaction().active() && !command.has(flag_runs_in_multi))
     admission = admit_to_transaction(services, client, command, args);
@@ -235,7 +239,8 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
     if (!error.empty()) return refused(client, error);
   }
   if (info.direct) {
-    const std::string error = cluster_port_error(services, client, command, words);
+    const std::string error =
+        cluster_port_error(services, services.primaries(), client, command, words);
     if (!error.empty()) return rejected(services, client, command, error);
   }
   return admission;
@@ -246,7 +251,7 @@ Admission admit_command(Services& services, Client& client, const CommandDefinit
 Admission admit(Services& services, Client& client, Words words) {
   const CommandDefinition* named = services.commands().find(words[0]);
   if (client.outbox().withholds() && (named == nullptr || !named->has(flag_changes_subscriptions)))
-    return {Verdict::held};
+    return held_for(client, Wait::subscriptions);
   if (client.info().share != nullptr && !services.tenants().may_request(client))
     return {Verdict::held};
   if (named == nullptr) return refused_as_unknown(client, words);
@@ -269,10 +274,9 @@ Admission admit(Services& services, Client& client, Words words) {
   return admit_command(services, client, *command, words);
 }
 
-bool admit_incomplete(Services& services, Client& client) {
-  return client.info().share == nullptr ||
-         client.input_bytes() <= services.limits().input.free_bytes ||
-         services.tenants().may_request(client);
+void admit_incomplete(Services& services, Client& client) {
+  if (client.info().share != nullptr && client.input_bytes() > services.limits().input.free_bytes)
+    services.tenants().may_request(client);
 }
 
 void refuse_request(Client& client, std::string_view error) {

@@ -5,15 +5,17 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/admission.h"
+#include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/bounded_reads.h"
-#include "coterie/server/connection/clients/logins.h"
 #include "coterie/server/connection/clients/rdb_transfer.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/dispatch.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/reply_plans.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
 
@@ -28,6 +30,41 @@ std::string parsing_error(const Logins& logins, const std::string& error) {
 
 }  // namespace
 
+Connection::Connection(Services& services, ClientInfo info, StreamHost& host)
+    : Client(services.of_pipelines(), services.clients(), services.watched_keys(), std::move(info),
+             host),
+      services_(services) {}
+
+void Connection::on_disconnect() {
+  if (disconnected_) return;
+  disconnected_ = true;
+  if (Audit* audit = services_.settings().audit) audit->left(*this);
+  pipeline_.withdraw_all();
+  if (info_.reads_backup) services_.durability().end_backup(info_.id);
+  services_.logins().log_out(*this);
+  services_.tracking().stop(*this);
+  services_.pubsub().abandon(*this);
+  services_.recorder().set_monitor(info_, false);
+  release_memory();
+  services_.counters().output_bytes += outbox_.total_bytes();
+  services_.other_nodes().forget(info_.id);
+  services_.failovers().forget(info_.id);
+  services_.bounded_reads().forget(*this);
+  services_.tenants().left(*this);
+  services_.clients().remove(info_.id);
+  ending_ = closed_ = true;
+}
+
+bool Connection::wants_input() const {
+  if (ending_ || closed_ || end_of_input_ || services_.scheduler().overloaded()) return false;
+  // What it waits for may be done by its own client, once all that follows here is written.
+  if (pipeline_.blocked()) return true;
+  if (is_throttled(info_)) return false;
+  const size_t waiting_bytes = parser_.waiting_bytes();
+  if (!services_.clients().input().may_read(info_.id, waiting_bytes)) return false;
+  return !input_waits() || waiting_bytes < services_.limits().held_input_bytes_max;
+}
+
 void Connection::turn_away(std::string_view error) {
   outbox_.add(reply_error(error), info_.protocol);
   ending_ = closed_ = true;
@@ -41,7 +78,7 @@ void Connection::on_bytes(std::string_view bytes) {
   // A refresh of the users holds only for the requests that had arrived when it began.
   info_.input_after_refresh = info_.refresh == ClientInfo::Refresh::awaited;
   if (!info_.input_after_refresh) info_.refresh = ClientInfo::Refresh::none;
-  pipeline_.input_arrived(services_.recorder().response_times.time_of_input());
+  pipeline_.input_arrived(services_.measurements().response_times.time_of_input());
   if (info_.bounded_reads) [[unlikely]]
     services_.bounded_reads().on_input(*this);
   parser_.feed(bytes);
@@ -90,11 +127,28 @@ void Connection::on_end_of_input() {
     pipeline_.withdraw_blocked();
     ending_ = true;
     flush();
-  } else if (!input_waits_ || paused_) {
+  } else if (!input_waits() || paused()) {
     ending_ = true;
   }
   finish();
 }
+
+void Connection::begin_plan(uint64_t sequence, const ReplyPlan& plan) {
+  services_.other_nodes().ask({info_.id, sequence}, plan);
+}
+
+bool Connection::end_plan(uint64_t sequence, ReplyPlan& plan, Reply& answer) {
+  answer = resolve(services_, *this, plan, std::move(answer));
+  return services_.other_nodes().complete({info_.id, sequence}, answer);
+}
+
+void Connection::charge_reply(size_t bytes) {
+  services_.tenants().charge_work(*this, bytes / Tenants::bytes_per_request);
+}
+
+void Connection::on_tracked_reply() { services_.tracking().replied(info_.id); }
+
+void Connection::resume_next_turn() { services_.scheduler().schedule(*this); }
 
 void Connection::resume() {
   if (closed_ || ending_) return;
@@ -106,20 +160,22 @@ void Connection::resume() {
 void Connection::process() {
   COTERIE_ASSERT(services_.requests().undecided_reads().reads.empty());
   size_t commands_left = services_.limits().commands_per_turn_max;
-  paused_ = false;
+  wait_ = Wait::nothing;
   // The request that has asked for a refresh stays the first until that refresh has ended.
-  input_waits_ = info_.refresh == ClientInfo::Refresh::awaited ||
-                 (!info_.authenticated && parser_.waiting_bytes() > 0 &&
-                  services_.logins().holds_input(*this));
-  while (!ending_ && !input_waits_) {
+  if (info_.refresh == ClientInfo::Refresh::awaited ||
+      (!info_.authenticated && parser_.waiting_bytes() > 0 &&
+       services_.logins().holds_input(*this)))
+    wait_ = Wait::users;
+  while (!ending_ && !input_waits()) {
     if (services_.scheduler().overloaded() || !pipeline_.has_room(services_.limits())) {
-      input_waits_ = parser_.waiting_bytes() > 0;
+      if (parser_.waiting_bytes() > 0)
+        wait_ = services_.scheduler().overloaded() ? Wait::load : Wait::replies;
       break;
     }
     if (!info_.authenticated) parser_.set_authenticated(services_.logins().may_need_no_auth(*this));
     const auto found = parser_.next();
     if (found == resp::RequestParser::Outcome::incomplete) {
-      input_waits_ = !admit_incomplete(services_, *this);
+      admit_incomplete(services_, *this);
       break;
     }
     if (found == resp::RequestParser::Outcome::malformed) {
@@ -130,12 +186,12 @@ void Connection::process() {
     }
     if (commands_left-- == 0) {
       COTERIE_COVERAGE_MARK("a pipeline goes on in the next turn");
-      input_waits_ = true;
-      services_.scheduler().schedule(*this);
+      wait_ = Wait::turn;
+      resume_next_turn();
       break;
     }
     if (execute(parser_.words()) == Outcome::held) {
-      input_waits_ = true;
+      if (!input_waits()) wait_ = Wait::replies;
       break;
     }
     if (info_.share != nullptr) services_.tenants().charge_request(*this, parser_.words());
@@ -147,13 +203,9 @@ void Connection::process() {
   pipeline_.decide_reads(Route::read);
   parser_.keep_rest();
   account_input();
-  if (end_of_input_ && (!input_waits_ || paused_)) ending_ = true;
+  if (end_of_input_ && (!input_waits() || paused())) ending_ = true;
   // What is held back has somebody who will take it up.
-  COTERIE_ASSERT(!input_waits_ || pipeline_.waiting() || services_.scheduler().overloaded() ||
-                 info_.awaits_catch_up || info_.throttled || scheduled_ || paused_ ||
-                 outbox_.withholds() || info_.token_queue_place != 0 ||
-                 info_.refresh == ClientInfo::Refresh::awaited ||
-                 services_.other_nodes().is_inquiring(info_.id));
+  COTERIE_ASSERT(wait_ != Wait::replies || pipeline_.waiting());
   services_.scheduler().check_load();
   flush();
   finish();
@@ -176,9 +228,6 @@ Outcome Connection::execute(Words words) {
       return Outcome::done;
     case Verdict::refused:
       return Outcome::done;
-    case Verdict::paused:
-      paused_ = true;
-      break;
     case Verdict::held:
       break;
   }
@@ -190,7 +239,7 @@ void Connection::command_done() {
     info_.input_after_refresh = false;
     info_.refresh = ClientInfo::Refresh::none;
   }
-  if (info_.awaits_catch_up) services_.bounded_reads().command_done(*this);
+  if (info_.bounded_reads) services_.bounded_reads().command_done(*this);
   if (info_.caching_given) services_.tracking().command_done(*this);
   ++services_.counters().commands;
   if (info_.replies == ClientInfo::Replies::skip_this) info_.replies = ClientInfo::Replies::on;

@@ -19,6 +19,7 @@
 #include <string_view>
 
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/clients/scheduler.h"
 
 namespace coterie::server {
 
@@ -41,7 +42,8 @@ struct ReadBounds {
 
 class BoundedReads {
  public:
-  explicit BoundedReads(Services& services) : services_(services) {}
+  BoundedReads(const NodeContext& context, const Clients& clients, Scheduler& scheduler)
+      : context_(context), clients_(clients), scheduler_(scheduler) {}
 
   ReadBounds bounds_of(const Client& client) const;  // the defaults, if it has none
   void set_bounds(Client& client, const ReadBounds& bounds);
@@ -53,6 +55,7 @@ class BoundedReads {
   void on_input(const Client& client);  // REQUIRES: it has bounds
   void command_done(Client& client);    // ends the wait, however the command was answered
 
+  bool holds(ClientId client) const { return held_.contains(client); }
   void turn();
   void end_of_applying() {
     if (!waiting_.empty()) resume_waiting();
@@ -72,9 +75,12 @@ class BoundedReads {
   void resume_waiting();
   void want_refresh();
 
-  Services& services_;
+  const NodeContext& context_;
+  const Clients& clients_;
+  Scheduler& scheduler_;
   std::map<ClientId, Reader> readers_;
-  std::set<ClientId> waiting_;
+  std::set<ClientId> held_;     // their next read has had to wait
+  std::set<ClientId> waiting_;  // those of them that are not scheduled yet
   bool refresh_wanted_ = false;
   node::Ticket refresh_ = 0;  // one at a time, so all readers cost the leader as much as one
 };

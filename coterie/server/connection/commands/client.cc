@@ -5,12 +5,12 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tracking.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/pubsub/tracking.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
@@ -387,6 +387,7 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|kill",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .audit = state::Audit::with_arguments,
      .summary =
          "Close connections: ADDR, ID, LADDR, MAXAGE, SKIPME (yes|no), TYPE (normal|pubsub), USER.",
      .arguments = "<address> | <option> <value> [<option> <value> ...]",
@@ -395,6 +396,7 @@ constexpr CommandDefinition client_subcommands[] = {
      .arity = -2,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
      .tips = tip_nondeterministic_output,
+     .audit = state::Audit::never,
      .summary = "The connections of all nodes.",
      .arguments = "[TYPE (normal|pubsub) | ID <id> [<id> ...]]",
      .local = &local_client_list},
@@ -403,10 +405,11 @@ constexpr CommandDefinition client_subcommands[] = {
      .flags = flag_noscript | flag_loading | flag_stale,
      .summary = "Push messages when the leader changes, and before this node stops.",
      .arguments = "(ON|OFF) [MOVING-ENDPOINT-TYPE <type>]",
-     .local = &runs<run_client_maint_notifications>},
+     .local = &runs<run_client_maint_notifications, local_denied_quietly>},
     {.name = "client|no-evict",
      .arity = 3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .audit = state::Audit::never,
      .summary = "Close this one last when clients together take too much memory.",
      .arguments = "(ON|OFF)",
      .local = &runs<run_client_no_evict>},
@@ -419,6 +422,7 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|pause",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .audit = state::Audit::with_arguments,
      .summary = "Hold back the commands of this node's clients, or only their writes.",
      .arguments = "<milliseconds> [WRITE|ALL]",
      .local = &runs<run_client_pause>},
@@ -457,6 +461,7 @@ constexpr CommandDefinition client_subcommands[] = {
     {.name = "client|unblock",
      .arity = -3,
      .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .audit = state::Audit::with_arguments,
      .summary = "End the command that a client waits in, as a timeout or with an error.",
      .arguments = "<id> [TIMEOUT|ERROR]",
      .local = &local_client_unblock},

@@ -1,14 +1,15 @@
 // CLUSTER, SENTINEL and FAILOVER: the nodes as the shards of a Redis Cluster, and as one primary
 // with its replicas, of which every node is a Sentinel too. See topology.h.
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/primaries/primaries.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -26,9 +27,10 @@ using enum state::CommandTip;
 using state::CommandDefinition;
 using Function = Outcome (*)(LocalCall&);
 
-template <Failovers::Describe describe>
+template <void (*describe)(const Services&, const Topology&, ReplyBuilder&)>
 Outcome about_primary(LocalCall& call) {
-  return call.services.failovers().reply_about_primary(call, describe);
+  return call.services.failovers().reply_about_primary(
+      call, std::bind_front(describe, std::cref(call.services)));
 }
 
 // --- FAILOVER. It runs on all nodes (other_nodes.h), and the leader acts.
@@ -87,8 +89,8 @@ Outcome run_failover(LocalCall& call) {
 
 // As if the client had sent these words.
 Outcome run_as_failover(LocalCall& call, const std::vector<std::string_view>& words) {
-  call.client.pipeline().answer_for_all_nodes(*command_table().find(words), words,
-                                              fail_over(call.services, words));
+  call.services.other_nodes().answer(call.client, *command_table().find(words), words,
+                                     fail_over(call.services, words));
   return Outcome::done;
 }
 
@@ -119,7 +121,7 @@ struct ShownCluster {
       shards.push_back({topology.all(), {{0, state::slots - 1}}});
       return;
     }
-    update_primaries(services, topology);
+    update_primaries(services, services.primaries(), topology);
     const Primaries& primaries = services.primaries();
     epoch = static_cast<int64_t>(primaries.version());
     serves = primaries.any_group_is_led();
@@ -427,6 +429,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
     {.name = "cluster|failover",
      .arity = -2,
      .flags = flag_admin | flag_stale | flag_refused_in_multi,
+     .audit = state::Audit::with_arguments,
      .summary = "Make this node the leader.",
      .local = &runs<as_cluster<run_cluster_failover>>},
     {.name = "cluster|getkeysinslot",
@@ -469,6 +472,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .arity = 3,
      .flags = flag_admin | flag_stale,
      .tips = tip_nondeterministic_output,
+     .audit = state::Audit::never,
      .summary = "The replicas of the primary, as NODES shows them.",
      .arguments = "<node-id>",
      .local = &runs<as_cluster<run_cluster_replicas>>},
@@ -482,6 +486,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .arity = 3,
      .flags = flag_admin | flag_stale,
      .tips = tip_nondeterministic_output,
+     .audit = state::Audit::never,
      .local = &runs<as_cluster<run_cluster_replicas>>},
     {.name = "cluster|slots",
      .arity = 2,
@@ -492,57 +497,56 @@ constexpr CommandDefinition cluster_subcommands[] = {
     state::help_of("cluster|help"),
 };
 
+// Administrative, but it only asks.
+constexpr CommandDefinition query(CommandDefinition command) {
+  command.flags = flag_admin;
+  command.audit = state::Audit::never;
+  return command;
+}
+
 constexpr CommandDefinition sentinel_subcommands[] = {
-    {.name = "sentinel|ckquorum",
-     .arity = 3,
-     .flags = flag_admin,
-     .summary = "Whether this node reaches a majority.",
-     .arguments = "<name>",
-     .local = &runs<as_sentinel<by_name<run_sentinel_ckquorum>>>},
+    query({.name = "sentinel|ckquorum",
+           .arity = 3,
+           .summary = "Whether this node reaches a majority.",
+           .arguments = "<name>",
+           .local = &runs<as_sentinel<by_name<run_sentinel_ckquorum>>>}),
     {.name = "sentinel|failover",
      .arity = 3,
      .flags = flag_admin | flag_refused_in_multi,
      .summary = "Hand leadership to another node.",
      .arguments = "<name>",
      .local = &runs<as_sentinel<by_name<run_sentinel_failover>>>},
-    {.name = "sentinel|get-master-addr-by-name",
-     .arity = 3,
-     .flags = flag_admin,
-     .summary = "Host and port of the leader.",
-     .arguments = "<name>",
-     .local = &runs<as_sentinel<run_sentinel_address>>},
-    {.name = "sentinel|master",
-     .arity = 3,
-     .flags = flag_admin,
-     .summary = "The leader.",
-     .arguments = "<name>",
-     .local = &runs<as_sentinel<by_name<about_primary<describe_master>>>>},
-    {.name = "sentinel|masters",
-     .arity = 2,
-     .flags = flag_admin,
-     .summary = "The same, as a list of one.",
-     .local = &runs<as_sentinel<about_primary<describe_masters>>>},
-    {.name = "sentinel|myid",
-     .arity = 2,
-     .flags = flag_admin,
-     .summary = "The id of this node.",
-     .local = &runs<as_sentinel<run_myid>>},
-    {.name = "sentinel|replicas",
-     .arity = 3,
-     .flags = flag_admin,
-     .summary = "The nodes that do not lead.",
-     .arguments = "<name>",
-     .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>},
-    {.name = "sentinel|sentinels",
-     .arity = 3,
-     .flags = flag_admin,
-     .summary = "The other nodes.",
-     .arguments = "<name>",
-     .local = &runs<as_sentinel<by_name<run_sentinel_sentinels>>>},
-    {.name = "sentinel|slaves",
-     .arity = 3,
-     .flags = flag_admin,
-     .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>},
+    query({.name = "sentinel|get-master-addr-by-name",
+           .arity = 3,
+           .summary = "Host and port of the leader.",
+           .arguments = "<name>",
+           .local = &runs<as_sentinel<run_sentinel_address>>}),
+    query({.name = "sentinel|master",
+           .arity = 3,
+           .summary = "The leader.",
+           .arguments = "<name>",
+           .local = &runs<as_sentinel<by_name<about_primary<describe_master>>>>}),
+    query({.name = "sentinel|masters",
+           .arity = 2,
+           .summary = "The same, as a list of one.",
+           .local = &runs<as_sentinel<about_primary<describe_masters>>>}),
+    query({.name = "sentinel|myid",
+           .arity = 2,
+           .summary = "The id of this node.",
+           .local = &runs<as_sentinel<run_myid>>}),
+    query({.name = "sentinel|replicas",
+           .arity = 3,
+           .summary = "The nodes that do not lead.",
+           .arguments = "<name>",
+           .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>}),
+    query({.name = "sentinel|sentinels",
+           .arity = 3,
+           .summary = "The other nodes.",
+           .arguments = "<name>",
+           .local = &runs<as_sentinel<by_name<run_sentinel_sentinels>>>}),
+    query({.name = "sentinel|slaves",
+           .arity = 3,
+           .local = &runs<as_sentinel<by_name<about_primary<describe_replicas>>>>}),
     state::help_of("sentinel|help"),
 };
 
@@ -571,6 +575,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .flags = flag_admin | flag_of_sentinel,
      .kind = state::CommandClass::cluster,
      .group = "server",
+     .audit = state::Audit::never,
      .summary = "The nodes as a Sentinel describes them.",
      .arguments = "MASTERS | GET-MASTER-ADDR-BY-NAME name | REPLICAS name | SENTINELS name | ...",
      .subcommands = sentinel_subcommands},
@@ -580,6 +585,7 @@ constexpr CommandDefinition cluster_definitions[] = {
      .flags = flag_admin | flag_noscript | flag_stale | flag_refused_in_multi,
      .kind = state::CommandClass::cluster,
      .group = "server",
+     .audit = state::Audit::with_arguments,
      .summary = "Hands leadership to another node.",
      .arguments = "[TO host port [FORCE]] [TIMEOUT milliseconds]",
      .local = &local_failover},

@@ -7,9 +7,9 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -167,7 +167,7 @@ Outcome run_latency_histogram(LocalCall& call) {
     if (const CommandDefinition* command = find_by_whole_name(word)) named.insert(command->name);
   }
   std::map<std::string_view, const LatencyHistogram*> histograms;
-  for (const auto& [name, counts] : call.services.recorder().statistics.commands()) {
+  for (const auto& [name, counts] : call.services.measurements().commands.commands()) {
     const bool wanted = call.words.size() == 2 || named.contains(name) ||
                         named.contains(name.substr(0, name.find('|')));
     if (wanted && counts.latencies.count() > 0) histograms[name] = &counts.latencies;
@@ -188,22 +188,24 @@ constexpr CommandDefinition slowlog_subcommands[] = {
      .arity = -2,
      .flags = slowlog_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes,
+     .audit = state::Audit::never,
      .summary = "The newest entries: 10 of them, or with -1 all. Each has an id, its time, the\n"
                 "microseconds it took, the command, and the client's address and name.",
      .arguments = "[<count>]",
-     .local = &runs<run_slowlog_get>},
+     .local = &runs<run_slowlog_get, local_observes>},
     {.name = "slowlog|len",
      .arity = 2,
      .flags = slowlog_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_agg_sum,
+     .audit = state::Audit::never,
      .summary = "The number of entries.",
-     .local = &runs<run_slowlog_len>},
+     .local = &runs<run_slowlog_len, local_observes>},
     {.name = "slowlog|reset",
      .arity = 2,
      .flags = slowlog_flags,
      .tips = tip_request_all_nodes | tip_response_all_succeeded,
      .summary = "Drop all entries.",
-     .local = &runs<run_slowlog_reset>},
+     .local = &runs<run_slowlog_reset, local_observes>},
     state::help_of("slowlog|help"),
 };
 
@@ -212,42 +214,47 @@ constexpr CommandDefinition latency_subcommands[] = {
      .arity = 2,
      .flags = latency_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_special,
+     .audit = state::Audit::never,
      .summary = "A report on the spikes, with advice.",
-     .local = &runs<run_latency_doctor>},
+     .local = &runs<run_latency_doctor, local_observes>},
     {.name = "latency|graph",
      .arity = 3,
      .flags = latency_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_special,
+     .audit = state::Audit::never,
      .summary = "The spikes of an event as a bar chart.",
      .arguments = "<event>",
-     .local = &runs<run_latency_graph>},
+     .local = &runs<run_latency_graph, local_observes>},
     {.name = "latency|histogram",
      .arity = -2,
      .flags = latency_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_special,
+     .audit = state::Audit::never,
      .summary = "The cumulative distribution of the times that commands took.",
      .arguments = "[<command> ...]",
-     .local = &runs<run_latency_histogram>},
+     .local = &runs<run_latency_histogram, local_observes>},
     {.name = "latency|history",
      .arity = 3,
      .flags = latency_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_special,
+     .audit = state::Audit::never,
      .summary = "Time and milliseconds of the spikes of an event.",
      .arguments = "<event>",
-     .local = &runs<run_latency_history>},
+     .local = &runs<run_latency_history, local_observes>},
     {.name = "latency|latest",
      .arity = 2,
      .flags = latency_flags,
      .tips = tip_nondeterministic_output | tip_request_all_nodes | tip_response_special,
+     .audit = state::Audit::never,
      .summary = "The last and the highest spike of each event.",
-     .local = &runs<run_latency_latest>},
+     .local = &runs<run_latency_latest, local_observes>},
     {.name = "latency|reset",
      .arity = -2,
      .flags = latency_flags,
      .tips = tip_request_all_nodes | tip_response_agg_sum,
      .summary = "Drop the spikes of these events, or of all.",
      .arguments = "[<event> ...]",
-     .local = &runs<run_latency_reset>},
+     .local = &runs<run_latency_reset, local_observes>},
     state::help_of("latency|help"),
 };
 

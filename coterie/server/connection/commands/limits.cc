@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
 #include "coterie/server/connection/commands/node_facts.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/user_limits.h"
@@ -114,8 +114,9 @@ std::string limits_section(const NodeFacts& facts) {
   Services& services = facts.services;
   const Counters& counters = services.counters();
   const auto& clients = services.clients().all();
-  const auto throttled = std::count_if(
-      clients.begin(), clients.end(), [](const auto& one) { return one.second->info().throttled; });
+  const auto throttled = std::count_if(clients.begin(), clients.end(), [](const auto& one) {
+    return is_throttled(one.second->info());
+  });
   std::string text = fmt::format(
       "# Limits\r\nrefused_by_allow_list:{}\r\nrefused_by_connection_limit:{}\r\n"
       "rate_limit_waits:{}\r\nlogin_waits:{}\r\nthrottled_clients:{}\r\ntracked_addresses:{}\r\n",

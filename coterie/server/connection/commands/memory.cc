@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/node_facts.h"
+#include "coterie/server/connection/services/services.h"
 
 namespace coterie::server {
 
@@ -87,22 +87,22 @@ constexpr CommandDefinition memory_subcommands[] = {
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "A short report, with advice.",
-     .local = &runs<run_memory_doctor>},
+     .local = &runs<run_memory_doctor, local_observes>},
     {.name = "memory|malloc-stats",
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "The allocator's own report.",
-     .local = &runs<run_memory_malloc_stats>},
+     .local = &runs<run_memory_malloc_stats, local_observes>},
     {.name = "memory|purge",
      .arity = 2,
      .tips = tip_request_all_shards | tip_response_all_succeeded,
      .summary = "Return unused pages to the system.",
-     .local = &runs<run_memory_purge>},
+     .local = &runs<run_memory_purge, local_observes>},
     {.name = "memory|stats",
      .arity = 2,
      .tips = tip_nondeterministic_output | tip_request_all_shards | tip_response_special,
      .summary = "What the memory of this node is used for.",
-     .local = &runs<run_memory_stats>},
+     .local = &runs<run_memory_stats, local_observes>},
     state::memory_usage_definition,
     state::help_of("memory|help"),
 };

@@ -7,11 +7,11 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/errors.h"
-#include "coterie/server/connection/clients/host_process.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/services.h"
 #include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/migration.h"
+#include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -34,8 +34,7 @@ Outcome run_save(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   const auto ticket = call.services.durability().save();
   if (!ticket) return call.refuse(no_state_error);
-  call.services.requests().expect(*ticket, call.client,
-                                  call.client.pipeline().answer_later(*ticket));
+  call.client.pipeline().answer_later(*ticket);
   return Outcome::done;
 }
 
@@ -225,6 +224,7 @@ constexpr CommandDefinition module_subcommands[] = {
      .arity = 2,
      .flags = admin_flags,
      .tips = tip_nondeterministic_output_order,
+     .audit = state::Audit::never,
      .summary = "The modules of Redis whose commands are built in.",
      .local = &runs<run_module_list>},
     {.name = "module|load",
@@ -303,12 +303,13 @@ constexpr CommandDefinition server_definitions[] = {
      .categories = acl_admin | acl_dangerous,
      .tips = tip_nondeterministic_output,
      .summary = "The Unix time of this node's last snapshot, or of its start.",
-     .local = &runs<run_lastsave>},
+     .local = &runs<run_lastsave, local_observes>},
     {.number = 1117,
      .name = "shutdown",
      .arity = -1,
      .flags = admin_flags | any_time | not_in_multi,
      .group = "server",
+     .audit = state::Audit::with_arguments,
      .summary = "Stops this node, after it has handed over leadership.",
      .arguments = "[NOSAVE | SAVE] [NOW] [FORCE]",
      .local = &runs<run_shutdown>},

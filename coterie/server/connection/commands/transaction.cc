@@ -9,8 +9,8 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/clients/local_command.h"
-#include "coterie/server/connection/clients/reply_plans.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/reply_plans.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
 
 namespace coterie::server {
@@ -32,7 +32,7 @@ void exec_here(LocalCall& call, ReplyPlan plan) {
   ReplyBuilder empty;
   empty.array(0);
   Reply reply = resolve(call.services, call.client, plan, empty.take());
-  call.client.pipeline().answer_for_all_nodes(plan, std::move(reply));
+  call.services.other_nodes().answer(call.client, plan, std::move(reply));
 }
 
 void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
@@ -153,7 +153,7 @@ constexpr CommandDefinition transaction_definitions[] = {
      .flags = flag_fast | flag_noscript | flag_loading | flag_stale | flag_runs_in_multi,
      .group = "transactions",
      .summary = "Starts a transaction: the commands that follow are queued.",
-     .local = &runs<run_multi>},
+     .local = &runs<run_multi, local_governs>},
     {.number = 901,
      .name = "exec",
      .arity = 1,
@@ -177,7 +177,7 @@ constexpr CommandDefinition transaction_definitions[] = {
      .group = "transactions",
      .summary = "Makes EXEC fail when one of the keys changes before it.",
      .arguments = "key [key ...]",
-     .local = &runs<run_watch>},
+     .local = &runs<run_watch, local_governs>},
     {.number = 904,
      .name = "unwatch",
      .arity = 1,
