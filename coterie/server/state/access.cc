@@ -4,14 +4,10 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/backup_times.h"
-#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/feed_access.h"
-#include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/time_reset.h"
 #include "coterie/server/state/user_changes.h"
 #include "coterie/server/state/users.h"
 
@@ -49,16 +45,13 @@ const CommandTable& administration_table() {
 // What a client has sent to cause an internal command. nullptr: it is the node's own.
 const CommandDefinition* sent_as(const CommandDefinition& internal,
                                  std::span<const std::string_view> args) {
-  if (internal.number == number::configure) return &config_in_log[0];
-  if (internal.number == record_backup_number)
-    return find_subcommand(administration_in_log[2], "backup");
-  if (internal.number == ask_time_reset_number)
-    return find_subcommand(administration_in_log[2], "resettime");
-  if (internal.number == import_number) return find_subcommand(administration_in_log[2], "import");
-  if ((internal.number == change_limits_number || internal.number == change_drains_number) &&
-      !args.empty())
-    return find_subcommand(administration_in_log[2], args[0]);
-  if (internal.number != number::change_users || args.empty()) return nullptr;
+  const size_t bar = internal.sent_as.find('|');
+  const CommandDefinition* outer = administration_table().find(internal.sent_as.substr(0, bar));
+  if (outer == nullptr) return nullptr;
+  if (bar != std::string_view::npos)
+    return find_subcommand(*outer, internal.sent_as.substr(bar + 1));
+  if (args.empty()) return nullptr;
+  if (internal.number != number::change_users) return find_subcommand(*outer, args[0]);
   if (args[0] == user_change::set) return &acl_in_log[0];
   if (args[0] == user_change::remove) return &acl_in_log[1];
   return args[0] == user_change::load ? &acl_in_log[2] : nullptr;

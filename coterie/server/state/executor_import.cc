@@ -132,9 +132,10 @@ void reply_import_failures(const ImportRecord& record, ReplyBuilder& reply) {
 
 // XIDMPRECORD follows an XADD, and fails without harm if that has trimmed its own entry, or if the
 // source has forgotten the message sooner than this cluster.
-void note_import_failure(ImportRecord& record, ImportWords words, std::string_view error) {
-  if (same_word(words[0], "xidmprecord")) return;
+void note_import_failure(ImportRecord& record, const ImportedCommand& one, std::string_view error) {
+  if (one.command != nullptr && one.command->has(trait_optional_in_import)) return;
   if (record.failed++ > 0) return;
+  const ImportWords words = one.words;
   record.failure = fmt::format("{} {}: {}", words[0].substr(0, 32),
                                words.size() > 1 ? words[1].substr(0, 128) : "",
                                error.substr(1, std::min<size_t>(error.size() - 3, 300)));
@@ -149,7 +150,7 @@ bool refuse_import_step(const StateData& state, uint32_t user,
     if (state.users != nullptr && refuse_command(state, user, *one.command, one.db, one.args(),
                                                  DeniedRequest::Context::toplevel, reply))
       return true;
-    if (one.command->name == "flushall") out_of_memory = false;
+    if (one.command->has(trait_flushes_all_keys)) out_of_memory = false;
     if (out_of_memory && needs_memory(*one.command, one.args()))
       return reply.error(out_of_memory_error(state)), true;
   }
@@ -198,8 +199,8 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
       run(*one.command, one.db, one.args(), own);
     }
     if (own.view().starts_with('-')) {
-      note_import_failure(record, one.words, own.view());
-    } else if (one.command->name == "flushall" && state_.libraries.size() == 0) {
+      note_import_failure(record, one, own.view());
+    } else if (one.command->has(trait_flushes_all_keys) && state_.libraries.size() == 0) {
       record.shared = false;
     }
   }

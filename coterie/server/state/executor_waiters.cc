@@ -6,13 +6,13 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_access.h"
-#include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/offers.h"
@@ -65,7 +65,7 @@ bool waits_to_claim(const Waiter& waiter) {
   if (!waiter.needs_streams) return false;
   std::vector<std::string_view> args;
   const auto command = CommandView::check(waiter.command.view());
-  if (command->command() == feed_read_number) return false;
+  if (command_by_number(command->command())->has(trait_of_feeds)) return false;
   command->args(args);
   return streams::waits_to_claim(args);
 }

@@ -18,6 +18,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/limit_changes.h"
@@ -419,6 +420,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = 3,
      .flags = flag_write,
      .kind = CommandClass::internal,
+     .reach = Reach::wrapper,
      .group = "internal",
      .summary = "Guards and commands of a transaction, applied as a whole.",
      .arguments = "guards commands"},
@@ -434,6 +436,7 @@ constexpr CommandDefinition core_definitions[] = {
      .name = "fence",
      .arity = -4,
      .flags = flag_write | flag_denyoom,
+     .parse_keys = key_grammar::fence,
      .nested_at = 1 + arguments_before_nested,
      .group = "coterie",
      .summary =
@@ -445,6 +448,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_fast | flag_noscript,
      .kind = CommandClass::write,
      .feature_level = 4,
+     .reach = Reach::keys,
      .group = "coterie",
      .summary = "Directly after MULTI: the transaction is undone if one of its commands fails.",
      .arguments = "ROLLBACK",
@@ -455,6 +459,8 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = 4,
+     .traits = trait_changes_catalog,
+     .sent_as = "config|set",
      .group = "internal",
      .summary = "Changes settings of the cluster.",
      .arguments = "name value [name value ...]"},
@@ -464,6 +470,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = 4,
+     .traits = trait_changes_catalog,
      .group = "internal",
      .summary = "Changes the settings that a node was started with, if they are new.",
      .arguments = "node [name value ...]"},
@@ -500,6 +507,8 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = feature_level_of_users,
+     .traits = trait_changes_catalog,
+     .sent_as = "acl",
      .group = "internal",
      .summary = "Creates, changes, deletes or replaces users.",
      .arguments = "set | delete | load | seed | reset [argument ...]"},
@@ -509,6 +518,8 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = feature_level_of_limits,
+     .traits = trait_changes_catalog,
+     .sent_as = "coterie",
      .group = "internal",
      .summary = "Changes a memory quota, or the limits of a user.",
      .arguments = "subcommand name [argument ...]"},
@@ -518,6 +529,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = feature_level_of_sites,
+     .sent_as = "coterie",
      .group = "internal",
      .summary = "Drains a node or a zone, or undoes that.",
      .arguments = "drain cluster target seconds | undrain cluster target"},
@@ -527,6 +539,8 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = feature_level_of_imports,
+     .reach = Reach::unsupported,
+     .sent_as = "coterie|import",
      .group = "internal",
      .summary = "Begins, continues or ends an import, or says how far it is.",
      .arguments = "action [argument ...]"},

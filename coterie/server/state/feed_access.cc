@@ -38,7 +38,7 @@ Denial denial_of_feed(const StateData& state, uint32_t user, const CommandDefini
                       const Feed& feed) {
   if (!may_read_prefixes(state, user, feed) && !COTERIE_MUTANT("tenant-feed-read-unchecked"))
     return Denial::feed_prefixes;
-  const bool removes = command.name == "xtrim" || command.name == "feed|drop";
+  const bool removes = command.has(trait_shortens_feed);
   return removes && !may_manage_feed(state, user, feed) ? Denial::feed_owner : Denial::none;
 }
 

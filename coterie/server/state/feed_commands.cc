@@ -243,6 +243,8 @@ constexpr CommandDefinition feed_subcommands[] = {
      .flags = changes_rules | flag_denyoom,
      .feature_level = feature_level_of_feeds,
      .keys = streams::subcommand_key<key_rw | key_access | key_insert>,
+     .reach = Reach::all_groups,
+     .traits = trait_of_feeds | trait_creates,
      .categories = acl_stream | acl_dangerous,
      .summary = "Records every change of the keys with these prefixes in a stream.",
      .arguments = "feed PREFIX prefix [PREFIX prefix ...] [MAXBYTES bytes] [WHOLE bytes]",
@@ -253,16 +255,19 @@ constexpr CommandDefinition feed_subcommands[] = {
      .flags = changes_rules,
      .feature_level = feature_level_of_feeds,
      .keys = streams::subcommand_key<key_rm | key_delete>,
+     .reach = Reach::all_groups,
+     .traits = trait_of_feeds | trait_shortens_feed,
      .categories = acl_stream | acl_dangerous,
      .summary = "Removes a feed and its stream.",
      .arguments = "feed",
      .run = feed_drop},
-    {.number = feed_read_number,
+    {.number = 1753,
      .name = "feed|read",
      .arity = -4,
      .flags = flag_readonly | flag_blocking | flag_needs_streams | flag_noscript,
      .feature_level = feature_level_of_feeds,
      .keys = streams::subcommand_key<key_ro | key_access>,
+     .traits = trait_of_feeds,
      .summary = "The changes after a position, and the position after them; can wait.",
      .arguments = "feed position [COUNT count] [UNTIL position] [BLOCK milliseconds]",
      .run = handler<feed_read>,
@@ -273,6 +278,7 @@ constexpr CommandDefinition feed_subcommands[] = {
      .flags = flag_readonly,
      .feature_level = feature_level_of_feeds,
      .keys = streams::subcommand_key<key_ro | key_access>,
+     .traits = trait_of_feeds,
      .summary = "The rule of a feed, its size, and its oldest and newest position.",
      .arguments = "feed",
      .run = handler<feed_info>},
@@ -281,6 +287,8 @@ constexpr CommandDefinition feed_subcommands[] = {
      .arity = 2,
      .flags = flag_readonly,
      .feature_level = feature_level_of_feeds,
+     .reach = Reach::control,
+     .traits = trait_of_feeds,
      .summary = "The names of the feeds of this database.",
      .run = feed_list},
     help_of("feed|help"),
@@ -300,7 +308,7 @@ constexpr CommandDefinition feed_definitions[] = {
 // COPY may name another one.
 int64_t database_written(const Execution& x) {
   int64_t db = x.db();
-  for (size_t i = 2; x.command().name == "copy" && i + 1 < x.argc(); ++i) {
+  for (size_t i = 2; x.command().has(trait_names_database) && i + 1 < x.argc(); ++i) {
     if (same_word(x.arg(i), "DB")) db = parse_integer(x.arg(++i)).value_or(-1);
   }
   return db;
@@ -308,9 +316,8 @@ int64_t database_written(const Execution& x) {
 
 // Scripts are checked command by command.
 bool may_write_to_feed(const CommandDefinition& command) {
-  constexpr std::string_view allowed[] = {"xack", "xclaim", "xautoclaim", "xnack", "xtrim"};
-  return command.group == "scripting" || command.name.starts_with("xgroup") ||
-         command.name.starts_with("feed") || std::ranges::count(allowed, command.name) > 0;
+  return command.reach == Reach::script || command.has(trait_of_feeds) ||
+         command.has(trait_consumes_feed);
 }
 
 }  // namespace

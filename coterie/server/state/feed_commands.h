@@ -8,8 +8,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feed_read_number = 1753;
-
 std::span<const CommandDefinition> feed_commands();
 
 // True: the command would change the entries or the key of a feed's stream, and has been answered.

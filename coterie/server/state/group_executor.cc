@@ -17,7 +17,6 @@ namespace {
 
 // A routed request ends early when its replies take so much. Its router sends the rest again.
 constexpr size_t routed_replies_bytes_max = 4u << 20;
-constexpr uint16_t script_flush_number = 1312;
 constexpr std::string_view malformed_routed = "ERR malformed routed request";
 
 constexpr CommandDefinition shard_definitions[] = {
@@ -103,8 +102,8 @@ std::optional<Reply> GroupExecutor::execute(SessionId session, uint64_t number,
   const Origin origin{session, number, request};
   if (command.number == number::routed) return run_routed(origin, true);
   if (command.number == number::shard_operation) return run_operation(origin);
-  const Reach reach = reach_of(command);
-  if (command.kind == CommandClass::internal && reach == Reach::control) return std::nullopt;
+  if (command.kind == CommandClass::internal && command.reach == Reach::control)
+    return std::nullopt;
   return refusal_answer(Refusal::unrouted, request.bytes());
 }
 
@@ -119,10 +118,10 @@ void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_v
 }
 
 void GroupExecutor::note_command(const CommandDefinition& command) {
-  if (state_.shard->map == nullptr || !changes_catalog(command)) return;
+  if (state_.shard->map == nullptr || !command.has(trait_changes_catalog)) return;
   ShardState& shard = shard_for_write(state_);
   ++shard.catalog_version;
-  if (command.number == script_flush_number) ++shard.script_flushes;
+  if (command.has(trait_flushes_scripts)) ++shard.script_flushes;
 }
 
 void GroupExecutor::load_scripts(const RoutedHeader& header) {

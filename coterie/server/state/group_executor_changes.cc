@@ -9,8 +9,7 @@ namespace coterie::state {
 
 // The stream comes after its rule and goes before it, so that no other feed records it.
 void GroupExecutor::run_feed_rules_step(const FeedRulesStep& step) {
-  constexpr uint16_t set_number = 101;  // any command that overwrites its first argument
-  const CommandDefinition& command = *command_by_number(set_number);
+  const CommandDefinition& command = *command_by_number(number::set);
   const auto& [db, name] = step.feed;
   const std::string_view args[] = {name, ""};
   const bool is_here = db < databases && state_.shard->owned[key_slot(name)];

@@ -24,11 +24,10 @@ std::string room_refusal(const StateData& state, const Lock& lock) {
   if (lock.keys.empty() && !lock.all) return {};
   if (is_out_of_memory(state)) return std::string(out_of_memory_error(state));
   if (state.quotas == nullptr) return {};
-  constexpr uint16_t set_number = 101;
   for (const std::string& key : lock.keys) {
     const std::string_view args[] = {key, ""};
     std::string error =
-        quota_refusal(state, *command_by_number(set_number), lock.db, args, QuotaMargin::none);
+        quota_refusal(state, *command_by_number(number::set), lock.db, args, QuotaMargin::none);
     if (!error.empty()) return error;
   }
   return {};

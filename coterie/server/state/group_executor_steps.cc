@@ -125,7 +125,7 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   request->args(args);
   ReplyBuilder reply;
   std::optional<StepConditions> conditions;
-  if (reach_of(*command) != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
+  if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
   executor_.user_ = request->caller().user;
   executor_.fixed_chance_ = step.chance;
   executor_.run(*command, request->db(), args, reply);
@@ -134,10 +134,9 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
 }
 
 void GroupExecutor::run_result_step(const ResultStep& step) {
-  constexpr uint16_t set_number = 101;  // any command that overwrites its first argument
   if (step.db >= databases) return;
   const StepConditions conditions(state_, step.time_ms, step.revision);
-  const CommandDefinition& command = *command_by_number(set_number);
+  const CommandDefinition& command = *command_by_number(number::set);
   const std::string_view args[] = {step.key, ""};
   ReplyBuilder reply;
   Execution x(executor_.context(command), command, step.db, args, reply);

@@ -21,13 +21,13 @@ void Request::locate(const state::Scope& scope) {
   }
   control = scope.control;
   needs_transaction = scope.needs_transaction;
-  reads_view = state::reach_of(*command) == state::Reach::view_copy &&
+  reads_view = command->reach == state::Reach::view_copy &&
                arity_fits(*command, view().argc() + command->name_words);
   // The id of a view does not tell whether a replica has applied its opening.
-  if (command->name.starts_with("view|")) stale = false;
+  if (command->has(state::trait_of_views)) stale = false;
   has_scripts = !scope.sources.empty() || !scope.digests.empty();
-  is_plain = state::reach_of(*command) == state::Reach::keys && !needs_transaction && !blocking &&
-             !stale && !awaits_feeds && command->kind != state::CommandClass::internal;
+  is_plain = command->reach == state::Reach::keys && !needs_transaction && !blocking && !stale &&
+             !awaits_feeds && command->kind != state::CommandClass::internal;
 }
 
 GroupId Request::group(Routing& routing) const {

@@ -85,7 +85,7 @@ bool Router::Lanes::names_a_feed(const Request& request) const {
   if (request.stale || scope_.all_groups || scope_.keys.empty() ||
       COTERIE_MUTANT("shard-feed-read-without-collecting"))
     return false;
-  if (request.command->name.starts_with("feed|")) return true;
+  if (request.command->has(state::trait_of_feeds)) return true;
   const state::State* control = routing.groups.local_state(state::control_group);
   return control != nullptr && control->data().feeds != nullptr &&
          std::ranges::any_of(scope_.keys, [&](std::string_view key) {

@@ -16,6 +16,7 @@ namespace {
 
 using state::CommandDefinition;
 using state::same_word;
+using state::Split;
 using PartWords = std::vector<std::string_view>;
 
 // A command whose keys are one run of its arguments.
@@ -25,11 +26,11 @@ struct KeyRun {
   state::ArgumentRun run = state::keys_of_request(command, args).keys[0];
 
   std::string_view key(size_t i) const { return args[run.first + i * run.step]; }
-  // The same command with only this key. `counted`: the number of keys stands before them.
-  PartWords only(size_t i, bool counted = false) const {
+  // The same command with only this key.
+  PartWords only(size_t i) const {
     PartWords words{command.name};
     words.insert(words.end(), args.begin(), args.begin() + static_cast<ptrdiff_t>(run.first));
-    if (counted) words.back() = "1";
+    if (command.keys[0].counted) words.back() = "1";
     const Args own = args.subspan(run.first + i * run.step, run.step);
     const Args rest = args.subspan(run.first + run.count * run.step);
     words.insert(words.end(), own.begin(), own.end());
@@ -70,17 +71,19 @@ Reply set_pairs(Args args, bool only_if_absent, const RunPart& run) {
   return only_if_absent ? reply_integer(1) : reply_ok();
 }
 
-Reply first_pop(const KeyRun& keys, bool counted, const RunPart& run) {
+Reply first_pop(const KeyRun& keys, const RunPart& run) {
   Reply reply;
   for (size_t i = 0; i < keys.run.count && (i == 0 || is_null(reply)); ++i)
-    reply = run(keys.only(i, counted));
+    reply = run(keys.only(i));
   return reply;
 }
 
-// `timeout` is empty unless the command blocks. It is only checked here.
-Reply move_element(const CommandDefinition& command, Args args, std::string_view from_end,
-                   std::string_view to_end, std::optional<std::string_view> timeout,
-                   const RunPart& run) {
+Reply move_element(const CommandDefinition& command, Args args, const RunPart& run) {
+  const bool has_ends = args.size() >= 4;
+  const std::string_view from_end = has_ends ? args[2] : "right";
+  const std::string_view to_end = has_ends ? args[3] : "left";
+  // The timeout is only checked here.
+  const std::string_view timeout = command.has(state::flag_blocking) ? args.back() : "0";
   const auto is_end = [](std::string_view end) {
     return same_word(end, "left") || same_word(end, "right");
   };
@@ -93,10 +96,9 @@ Reply move_element(const CommandDefinition& command, Args args, std::string_view
   if (!is_end(from_end) || !is_end(to_end)) return within_source();
   if (is_error(run({"llen", args[1]}))) {  // a pop from it gives the error, or that of the timeout
     if (leading_number(run({"llen", args[0]})) == 0) return within_source();
-    return run({"blpop", args[1], timeout.value_or("0")});
+    return run({"blpop", args[1], timeout});
   }
-  Reply popped =
-      run({same_word(from_end, "left") ? "blpop" : "brpop", args[0], timeout.value_or("0")});
+  Reply popped = run({same_word(from_end, "left") ? "blpop" : "brpop", args[0], timeout});
   if (is_error(popped)) return popped;
   ReplyBuilder reply;
   if (is_null(popped)) return within_source();
@@ -154,29 +156,19 @@ Reply read_streams(const KeyRun& keys, const RunPart& run) {
   return whole.take();
 }
 
-bool is_named(const CommandDefinition& command, std::initializer_list<std::string_view> names) {
-  return std::ranges::find(names, command.name) != names.end();
-}
-
 }  // namespace
 
 std::optional<Reply> run_in_parts(const CommandDefinition& command, Args args, const RunPart& run) {
   const KeyRun keys{command, args};
-  const std::string_view name = command.name;
-  if (is_named(command, {"del", "unlink", "exists", "touch"})) return sum_of_parts(keys, run);
-  if (is_named(command, {"mget", "json.mget"})) return array_of_parts(keys, run);
-  if (is_named(command, {"mset", "msetnx"}) && args.size() % 2 == 0)
-    return set_pairs(args, name == "msetnx", run);
-  if (is_named(command, {"blpop", "brpop", "bzpopmin", "bzpopmax"}))
-    return first_pop(keys, false, run);
-  if (is_named(command, {"lmpop", "blmpop", "zmpop", "bzmpop"})) return first_pop(keys, true, run);
-  if (name == "lmove") return move_element(command, args, args[2], args[3], {}, run);
-  if (name == "blmove") return move_element(command, args, args[2], args[3], args[4], run);
-  if (name == "rpoplpush") return move_element(command, args, "right", "left", {}, run);
-  if (name == "brpoplpush") return move_element(command, args, "right", "left", args[2], run);
-  if (name == "smove") return move_member(args, run);
-  if (is_named(command, {"xread", "xreadgroup"}) &&
-      keys.run.first + 2 * keys.run.count == args.size())
+  const Split split = command.split;
+  if (split == Split::sum) return sum_of_parts(keys, run);
+  if (split == Split::array) return array_of_parts(keys, run);
+  if ((split == Split::pairs || split == Split::pairs_if_absent) && args.size() % 2 == 0)
+    return set_pairs(args, split == Split::pairs_if_absent, run);
+  if (split == Split::first_pop) return first_pop(keys, run);
+  if (split == Split::move_element) return move_element(command, args, run);
+  if (split == Split::move_member) return move_member(args, run);
+  if (split == Split::streams && keys.run.first + 2 * keys.run.count == args.size())
     return read_streams(keys, run);
   return std::nullopt;
 }
@@ -199,7 +191,7 @@ std::vector<std::string> keys_of_sort_patterns(Args args, Args elements) {
 
 int64_t blocking_timeout_ms(const CommandDefinition& command, Args args) {
   constexpr double longest_ms = 1e12;  // thirty years, which a Duration can hold
-  if (is_named(command, {"xread", "xreadgroup"})) {
+  if (command.split == Split::streams) {
     int64_t timeout_ms = 0;
     for (size_t at = 0; at + 1 < args.size() && !same_word(args[at], "streams");) {
       if (same_word(args[at], "block")) timeout_ms = state::parse_integer(args[at + 1]).value_or(0);
@@ -207,14 +199,17 @@ int64_t blocking_timeout_ms(const CommandDefinition& command, Args args) {
     }
     return std::min(timeout_ms, static_cast<int64_t>(longest_ms));
   }
-  const std::string_view text = is_named(command, {"blmpop", "bzmpop"}) ? args[0] : args.back();
+  // The timeout stands before a counted list of keys, and after any other.
+  const std::string_view text = command.keys[0].counted ? args[0] : args.back();
   const double seconds = state::parse_double(text).value_or(0);
   return static_cast<int64_t>(std::min(std::ceil(seconds * 1'000), longest_ms));
 }
 
 std::vector<std::string> with_fixed_stream_ids(const CommandDefinition& command, Args args,
                                                const RunPart& run) {
-  if (command.name != "xread" || COTERIE_MUTANT("shard-xread-forgets-its-place")) return {};
+  if (command.split != Split::streams || command.has(state::flag_write) ||
+      COTERIE_MUTANT("shard-xread-forgets-its-place"))
+    return {};
   const KeyRun keys{command, args};
   std::vector<std::string> fixed;
   for (size_t i = 0; i < keys.run.count; ++i) {

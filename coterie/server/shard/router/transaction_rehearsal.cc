@@ -176,7 +176,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
 }
 
 bool Rehearser::intercept(Execution& x) {
-  const Reach reach = state::reach_of(x.command());
+  const Reach reach = x.command().reach;
   if (reach == Reach::script) fruitless_guesses_ = 0;  // each script of a MULTI gets its chance
   if (in_handler_ || reach == Reach::script) return false;
   // Before the command is split by its keys.
@@ -357,8 +357,8 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
     scratch_.revision = before.next();
     return reply;
   }
-  if (call.command.name == "randomkey") return random_key(call);
-  const std::optional<uint16_t> slot = call.command.name == "scan"
+  if (call.command.split == state::Split::random_group) return random_key(call);
+  const std::optional<uint16_t> slot = call.command.reach == Reach::cursor
                                            ? state::slot_of_cursor(call.args).value_or(0)
                                            : std::optional<uint16_t>();
   std::vector<Reply> replies;
@@ -370,7 +370,7 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
     sum += leading_number(replies.back());
   }
   if (slot) return run_here(call);
-  if (call.command.name == "dbsize") return reply_integer(sum);
+  if (call.command.split == state::Split::sum) return reply_integer(sum);
   ReplyBuilder all(64, call.outer.reply().bytes_max());
   all.array(static_cast<size_t>(sum));
   for (const Reply& reply : replies) all.raw(after_first_line(reply));
@@ -379,7 +379,7 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
 
 // The owner of a feed's name refuses a swap that would bring a key of that name. Empty: none does.
 Reply Rehearser::refusal_of_swap(const Call& call) {
-  if (scratch_.feeds == nullptr || call.command.name != "swapdb") return {};
+  if (scratch_.feeds == nullptr || call.command.split != state::Split::unanimous) return {};
   const Revision before = scratch_.revision;
   for (const auto& [group, slots] : known_.whole_groups) {
     const size_t count = steps();
@@ -393,8 +393,8 @@ Reply Rehearser::refusal_of_swap(const Call& call) {
 
 // The handler runs here, and each group gets what it has made of the rules or the leases.
 Reply Rehearser::run_in_all_groups(const Call& call) {
-  const bool is_feed = call.command.name.starts_with("feed|");
-  const bool drops = call.command.name == "feed|drop";
+  const bool is_feed = call.command.has(state::trait_of_feeds);
+  const bool drops = is_feed && !call.command.has(state::trait_creates);
   if (known_.feed_position) {
     state::Value stream(state::ValueType::stream);
     stream.stream().change().last_id = *known_.feed_position;
@@ -420,7 +420,7 @@ Reply Rehearser::run_in_all_groups(const Call& call) {
 }
 
 void Rehearser::note_view(const Call& call) {
-  if (call.command.name != "view|open") {
+  if (!call.command.has(state::trait_creates)) {
     const state::ViewLease* lease = state::find_view(scratch_, call.args[0]);
     const state::RenewViewStep step{std::string(call.args[0]),
                                     lease != nullptr ? lease->ttl_ms : 0};
@@ -460,7 +460,7 @@ Reply Rehearser::run_in_control_group(const Call& call) {
 }
 
 void Rehearser::note_control_command(const CommandDefinition& command, Args args) {
-  if (state::reach_of(command) != Reach::control) return;
+  if (command.reach != Reach::control) return;
   note_control_step(state::CommandStep{.command = encoding_of(command, 0, args)});
 }
 

@@ -505,16 +505,16 @@ void TransactionRun::await_push(const std::vector<std::string>& wait_args) {
   const auto request = CommandView::trusted(bytes.view());
   std::vector<std::string_view> args;
   request.args(args);
+  const state::CommandDefinition& command = *state::command_by_number(request.command());
   if (!wait_until_) {
-    int64_t ms = blocking_timeout_ms(*state::command_by_number(request.command()), args);
+    int64_t ms = blocking_timeout_ms(command, args);
     if (ms > 0 && plan_.wait_until_ms)
       ms = std::clamp<int64_t>(*plan_.wait_until_ms - attempt_->time_ms(), 1, ms);
     wait_until_ = ms == 0 ? Instant::never() : now + milliseconds(ms);
   }
   std::vector<std::string_view> keys;
-  state::add_named_keys(*state::command_by_number(request.command()), args, keys);
-  const std::string_view name = state::command_by_number(request.command())->name;
-  if (name == "blmove" || name == "brpoplpush") keys.resize(1);
+  state::add_named_keys(command, args, keys);
+  if (command.split == state::Split::move_element) keys.resize(1);
   if (!wait_args.empty())
     plan_.requests[0] =
         with_arguments(request, std::vector<std::string_view>(wait_args.begin(), wait_args.end()));

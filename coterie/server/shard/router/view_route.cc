@@ -24,7 +24,7 @@ ViewRoute route_to_view(const Groups& groups, const Request& request) {
   const auto* shares =
       state::shares_of_view(groups.local_state(state::control_group)->data(), args[0]);
   if (shares == nullptr) return route;
-  const bool is_scan = request.command->name == "view|scan";
+  const bool is_scan = request.command->keys.empty();
   const size_t cursor_at = is_scan ? 1 : 2;
   std::string_view cursor = args[cursor_at];
   if (is_scan) route.groups = shares->size();

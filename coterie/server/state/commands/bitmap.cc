@@ -13,6 +13,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/string_handlers.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -462,6 +463,7 @@ constexpr CommandDefinition bitmap_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = key_of_bitfield,
+     .parse_keys = key_grammar::bitfield,
      .group = "bitmap",
      .summary = "Reads and changes integers of any width within a string.",
      .arguments = "key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | "

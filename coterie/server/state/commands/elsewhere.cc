@@ -8,9 +8,9 @@ namespace coterie::state {
 
 std::span<const CommandDefinition> commands_elsewhere() {
   static constexpr CommandDefinition elsewhere_definitions[] = {
-      {.number = 800, .name = "subscribe", .arity = -2},
+      {.number = 800, .name = "subscribe", .arity = -2, .traits = trait_names_channels},
       {.number = 801, .name = "unsubscribe", .arity = -1},
-      {.number = 803, .name = "psubscribe", .arity = -2},
+      {.number = 803, .name = "psubscribe", .arity = -2, .traits = trait_names_patterns},
       {.number = 804, .name = "punsubscribe", .arity = -1},
       {.number = 805, .name = "pubsub", .arity = -2},
       {.number = 900, .name = "multi", .arity = 1},

@@ -9,6 +9,7 @@
 
 #include "coterie/server/state/commands/geo_query.h"
 #include "coterie/server/state/commands/handlers.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state {
@@ -326,6 +327,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = keys_of_radius<6>,
+     .parse_keys = key_grammar::georadius,
      .group = "geo",
      .script_cost = {CostUnit::keys, 1'000},
      .summary = "Returns or stores the members around a point.",
@@ -350,6 +352,7 @@ constexpr CommandDefinition geo_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = keys_of_radius<5>,
+     .parse_keys = key_grammar::georadiusbymember,
      .group = "geo",
      .script_cost = {CostUnit::keys, 1'000},
      .summary = "Returns or stores the members around a member.",

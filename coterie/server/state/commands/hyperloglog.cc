@@ -187,6 +187,7 @@ constexpr CommandDefinition hyperloglog_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_admin,
      .feature_level = 4,
      .keys = key_of_pfdebug,
+     .quota = QuotaUse::read_keys,
      .group = "hyperloglog",
      .script_cost = {CostUnit::keys, 4'000},
      .summary = "Shows the registers or the encoding of a HyperLogLog, or makes it dense.",

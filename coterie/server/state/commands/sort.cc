@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/work_limits.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -265,6 +266,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = keys_of_sort,
+     .parse_keys = key_grammar::sort,
+     .traits = trait_looks_keys_up,
      .group = "generic",
      .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
      .script_cost = {CostUnit::value_per_word, 20, true},
@@ -278,6 +281,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 4,
      .keys = std::span(keys_of_sort).first(2),
+     .parse_keys = key_grammar::sort_ro,
+     .traits = trait_looks_keys_up,
      .group = "generic",
      .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
      .script_cost = {CostUnit::value_per_word, 20, true},

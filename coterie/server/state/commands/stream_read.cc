@@ -12,6 +12,7 @@
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/commands/stream_handlers.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/execution/request_keys.h"
 
 namespace coterie::state {
 
@@ -414,6 +415,8 @@ constexpr CommandDefinition stream_read_definitions[] = {
      .flags = flag_readonly | flag_blocking | flag_large_reply,
      .feature_level = 4,
      .keys = keys_after_streams<1>,
+     .parse_keys = key_grammar::xread,
+     .split = Split::streams,
      .group = "stream",
      .summary = "The entries of streams above an id; can wait for them.",
      .arguments = "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
@@ -425,6 +428,8 @@ constexpr CommandDefinition stream_read_definitions[] = {
      .flags = flag_write | flag_blocking | flag_needs_streams,
      .feature_level = 4,
      .keys = keys_after_streams<4>,
+     .parse_keys = key_grammar::xread,
+     .split = Split::streams,
      .group = "stream",
      .summary =
          "Delivers new entries to a consumer of a group, or its pending ones again; can wait.",

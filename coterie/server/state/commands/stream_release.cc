@@ -184,6 +184,7 @@ constexpr CommandDefinition stream_release_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 5,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_consumes_feed,
      .group = "stream",
      .summary = "Releases pending entries, so that any consumer can claim them at once.",
      .arguments =

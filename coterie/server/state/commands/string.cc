@@ -9,6 +9,7 @@
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/commands/string_handlers.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state {
@@ -332,6 +333,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_denyoom,
      .keys = key_of_set,
+     .parse_keys = key_grammar::set,
      .group = "string",
      .summary = "Sets the value of a key; with TOKEN the reply is a fencing token.",
      .arguments = "key value [NX | XX | IFEQ old | IFNE old | IFDEQ digest | IFDNE digest] [GET | "
@@ -388,6 +390,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -2,
      .flags = flag_readonly | flag_fast | flag_large_reply,
      .keys = all_keys<key_ro | key_access>,
+     .split = Split::array,
      .group = "string",
      .tips = tip_request_multi_shard,
      .summary = "The values of several keys.",
@@ -398,6 +401,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_denyoom,
      .keys = keys_and_values,
+     .split = Split::pairs,
      .group = "string",
      .tips = tip_request_multi_shard | tip_response_all_succeeded,
      .summary = "Sets several keys at once.",
@@ -447,6 +451,7 @@ constexpr CommandDefinition string_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_msetnx,
+     .split = Split::pairs_if_absent,
      .group = "string",
      .summary = "Sets keys if none of them exists.",
      .arguments = "key value [key value ...]",

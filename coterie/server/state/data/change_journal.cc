@@ -67,14 +67,6 @@ void keep_whole(ChangeNote& note, const Value& value) {
 
 }  // namespace
 
-NamedElements elements_named_by(std::string_view command, std::span<const std::string_view> args) {
-  constexpr std::string_view of_pairs[] = {"hset", "hmset", "hsetnx", "hincrby", "hincrbyfloat"};
-  // The scores and options of a sorted set are taken for members too, which does no harm.
-  constexpr std::string_view of_all[] = {"hdel", "sadd", "srem", "zadd", "zincrby", "zrem"};
-  if (std::ranges::count(of_pairs, command) > 0) return {args.subspan(1), 2};
-  return std::ranges::count(of_all, command) > 0 ? NamedElements{args.subspan(1)} : NamedElements{};
-}
-
 std::optional<size_t> ChangeJournal::index_of(uint8_t db, std::string_view key) const {
   const auto fits = [&](size_t i) {
     return i >= first_valid_[db] && notes_[i].db == db && notes_[i].key.view() == key;

@@ -49,8 +49,6 @@ struct NamedElements {
   std::span<const std::string_view> words = {};  // none: they are not known
   size_t step = 1;
 };
-// Of a command whose first argument is the key.
-NamedElements elements_named_by(std::string_view command, std::span<const std::string_view> args);
 
 class ChangeJournal {
  public:

@@ -17,7 +17,8 @@
 
 namespace coterie::state {
 
-class Execution;  // execution.h
+class Execution;     // execution.h
+struct RequestKeys;  // request_keys.h
 
 enum class CommandClass : uint8_t {
   connection,  // touches only the connection: answered by it (PING, SELECT, MULTI, SUBSCRIBE ...)
@@ -66,11 +67,19 @@ constexpr CommandClass class_of(uint32_t flags) {
   return (flags & flag_readonly) != 0 ? CommandClass::read : CommandClass::connection;
 }
 
+// Nothing tells where a client's command without keys belongs, so its definition has to say it.
+constexpr Reach usual_reach(CommandClass kind, bool has_keys) {
+  if (has_keys || kind == CommandClass::connection || kind == CommandClass::cluster)
+    return Reach::keys;
+  return kind == CommandClass::internal ? Reach::control : Reach::unsupported;
+}
+
 // The base of what other modules attach to the commands that they answer. The state never reads it.
 struct LocalPart {};
 
 struct CommandDefinition {
   constexpr bool has(CommandFlag flag) const { return (flags & flag) != 0; }
+  constexpr bool has(CommandTrait trait) const { return (traits & trait) != 0; }
 
   uint16_t number = 0;             // 0: of a subcommand that never stands in the log
   std::string_view name = {};      // lower case; of a subcommand the whole: "xgroup|create"
@@ -82,9 +91,18 @@ struct CommandDefinition {
   // versions did that had no such command.
   uint16_t feature_level = 1;
   std::span<const KeySpecification> keys = {};
+  // Set where `keys` only approximate the grammar: one of key_grammar in request_keys.h.
+  RequestKeys (*parse_keys)(std::span<const std::string_view> args) = nullptr;
   // ONCE and FENCE: the word at which the command that they hold begins. Its keys are theirs
   // (innermost_request in nesting.h).
   uint8_t nested_at = 0;
+  Reach reach = nested_at != 0 ? Reach::wrapper : usual_reach(kind, !keys.empty());
+  Split split = Split::none;
+  QuotaUse quota = QuotaUse::written_keys;
+  uint32_t traits = 0;  // CommandTrait
+  // Of an internal command: what a client sends to cause it, and needs permission for. If this names
+  // no subcommand, the first argument does.
+  std::string_view sent_as = {};
   std::string_view group = {};  // "string", "list" ...: as in Redis' documentation
   // AclCategory, besides those that follow from the flags. 0: the one that is named like the group;
   // for a subcommand, those of its command.
@@ -141,6 +159,7 @@ inline constexpr uint16_t out_of_memory = 11;      // args: 1 or 0. In a block o
 inline constexpr uint16_t memory_ceiling = 12;     // args: bytes (decimal). In a block of session 0
 inline constexpr uint16_t change_users = 13;       // args: user_changes.h
 inline constexpr uint16_t data_first = 16;         // numbers of the data commands begin here
+inline constexpr uint16_t set = 101;  // stands for any command that overwrites its first argument
 inline constexpr uint16_t publish = 802;  // a client's; its connection counts the receivers
 }  // namespace number
 

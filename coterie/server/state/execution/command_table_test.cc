@@ -147,6 +147,27 @@ TEST(CommandTable, EveryDataCommandHasAFunctionAndALevelThatIsKnown) {
   EXPECT_EQ(command_by_number(UINT16_MAX), nullptr);
 }
 
+TEST(CommandTable, TheReachOfACommandWithoutKeysIsNotGuessed) {
+  for (const uint32_t flags : {flag_readonly, flag_write, flag_blocking}) {
+    const CommandDefinition keyless{.name = "new", .flags = flags};
+    const CommandDefinition with_key{.name = "new", .flags = flags, .keys = one_key<key_rw>};
+    EXPECT_EQ(keyless.reach, Reach::unsupported);
+    EXPECT_EQ(with_key.reach, Reach::keys);
+  }
+}
+
+TEST(CommandTable, EveryCommandOfClientsCanBeRouted) {
+  for (uint16_t n = 1; n < UINT16_MAX; ++n) {
+    const CommandDefinition* command = command_by_number(n);
+    if (command == nullptr || command->kind == CommandClass::internal) continue;
+    EXPECT_NE(command->reach, Reach::unsupported) << command->name << " must set `reach`";
+    EXPECT_LT(n, number::routed) << command->name << " has a number that is reserved for sharding";
+    if (command->reach == Reach::everything && !command->has(flag_write)) {
+      EXPECT_NE(command->split, Split::none) << command->name << " must set `split`";
+    }
+  }
+}
+
 TEST(CommandTable, ArityCountsTheName) {
   EXPECT_TRUE(arity_fits(*find_command("get"), 2));
   EXPECT_FALSE(arity_fits(*find_command("get"), 1));

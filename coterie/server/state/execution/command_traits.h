@@ -47,6 +47,70 @@ enum CommandTip : uint16_t {
   tip_response_special = 1 << 11,
 };
 
+// Where a command goes in a sharded cluster (sharding/scope.h). Groups check it when they apply a
+// request, so it is part of the format.
+enum class Reach : uint8_t {
+  keys,        // to the owners of those that it names. Without any, every group can execute it
+  script,      // likewise, but it may come upon others
+  control,     // to the control group, which keeps channels, scripts, users and settings
+  everything,  // to all groups that own keys
+  cursor,      // to the group that owns the slot of the cursor
+  wrapper,     // where the commands within it go
+  all_groups,  // it changes the rules of feeds or the leases of views, which every group has
+  view_copy,   // to a group that had the keys when the view was opened
+  unsupported,
+};
+
+// How a command is divided among several groups, and how their replies are joined.
+enum class Split : uint8_t {
+  none,             // the values of its keys are fetched. A flush runs in each group
+  sum,              // a part for each key or group, whose replies are added
+  array,            // likewise, and their arrays are concatenated
+  pairs,            // each key is set to the value that follows it
+  pairs_if_absent,  // likewise, unless one of them exists
+  first_pop,        // the first key that has something answers
+  move_element,     // a pop and a push. Args: source destination [end end] [timeout]
+  move_member,      // a removal and an addition. Args: source destination member
+  streams,          // a part for each stream and its id
+  random_group,     // one group answers, drawn by its number of keys
+  unanimous,        // it runs in each group, unless one refuses it because of a feed
+};
+
+// What counts against memory quotas (quota_checks.h). It is part of the format.
+enum class QuotaUse : uint8_t {
+  written_keys,       // with flag_denyoom, the keys that it writes. Otherwise nothing
+  read_keys,          // also those that it is only said to read
+  renamed_key,        // the value, at its new name. Args: key name
+  moved_key,          // the value, in its new database. Args: key database
+  moved_member,       // args: source destination member
+  swapped_databases,  // args: database database
+};
+
+// What Redis has no flag for. Most of it decides what an entry does, and is part of the format.
+enum CommandTrait : uint32_t {
+  // What the arguments are.
+  trait_names_channel = 1 << 0,   // the first is a channel that needs permission
+  trait_names_channels = 1 << 1,  // all are
+  trait_names_patterns = 1 << 2,  // all are patterns of such channels
+  trait_names_source = 1 << 3,    // the first is the source of a script
+  trait_names_digest = 1 << 4,    // the first is the digest of a script
+  trait_names_database = 1 << 5,  // the option DB after its two keys says where it writes
+  trait_names_elements = 1 << 6,  // all elements that it changes are among those after the key
+  trait_names_pairs = 1 << 7,     // likewise, and each is followed by a value
+  trait_names_member = 1 << 8,    // its shortest form changes one member of a sorted set: the last
+  trait_looks_keys_up = 1 << 9,   // options can make it read keys whose names follow from the data
+  // What it does.
+  trait_changes_catalog = 1 << 10,  // which the other groups copy from the control group
+  trait_flushes_scripts = 1 << 11,
+  trait_flushes_all_keys = 1 << 12,
+  trait_of_feeds = 1 << 13,            // its key, if it has one, is the name of a feed
+  trait_of_views = 1 << 14,            // it opens or uses views
+  trait_creates = 1 << 15,             // a feed or a view
+  trait_consumes_feed = 1 << 16,       // a command of streams that may write the stream of a feed
+  trait_shortens_feed = 1 << 17,       // on a feed, it needs the rights of the owner
+  trait_optional_in_import = 1 << 18,  // an import does not count its failure
+};
+
 // What the audit log records of a command. If that depends on the arguments, the command is one of
 // the connection, and its LocalCommand says which requests count and which arguments are secret.
 enum class Audit : uint8_t {

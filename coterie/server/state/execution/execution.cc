@@ -2,6 +2,7 @@
 #include "coterie/server/state/execution/execution.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include <fmt/format.h>
@@ -24,10 +25,11 @@ ChangeNote* change_note(Execution& x, std::string_view key) {
   return x.context().journal == nullptr ? nullptr : x.context().journal->find(x.db(), key);
 }
 
-// Of a sorted set. The member is the last argument.
-bool changes_one_member(std::string_view command, size_t arguments) {
-  return arguments == 3 ? command == "zadd" || command == "zincrby"
-                        : arguments == 2 && command == "zrem";
+// The scores and options of a sorted set are taken for members too, which does no harm.
+NamedElements elements_named_by(const CommandDefinition& command,
+                                std::span<const std::string_view> args) {
+  if (command.has(trait_names_pairs)) return {args.subspan(1), 2};
+  return command.has(trait_names_elements) ? NamedElements{args.subspan(1)} : NamedElements{};
 }
 
 }  // namespace
@@ -159,14 +161,14 @@ KeyPlace Execution::place(std::string_view key) const {
 KeyPlace Execution::place_to_change(std::string_view key) {
   const KeyPlace at = place(key);
   if (context_.undo != nullptr) {
-    if (changes_one_member(command_.name, args_.size())) {
+    if (command_.has(trait_names_member) && std::ssize(args_) + 1 == std::abs(command_.arity)) {
       context_.undo->save_member(db_, at, args_.back());
     } else {
       context_.undo->save(db_, at);
     }
   }
   if (context_.journal != nullptr)
-    context_.journal->before_change(db_, at, elements_named_by(command_.name, args_));
+    context_.journal->before_change(db_, at, elements_named_by(command_, args_));
   return at;
 }
 

@@ -62,7 +62,7 @@ std::optional<uint8_t> database_named(std::string_view text) {
 }
 
 uint8_t database_added_to(const CommandDefinition& command, uint8_t db, QuotaArgs args) {
-  for (size_t i = 2; command.name == "copy" && i + 1 < args.size(); ++i) {
+  for (size_t i = 2; command.has(trait_names_database) && i + 1 < args.size(); ++i) {
     if (same_word(args[i], "db")) db = database_named(args[++i]).value_or(db);
   }
   return db;
@@ -77,8 +77,8 @@ std::string refusal_of_keys(const StateData& state, const CommandDefinition& com
     found.keys[0] = {};  // the source of LMOVE and the like
   db = database_added_to(command, db, args);
   // XREADGROUP and PFDEBUG add to the keys that they are said to read.
-  const bool adds_by_reading =
-      command.has(flag_needs_streams) || (command.name == "pfdebug" && state.feature_level >= 11);
+  const bool adds_by_reading = command.has(flag_needs_streams) ||
+                               (command.quota == QuotaUse::read_keys && state.feature_level >= 11);
   for (const ArgumentRun& run : found.keys) {
     if (run.needed == acl::Access::read && !adds_by_reading) continue;
     for (size_t i = 0; i < run.count; ++i) {
@@ -94,10 +94,11 @@ std::string refusal_of_keys(const StateData& state, const CommandDefinition& com
 std::string refusal_of_move(const StateData& state, const CommandDefinition& command, uint8_t db,
                             QuotaArgs args, QuotaMargin margin) {
   const Record* record = state.keyspace.find(db, KeyPlace(args[0]), state.now_ms);
-  const bool same_key = command.name == "move";
+  const bool same_key = command.quota == QuotaUse::moved_key;
   const std::optional<uint8_t> to_db = same_key ? database_named(args[1]) : db;
   if (record == nullptr || !to_db || COTERIE_MUTANT("quota-ignored-by-moves")) return {};
-  const uint64_t bytes = command.name == "smove" ? args[2].size() : Keyspace::record_bytes(*record);
+  const uint64_t bytes =
+      command.quota == QuotaUse::moved_member ? args[2].size() : Keyspace::record_bytes(*record);
   return refusal_of_key(state, *to_db, args[same_key ? 0 : 1],
                         [&](const Quota& quota, uint64_t used) {
                           if (quota.covers(db, args[0])) return std::string();
@@ -133,10 +134,9 @@ std::string quota_refusal(const StateData& state, const CommandDefinition& comma
       return error.empty() ? refusal_by_growth(quota, 0, bytes) : error;
     });
   }
-  const std::string_view name = command.name;
-  if (name == "rename" || name == "renamenx" || name == "move" || name == "smove")
-    return refusal_of_move(state, command, db, args, margin);
-  return name == "swapdb" ? refusal_of_swap(state, args) : std::string();
+  if (command.quota == QuotaUse::written_keys || command.quota == QuotaUse::read_keys) return {};
+  if (command.quota == QuotaUse::swapped_databases) return refusal_of_swap(state, args);
+  return refusal_of_move(state, command, db, args, margin);
 }
 
 std::string quota_refusal_of_growth(const StateData& state, const CommandDefinition& command,

@@ -15,25 +15,6 @@ namespace {
 using acl::Access;
 using Args = std::span<const std::string_view>;
 
-// The commands that have a grammar of their own here, or channels.
-enum class Special : uint16_t {
-  set = 101,
-  bitfield = 126,
-  sort = 221,
-  sort_ro = 222,
-  xread = 708,
-  xreadgroup = 709,
-  subscribe = 800,
-  publish = number::publish,
-  psubscribe = 803,
-  ssubscribe = 806,
-  spublish = 808,
-  migrate = 1126,
-  georadius = 1426,
-  georadiusbymember = 1428,
-  fence = number::fence,
-};
-
 constexpr ArgumentRun one_argument(size_t at, Access needed) { return {at, 1, 1, needed}; }
 RequestKeys only_run(const ArgumentRun& run) { return {.keys = {run}}; }
 
@@ -83,16 +64,6 @@ RequestKeys specified_keys(const CommandDefinition& command, Args args) {
   return found;
 }
 
-RequestKeys bitfield_keys(Args args) {
-  size_t at = 1;
-  while (at < args.size()) {
-    const size_t words = same_word(args[at], "GET") ? 3 : same_word(args[at], "OVERFLOW") ? 2 : 0;
-    if (words == 0) break;
-    at += words;
-  }
-  return only_run(one_argument(0, at == args.size() ? Access::read : Access::read_write));
-}
-
 RequestKeys sort_keys(Args args, bool may_store) {
   RequestKeys found = only_run(one_argument(0, Access::read));
   const auto note = [&](RequestKeys::Lookups option) {
@@ -123,8 +94,31 @@ RequestKeys georadius_keys(Args args, size_t first_option) {
   return found;
 }
 
+}  // namespace
+
+RequestKeys key_grammar::set(Args args) {
+  const bool gets = args.size() > 2 && has_keyword(args.subspan(2), "GET");
+  return only_run(one_argument(0, gets ? Access::read_write : Access::write));
+}
+
+RequestKeys key_grammar::sort(Args args) { return sort_keys(args, true); }
+RequestKeys key_grammar::sort_ro(Args args) { return sort_keys(args, false); }
+RequestKeys key_grammar::georadius(Args args) { return georadius_keys(args, 5); }
+RequestKeys key_grammar::georadiusbymember(Args args) { return georadius_keys(args, 4); }
+RequestKeys key_grammar::fence(Args /*args*/) { return only_run(one_argument(0, Access::write)); }
+
+RequestKeys key_grammar::bitfield(Args args) {
+  size_t at = 1;
+  while (at < args.size()) {
+    const size_t words = same_word(args[at], "GET") ? 3 : same_word(args[at], "OVERFLOW") ? 2 : 0;
+    if (words == 0) break;
+    at += words;
+  }
+  return only_run(one_argument(0, at == args.size() ? Access::read : Access::read_write));
+}
+
 // As in Redis, XREADGROUP needs only to read, although it changes the group.
-RequestKeys xread_keys(Args args) {
+RequestKeys key_grammar::xread(Args args) {
   size_t at = 0;
   while (at < args.size() && !same_word(args[at], "STREAMS"))
     at += same_word(args[at], "GROUP") ? 3 : same_word(args[at], "NOACK") ? 1 : 2;
@@ -132,7 +126,7 @@ RequestKeys xread_keys(Args args) {
   return only_run({at + 1, (args.size() - at - 1) / 2, 1, Access::read});
 }
 
-RequestKeys migrate_request_keys(Args args) {
+RequestKeys key_grammar::migrate(Args args) {
   for (size_t i = 5; i < args.size(); ++i) {
     if (same_word(args[i], "KEYS")) {
       if (!args[2].empty()) return {};
@@ -143,49 +137,14 @@ RequestKeys migrate_request_keys(Args args) {
   return only_run(one_argument(2, Access::read_write));
 }
 
-}  // namespace
-
 RequestKeys keys_of_request(const CommandDefinition& command, Args args) {
-  switch (static_cast<Special>(command.number)) {
-    case Special::set: {
-      const bool gets = args.size() > 2 && has_keyword(args.subspan(2), "GET");
-      return only_run(one_argument(0, gets ? Access::read_write : Access::write));
-    }
-    case Special::bitfield:
-      return bitfield_keys(args);
-    case Special::sort:
-      return sort_keys(args, true);
-    case Special::sort_ro:
-      return sort_keys(args, false);
-    case Special::georadius:
-      return georadius_keys(args, 5);
-    case Special::georadiusbymember:
-      return georadius_keys(args, 4);
-    case Special::xread:
-    case Special::xreadgroup:
-      return xread_keys(args);
-    case Special::migrate:
-      return migrate_request_keys(args);
-    case Special::fence:
-      return only_run(one_argument(0, Access::write));
-    default:
-      return specified_keys(command, args);
-  }
+  return command.parse_keys != nullptr ? command.parse_keys(args) : specified_keys(command, args);
 }
 
 RequestChannels channels_of_request(const CommandDefinition& command, Args args) {
-  switch (static_cast<Special>(command.number)) {
-    case Special::publish:
-    case Special::spublish:
-      return {.count = 1};
-    case Special::subscribe:
-    case Special::ssubscribe:
-      return {.count = args.size()};
-    case Special::psubscribe:
-      return {.count = args.size(), .are_patterns = true};
-    default:
-      return {};
-  }
+  if (command.has(trait_names_patterns)) return {.count = args.size(), .are_patterns = true};
+  if (command.has(trait_names_channels)) return {.count = args.size()};
+  return {.count = command.has(trait_names_channel) ? 1u : 0u};
 }
 
 }  // namespace coterie::state

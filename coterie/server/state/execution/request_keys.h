@@ -37,6 +37,19 @@ struct RequestKeys {
 RequestKeys keys_of_request(const CommandDefinition& command,
                             std::span<const std::string_view> args);
 
+// For CommandDefinition::parse_keys.
+namespace key_grammar {
+RequestKeys set(std::span<const std::string_view> args);
+RequestKeys bitfield(std::span<const std::string_view> args);
+RequestKeys sort(std::span<const std::string_view> args);
+RequestKeys sort_ro(std::span<const std::string_view> args);
+RequestKeys georadius(std::span<const std::string_view> args);
+RequestKeys georadiusbymember(std::span<const std::string_view> args);
+RequestKeys xread(std::span<const std::string_view> args);
+RequestKeys migrate(std::span<const std::string_view> args);
+RequestKeys fence(std::span<const std::string_view> args);
+}  // namespace key_grammar
+
 struct RequestChannels {
   size_t count = 0;  // they are the first arguments
   bool are_patterns = false;

@@ -227,6 +227,7 @@ constexpr CommandDefinition read_definitions[] = {
      .flags = flag_readonly | flag_large_reply,
      .feature_level = 8,
      .keys = keys_before_path,
+     .split = Split::array,
      .group = "json",
      .summary = "The values at one path of several documents.",
      .arguments = "key [key ...] path",

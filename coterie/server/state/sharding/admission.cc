@@ -50,7 +50,7 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
   // Nodes ask the control group for the revision of any key in order to catch up with it.
   if (command.number == number::revisions && refusal == Refusal::moved) return std::nullopt;
   // A node that does not know of the shards yet has not kept the request, so it gets it back.
-  if (reach_of(command) == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
+  if (command.reach == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
   if (refusal == Refusal::none) return std::nullopt;
   return refusal_answer(refusal, request.bytes());
 }
@@ -58,9 +58,8 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
 bool script_may_call(const StateData& state, const CommandDefinition& command,
                      std::span<const std::string_view> args) {
   if (COTERIE_MUTANT("shard-script-calls-unchecked")) return true;
-  const Reach reach = reach_of(command);
-  if (reach == Reach::control) return state.shard->map != nullptr;
-  if (reach != Reach::keys || looks_keys_up(command, args)) return false;
+  if (command.reach == Reach::control) return state.shard->map != nullptr;
+  if (command.reach != Reach::keys || looks_keys_up(command, args)) return false;
   std::vector<std::string_view> keys;
   add_named_keys(command, args, keys);
   return !obstacle_to_keys(state, keys);

@@ -16,84 +16,12 @@ namespace coterie::state {
 
 namespace {
 
-enum class Numbered : uint16_t {
-  change_limits = 15,
-  keys = 215,
-  scan = 216,
-  randomkey = 217,
-  sort = 221,
-  sort_ro = 222,
-  swapdb = 226,
-  spublish = 808,
-  dbsize = 1100,
-  flushdb = 1101,
-  flushall = 1102,
-  import = 1280,
-  ask_time_reset = 1290,
-  eval = 1300,
-  evalsha = 1301,
-  eval_ro = 1302,
-  evalsha_ro = 1303,
-  fcall_ro = 1305,
-  script_first = 1310,
-  script_flush = 1312,
-  function_first = 1320,
-  function_last = 1339,
-  feed_create = 1751,
-  feed_drop = 1752,
-  feed_list = 1755,
-  view_open = 1771,
-  view_scan = 1772,
-  view_get = 1773,
-  view_renew = 1774,
-  view_close = 1775,
-  view_list = 1776,
-  view_info = 1777,
-};
-
-bool is_numbered(const CommandDefinition& command, Numbered number) {
-  return command.number == static_cast<uint16_t>(number);
-}
-bool is_between(const CommandDefinition& command, Numbered first, Numbered last) {
-  return command.number >= static_cast<uint16_t>(first) &&
-         command.number <= static_cast<uint16_t>(last);
-}
-
 std::string once_lock_name(std::string_view client, std::string_view number) {
   number.remove_prefix(std::min(number.find_first_not_of('0'), number.size()));
   return fmt::format("once {} {}", number, client);
 }
 
 }  // namespace
-
-Reach reach_of(const CommandDefinition& command) {
-  using enum Numbered;
-  if (command.number == number::exec || holds_a_command(command)) return Reach::wrapper;
-  if (is_between(command, eval, fcall_ro)) return Reach::script;
-  if (is_numbered(command, import)) return Reach::unsupported;
-  if (is_between(command, view_scan, view_get)) return Reach::view_copy;
-  if (is_between(command, feed_create, feed_drop) || is_between(command, view_open, view_close))
-    return Reach::all_groups;
-  if (is_numbered(command, feed_list) || is_between(command, view_list, view_info))
-    return Reach::control;
-  if (command.number == number::publish || is_numbered(command, spublish)) return Reach::control;
-  if (!command.keys.empty()) return Reach::keys;
-  if (command.kind == CommandClass::internal || is_between(command, script_first, function_last))
-    return Reach::control;
-  for (const Numbered whole : {keys, randomkey, swapdb, dbsize, flushdb, flushall}) {
-    if (is_numbered(command, whole)) return Reach::everything;
-  }
-  return is_numbered(command, scan) ? Reach::cursor : Reach::keys;
-}
-
-bool changes_catalog(const CommandDefinition& command) {
-  using enum Numbered;
-  if (is_between(command, function_first, function_last))
-    return command.kind == CommandClass::write;
-  return command.number == number::configure || command.number == number::configure_at_start ||
-         command.number == number::change_users || is_numbered(command, change_limits) ||
-         is_numbered(command, script_flush) || is_numbered(command, ask_time_reset);
-}
 
 std::string unsupported_error(const CommandDefinition& command) {
   return fmt::format("ERR '{}' cannot be used in a sharded cluster", command.name);
@@ -108,7 +36,7 @@ void add_named_keys(const CommandDefinition& command, std::span<const std::strin
 }
 
 bool looks_keys_up(const CommandDefinition& command, std::span<const std::string_view> args) {
-  return is_between(command, Numbered::sort, Numbered::sort_ro) && !args.empty() &&
+  return command.has(trait_looks_keys_up) && !args.empty() &&
          keys_of_request(command, args).lookups != RequestKeys::Lookups::none;
 }
 
@@ -140,12 +68,10 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
                 std::span<const std::string_view> args, unsigned depth) {
   constexpr unsigned depth_max = 3;  // EXEC, ONCE, FENCE: the executor refuses anything deeper
   if (depth > depth_max || !arity_fits(command, args.size() + command.name_words)) return;
-  switch (reach_of(command)) {
+  switch (command.reach) {
     case Reach::script:
-      if (is_numbered(command, Numbered::eval) || is_numbered(command, Numbered::eval_ro))
-        sources.push_back(args[0]);
-      if (is_numbered(command, Numbered::evalsha) || is_numbered(command, Numbered::evalsha_ro))
-        digests.push_back(args[0]);
+      if (command.has(trait_names_source)) sources.push_back(args[0]);
+      if (command.has(trait_names_digest)) digests.push_back(args[0]);
       // A group can undo a script that reaches beyond it, but not what came before the script.
       needs_transaction |= depth > 0;
       return add_named_keys(command, args, keys);
@@ -186,16 +112,16 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
 
 void Scope::add_for_all_groups(const CommandDefinition& command,
                                std::span<const std::string_view> args) {
-  using enum Numbered;
+  const bool of_views = command.has(trait_of_views), creates = command.has(trait_creates);
   all_groups = control = true;
-  if (is_between(command, view_renew, view_close)) {
+  if (of_views && !creates) {
     names.push_back(fmt::format("view {}", args[0]));
     return;
   }
   everything = true;
-  add_named_keys(command, args, this->keys);
-  if (is_numbered(command, feed_create)) feed = args[0];
-  for (size_t i = 0; is_numbered(command, view_open) && i + 1 < args.size(); i += 2) {
+  add_named_keys(command, args, keys);
+  if (creates && !of_views) feed = args[0];
+  for (size_t i = 0; of_views && i + 1 < args.size(); i += 2) {
     if (same_word(args[i], "FEED")) feed = args[i + 1];
   }
 }

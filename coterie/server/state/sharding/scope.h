@@ -14,20 +14,6 @@
 
 namespace coterie::state {
 
-enum class Reach : uint8_t {
-  keys,        // those that it names. Without any, every group can execute it
-  script,      // likewise, but it may come upon others
-  control,     // what the control group keeps: channels, scripts, users, settings
-  everything,  // all keys: KEYS, DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL, SWAPDB
-  cursor,      // SCAN: the group that owns the slot of the cursor
-  wrapper,     // EXEC, ONCE and FENCE: what the commands within concern
-  all_groups,  // the rules of feeds and the leases of views, which every group has
-  view_copy,   // VIEW SCAN and VIEW GET: a group that had the keys when the view was opened
-  unsupported,
-};
-Reach reach_of(const CommandDefinition& command);
-// Whether it can change what the other groups copy from the control group (catalog.h).
-bool changes_catalog(const CommandDefinition& command);
 std::string unsupported_error(const CommandDefinition& command);
 
 // Appends the keys that the arguments name. Arguments that the handler will refuse name none.
