@@ -22,6 +22,10 @@ std::vector<Finding> check_lengths(const std::vector<SourceFile>& tree);
 // Names that may not stand in certain modules, each finding with its replacement.
 std::vector<Finding> check_names(const std::vector<SourceFile>& tree);
 
+// Outside tests: feature levels that are compared with a number, and constants that stand for the
+// level of a feature. Both belong in coterie/base/features.h.
+std::vector<Finding> check_feature_levels(const std::vector<SourceFile>& tree);
+
 // Private words for what has a name in the field, or a name of its own in docs/reference/glossary.md.
 std::vector<Finding> check_vocabulary(const std::vector<SourceFile>& tree);
 

@@ -65,6 +65,20 @@ TEST(Vocabulary, OldWordsAreFoundInCodeCommentsAndPages) {
   EXPECT_THAT(findings[1].text(), HasSubstr("docs/a.md:1"));
 }
 
+TEST(FeatureLevels, AreNotComparedWithNumbers) {
+  for (const char* code :
+       {"x.feature_level() >= 5", "state->feature_level < 10", "feature_level_ == 4",
+        "5 <= x.state().feature_level", "x.feature_level() >\n    4", "level_of_next_write() > 1",
+        "level < first_level_of(Feature::json)", "constexpr uint16_t feature_level_of_json = 8;"}) {
+    EXPECT_EQ(check_feature_levels({make_file("coterie/a.cc", code)}).size(), 1u) << code;
+    EXPECT_TRUE(check_feature_levels({make_file("coterie/a_test.cc", code)}).empty()) << code;
+  }
+  for (const char* code : {"x.has(Feature::json)", ".feature_level = 5,", "// feature_level >= 5",
+                           "hello.feature_level < state.feature_level()", "feature_level != 0",
+                           "log_level > 3", ".feature_level = first_level_of(Feature::json),"})
+    EXPECT_TRUE(check_feature_levels({make_file("coterie/a.cc", code)}).empty()) << code;
+}
+
 TEST(Layers, TheInnermostModuleCounts) {
   const Layers project = small_project();
   EXPECT_EQ(project.module_of("coterie/world/world.h"), "world");

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/features.h"
 #include "coterie/server/script/library.h"
 #include "coterie/server/script/replies.h"
 #include "coterie/server/script/sha1.h"
@@ -235,7 +236,8 @@ class Interpreter {
     uint64_t steps = Limits::load_steps_max;
     const bool is_library = invocation.function.has_value();
     COTERIE_TRY(program, load(is_library, invocation.source_name, invocation.source, steps));
-    if (program->of_level_5 == (invocation.feature_level >= 5)) return program;
+    if (program->of_level_5 == level_has(invocation.feature_level, Feature::cjson_array_metatable))
+      return program;
     if (program->of_level_5) {  // this thread runs several states
       Programs& programs = is_library ? libraries_ : scripts_;
       forget(programs, programs.find(invocation.source_name));

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/base/features.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/result.h"
 
@@ -33,7 +34,7 @@ struct Limits {
 
 // As scripts are told.
 constexpr std::string_view redis_version(uint16_t feature_level) {
-  return feature_level >= 5 ? "7.4.0" : "7.2.0";
+  return level_has(feature_level, Feature::scripts_of_redis_7_4) ? "7.4.0" : "7.2.0";
 }
 
 using Words = std::span<const std::string_view>;

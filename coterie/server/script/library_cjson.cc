@@ -7,6 +7,7 @@
 #include <cstring>
 #include <new>
 
+#include "coterie/base/features.h"
 #include "coterie/base/utf8.h"
 #include "coterie/server/script/c_library.h"
 #include "coterie/server/script/characters.h"
@@ -132,7 +133,9 @@ class Encoder {
   }
 
   bool is_marked_as_array() const {
-    if (current->feature_level < 5 || lua_getmetatable(lua_, -1) == 0) return false;
+    if (!level_has(current->feature_level, Feature::cjson_array_metatable) ||
+        lua_getmetatable(lua_, -1) == 0)
+      return false;
     lua_getfield(lua_, -1, array_mark);
     const bool marked = lua_toboolean(lua_, -1) != 0;
     lua_pop(lua_, 2);
@@ -430,7 +433,8 @@ int new_cjson(lua_State* lua) {
   lua_setfield(lua, -2, "_NAME");
   push(lua, "2.1.0");
   lua_setfield(lua, -2, "_VERSION");
-  if (current->feature_level >= 5) add_functions_of_level_5(lua);
+  if (level_has(current->feature_level, Feature::cjson_array_metatable))
+    add_functions_of_level_5(lua);
   return 1;
 }
 

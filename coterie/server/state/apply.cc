@@ -73,7 +73,8 @@ class Application {
   // entry, expired keys would pile up for as long as clients keep the log busy.
   void keep_up_with_expiry(uint64_t changes) {
     const uint64_t most = 2 * std::min(changes, changes_counted_max);
-    if (state_.feature_level < 5 || most <= Limits::expired_removed_per_entry_max) return;
+    if (!state_.has(Feature::faster_expiry) || most <= Limits::expired_removed_per_entry_max)
+      return;
     if (state_.activity != nullptr) state_.activity->origin = {};
     remove_expired(most, most);
     executor_.serve_waiters();
@@ -203,7 +204,7 @@ class Application {
   }
 
   void skip_revisions(const CommandView& command) {
-    if (state_.feature_level < skip_revisions_level) return;
+    if (!state_.has(Feature::revision_skips)) return;
     const Revision before = state_.revision;
     apply_revision_skip(command, state_.revision);
     excuse_revisions_to_import(state_, before);
@@ -212,8 +213,8 @@ class Application {
 
   void set_ceiling(const CommandView& command) {
     uint64_t bytes = 0;
-    if (state_.feature_level >= feature_level_of_memory_limits && command.argc() == 1 &&
-        parse(command.arg(0), bytes) && bytes <= INT64_MAX)
+    if (state_.has(Feature::memory_limits) && command.argc() == 1 && parse(command.arg(0), bytes) &&
+        bytes <= INT64_MAX)
       state_.settings.memory_ceiling = bytes;
   }
 
@@ -264,7 +265,7 @@ class Application {
 // Whatever a level brings begins with its first entry. What it keeps of the past begins empty.
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
-  if (state.feature_level < 2) state.creations.begin(state.revision);
+  if (!state.has(Feature::creations)) state.creations.begin(state.revision);
   state.settings.raise_to(level);
   state.feature_level = level;
 }

@@ -99,7 +99,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (!catalog) return false;
   const std::vector<std::string_view> words(catalog->settings.begin(), catalog->settings.end());
   if (!state.settings.set(words, state.feature_level)) return false;
-  if (state.feature_level >= feature_level_of_time_resets) {
+  if (state.has(Feature::time_resets)) {
     state.settings.time_resets.asked = catalog->time_resets_asked;
     state.settings.time_resets.catalog = catalog->time_resets_catalog;
   }

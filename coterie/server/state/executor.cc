@@ -90,7 +90,7 @@ bool has_room_to_wait(const StateData& state, const CommandView& request, size_t
     return 2 * request_bytes + count * bytes_of_any_key;
   };
   uint64_t bytes = cost(request.size_bytes(), keys);
-  if (state.feature_level < feature_level_of_memory_limits || bytes <= small_bytes_max) return true;
+  if (!state.has(Feature::memory_limits) || bytes <= small_bytes_max) return true;
   state.waiters.visit(0, [&](const Waiter& waiter) {
     bytes += cost(waiter.command.size(), waiter.keys.size());
     return true;
@@ -198,14 +198,14 @@ void Executor::fill_context(Execution::Context& context, const CommandDefinition
   context.published = &effects_.published;
   context.journal = journal();
   context.pushed = state_.waiters.empty() ? nullptr : &pushed_;
-  if (state_.feature_level >= 2) context.creations = &state_.creations;
+  if (state_.has(Feature::creations)) context.creations = &state_.creations;
   // At level 2 only reads took one, and each moves those behind it.
-  if (state_.feature_level >= 3) context.chance = *next_chance();
+  if (state_.has(Feature::chance_in_writes)) context.chance = *next_chance();
 }
 
 // From the place in the log, so that it is the same on every replica.
 std::optional<uint64_t> Executor::next_chance() {
-  if (state_.feature_level < 2) return std::nullopt;
+  if (!state_.has(Feature::chance_in_reads)) return std::nullopt;
   if (fixed_chance_) return fixed_chance_;
   return mix_seed(entry_seed_, chances_++);
 }
@@ -329,10 +329,9 @@ void Executor::run_write(Execution& x) {
     if (!error.empty()) return x.reply().error(error);
   }
   // Scripts have an Undo of their own.
-  const bool guarded = state_.feature_level >= feature_level_of_memory_limits &&
-                       (command.flags & flag_denyoom) == 0 && answers_with_data(command) &&
-                       command.group != "scripting" && x.reply().size() == 0 &&
-                       may_take_too_much(state_, x);
+  const bool guarded = state_.has(Feature::memory_limits) && (command.flags & flag_denyoom) == 0 &&
+                       answers_with_data(command) && command.group != "scripting" &&
+                       x.reply().size() == 0 && may_take_too_much(state_, x);
   if (!guarded) return run_function(x);
   std::optional<Undo> undo;
   begin_undo(undo);
@@ -359,7 +358,7 @@ void Executor::roll_back(Undo& undo) {
 
 bool Executor::has_published_too_much() {
   constexpr uint64_t bytes_of_any_message = 128;
-  if (state_.feature_level < feature_level_of_memory_limits) return false;
+  if (!state_.has(Feature::memory_limits)) return false;
   const auto messages = std::span(effects_.published).subspan(published_before_);
   uint64_t bytes = published_sums_.empty() ? 0 : published_sums_.back();
   for (const Published& one : messages.subspan(published_sums_.size())) {

@@ -53,7 +53,7 @@ Reply reply_of_timeout() {
 uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
   constexpr uint64_t bytes_least = 1'024;
   const uint64_t most = working_bytes(state);
-  if (state.feature_level < feature_level_of_memory_limits) return most;
+  if (!state.has(Feature::memory_limits)) return most;
   const uint64_t kept = state.sessions.find(session)->kept_bytes;
   const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
   return std::max(most - std::min(most, beyond_window), bytes_least);
@@ -119,7 +119,7 @@ void Executor::time_out(uint64_t waiter_id) {
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
-  if (state_.feature_level >= feature_level_of_offers) {
+  if (state_.has(Feature::offers)) {
     if (const auto supply = supply_for(state_, waiter, waiter.keys)) return offer(waiter, *supply);
   }
   if (waits_to_claim(waiter)) {
@@ -260,7 +260,7 @@ bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
   if (is_intercepted(waiter, key)) return;
-  if (state_.feature_level >= feature_level_of_offers) {
+  if (state_.has(Feature::offers)) {
     // A consumer reads all its streams whenever it is asked.
     const Bytes pushed(key);
     const auto supply = supply_for(
@@ -314,7 +314,7 @@ void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string
     const Waiter waiter = *state_.waiters.find(*id);
     answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
   }
-  if (db != db_of_unblocking || state_.feature_level < feature_level_of_unblocking)
+  if (db != db_of_unblocking || !state_.has(Feature::unblocking))
     state_.sessions.find(session)->drop_late(*number);
   reply.integer(id ? 1 : 0);
 }

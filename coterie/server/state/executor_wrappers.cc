@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
@@ -96,7 +97,8 @@ struct SavedTables {
 // The default user's clients keep the names that they have always had, unless one looks like this.
 std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
                               std::string& room) {
-  if (user == 0 && (feature_level < feature_level_of_users || !client.starts_with(once_user_mark)))
+  if (user == 0 &&
+      (!level_has(feature_level, Feature::users) || !client.starts_with(once_user_mark)))
     return client;
   if (COTERIE_MUTANT("acl-once-shared-by-users")) return client;
   room = fmt::format("{}{}:{}", once_user_mark, user, client);
@@ -196,7 +198,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   // Without a reserve the array itself can overflow. What the commands took must not be lost with it.
   std::optional<Undo> undo;
   std::optional<SavedTables> tables;
-  if (reserve == 0 && state_.feature_level >= feature_level_of_memory_limits) {
+  if (reserve == 0 && state_.has(Feature::memory_limits)) {
     begin_undo(undo);
     undo->save_all();
     tables.emplace(state_);
@@ -207,7 +209,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     const auto queued = CommandView::check(rest);
     rest.remove_prefix(queued->size_bytes());
     queued->args(queued_args);
-    if (state_.feature_level < feature_level_of_memory_limits) {
+    if (!state_.has(Feature::memory_limits)) {
       run_queued(transaction, *queued, queued_args, counted_before, reply);
       continue;
     }
@@ -230,7 +232,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
   begin_undo(undo);
   undo->save_all();
   SavedTables tables(state_);
-  const bool bounded = state_.feature_level >= feature_level_of_memory_limits;
+  const bool bounded = state_.has(Feature::memory_limits);
   const uint64_t counted_before = counted_bytes(state_);
   ReplyBuilder replies(64, reply.bytes_max());
   replies.array(count);
@@ -317,7 +319,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
     if (!error.empty()) return reply.error(error);
   }
   std::optional<OnceRetention> retention;
-  if (state_.feature_level >= feature_level_of_fingerprints)
+  if (state_.has(Feature::fingerprints))
     retention = once_retention(state_, count_users(state_.users));
   if (retention && !state_.once.has_room_for(client, state_.steady_ms(), *retention)) {
     return reply.error(
@@ -355,7 +357,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                  "fence-memory): take the lock again"));
   }
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
-  if (state_.feature_level >= feature_level_of_fingerprints) {
+  if (state_.has(Feature::fingerprints)) {
     state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
   } else if (least.seen || !state_.fences.full()) {
     state_.fences.raise_by_name(resource, std::max(*token, least.token));
@@ -402,7 +404,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_offers,
+     .feature_level = first_level_of(Feature::offers),
      .group = "internal",
      .summary = "Lets a waiting request of the same session take what was offered to it.",
      .arguments = "number"},
@@ -506,7 +508,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = -2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_users,
+     .feature_level = first_level_of(Feature::users),
      .traits = trait_changes_catalog,
      .sent_as = "acl",
      .group = "internal",
@@ -517,7 +519,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_limits,
+     .feature_level = first_level_of(Feature::quotas),
      .traits = trait_changes_catalog,
      .sent_as = "coterie",
      .group = "internal",
@@ -528,7 +530,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_sites,
+     .feature_level = first_level_of(Feature::zones),
      .sent_as = "coterie",
      .group = "internal",
      .summary = "Drains a node or a zone, or undoes that.",
@@ -538,7 +540,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = -2,
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_imports,
+     .feature_level = first_level_of(Feature::imports),
      .reach = Reach::unsupported,
      .sent_as = "coterie|import",
      .group = "internal",
@@ -549,7 +551,7 @@ constexpr CommandDefinition core_definitions[] = {
      .arity = 2,
      .flags = flag_write,
      .kind = CommandClass::internal,
-     .feature_level = skip_revisions_level,
+     .feature_level = first_level_of(Feature::revision_skips),
      .group = "internal",
      .summary = "Raises the revision above all that a lost end of the log can have used.",
      .arguments = "floor"},

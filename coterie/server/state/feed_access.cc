@@ -16,7 +16,7 @@ namespace coterie::state {
 namespace {
 
 bool guards_feeds(const StateData& state) {
-  return state.users != nullptr && state.feature_level >= feature_level_of_tenants;
+  return state.users != nullptr && state.has(Feature::tenants);
 }
 
 bool reads_all_with(const acl::Selector& selector, std::string_view prefix) {

@@ -14,7 +14,6 @@ namespace coterie::state {
 struct StateData;
 
 inline constexpr uint16_t change_limits_number = 15;
-inline constexpr uint16_t feature_level_of_limits = 6;
 
 // REQUIRES: args.size() >= 2
 void change_limits(StateData& state, std::span<const std::string_view> args, ReplyBuilder& reply);

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/testing/log_driver.h"
 #include "coterie/server/state/time_reset.h"
 #include "coterie/server/state/values/stream.h"
@@ -111,7 +112,7 @@ TEST_F(OffersTest, APushThroughTheSameNodeNeedsNone) {
 
 TEST_F(OffersTest, BelowTheirFeatureLevelAPushServesAtOnce) {
   LogDriver old;
-  old.feature_level = feature_level_of_offers - 1;
+  old.feature_level = first_level_of(Feature::offers) - 1;
   old.accepts_offers = false;
   const SessionId worker = old.open(1), pusher = old.open(2);
   old.run(worker, {"BLPOP", "k", "0"});

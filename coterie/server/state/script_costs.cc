@@ -99,7 +99,8 @@ uint64_t steps_of(const StateData& state, uint8_t db, const CommandDefinition& c
   const uint64_t steps =
       steps_per_command + steps_per_word * words.size() + bytes_of_words(words) / 8;
   const ScriptCost& cost = command.script_cost;
-  if (cost.unit == CostUnit::nothing || (cost.notes_work && state.feature_level >= 5)) return steps;
+  if (cost.unit == CostUnit::nothing || (cost.notes_work && state.has(Feature::noted_work)))
+    return steps;
   return steps + cost.steps_per_unit * units_of(cost.unit, state, db, command, words);
 }
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/script/shebang.h"
@@ -114,7 +115,8 @@ class StateHost final : public script::Host {
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
     if (reply.too_large() || memory_.exceeded())
-      return {.reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.feature_level >= 5};
+      return {
+          .reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.has(Feature::memory_limits)};
     reply_ = reply.take();
     return {reply_.view(), steps + matching_steps + reply_.size() / 16};
   }
@@ -206,7 +208,7 @@ class StateHost final : public script::Host {
 
   // Empty: it may be executed.
   std::string refusal(const CommandDefinition* command, Words words) const {
-    const bool eventual = command == nullptr && state_.feature_level >= feature_level_of_eventual &&
+    const bool eventual = command == nullptr && state_.has(Feature::eventual) &&
                           (same_word(words[0], "eventual") || same_word(words[0], "waiteventual"));
     if (command == nullptr && !eventual && !is_about_node(words[0]))
       return "ERR Unknown Redis command called from script";
@@ -339,7 +341,9 @@ std::string overrun_error(script::Ending ending, const script::Invocation& invoc
 uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
   // What follows from the budget grows with it only up to this size, from feature level 5 on.
   constexpr uint64_t moderate_steps = 50'000'000;
-  const uint64_t base = feature_level >= 5 ? std::min(usual, moderate_steps) : usual;
+  const uint64_t base = level_has(feature_level, Feature::large_script_budgets)
+                            ? std::min(usual, moderate_steps)
+                            : usual;
   const uint64_t least = base / 1024;
   if (used_ > std::max(100 * base, 2 * usual)) return least;
   return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
@@ -350,7 +354,7 @@ uint64_t script_bytes_max(const StateData& state) {
 }
 
 ScriptCache::Rules script_cache_rules(const StateData& state) {
-  if (state.feature_level < 5) return {};
+  if (!state.has(Feature::script_eviction)) return {};
   return {.by_recent_use = true,
           .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
 }
@@ -378,7 +382,7 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   budget.note(outcome.steps, exceeded && !host.left_group());
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
-  const bool refused = x.feature_level() >= feature_level_of_memory_limits && x.reply().too_large();
+  const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
   if ((exceeded || refused) && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
   host.finish_accesses(invocation.keys);
   if (refused) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/data/subscriber_counts.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/text/glob.h"
@@ -13,7 +14,7 @@ namespace coterie::state {
 
 namespace {
 
-constexpr uint16_t pubsub_number = 805, feature_level_of_pubsub_in_scripts = 10;
+constexpr uint16_t pubsub_number = 805;
 constexpr uint64_t steps_per_subscription = 8;
 
 constexpr CommandDefinition pubsub_subcommands_in_scripts[] = {
@@ -67,7 +68,7 @@ const CommandDefinition* pubsub_in_script(const CommandDefinition& command,
                                           std::span<const std::string_view> words,
                                           uint16_t feature_level) {
   if (command.number != pubsub_number || words.size() < 2 ||
-      feature_level < feature_level_of_pubsub_in_scripts)
+      !level_has(feature_level, Feature::pubsub_in_scripts))
     return nullptr;
   return find_subcommand(pubsub_of_scripts, words[1]);
 }

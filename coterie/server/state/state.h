@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "coterie/base/entry.h"
+#include "coterie/base/features.h"
 #include "coterie/base/ids.h"
 #include "coterie/base/payload.h"
 #include "coterie/base/reply.h"
@@ -94,6 +95,7 @@ class State {
   int64_t now_ms() const;          // log time: the stamp of the newest applied entry
   Revision revision() const;       // counts changing commands
   uint16_t feature_level() const;  // the highest of any entry applied; 1 at least
+  bool has(Feature feature) const { return level_has(feature_level(), feature); }
   int64_t next_deadline_ms()
       const;  // when something falls due: a key, a waiter, a session; INT64_MAX: nothing
   uint64_t keys() const;  // of all databases, the expired not yet removed excluded where known

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/hashing/sha256.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/user_limits.h"
@@ -133,7 +134,7 @@ bool change_users(StateData& state, std::span<const std::string_view> args, Repl
 }
 
 bool changes_users(const Entry& entry) {
-  if (entry.kind != EntryKind::commands || entry.feature_level < feature_level_of_users)
+  if (entry.kind != EntryKind::commands || !level_has(entry.feature_level, Feature::users))
     return false;
   bool found = false;
   const Payload body = entry.body();

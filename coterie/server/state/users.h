@@ -19,7 +19,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_users = 6;
 inline constexpr std::string_view default_user_name = "default";
 
 // All that the cluster knows of one user. A new field also goes into encoded() and decode().

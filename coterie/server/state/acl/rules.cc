@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/acl/missing_commands.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -114,8 +115,10 @@ Complaint add_command_rule(Selector& selector, std::string_view text, const Know
   if (rule.name.starts_with('@')) {
     rule.category = category_bit(text.substr(2));
     // Such a rule has no bit, and no command has its name, so it applies to nothing.
-    const bool missing = known.feature_level >= 10 && is_missing_category(rule.name.substr(1));
-    if ((rule.category == 0 && !missing) || (rule.name == "@json" && known.feature_level < 8))
+    const bool missing = level_has(known.feature_level, Feature::missing_categories) &&
+                         is_missing_category(rule.name.substr(1));
+    if ((rule.category == 0 && !missing) ||
+        (rule.name == "@json" && !level_has(known.feature_level, Feature::json)))
       return unknown_name;
   } else if (known.preparation != nullptr) {
     const Complaint complaint = check_command_name(rule.name, rule.allows, *known.preparation);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/changes/feed_merge.h"
 #include "coterie/server/state/changes/value_patch.h"
 #include "coterie/server/state/data/feeds.h"
@@ -39,7 +40,8 @@ void trim_feed(StreamEntries& entries, uint64_t limit_bytes) {
 void append_to_feed(Stream& stream, uint64_t epoch, StreamFields fields, uint64_t limit_bytes,
                     uint16_t feature_level) {
   // No entry has the id at which the readers of an empty feed stand, and the next one will not tell it.
-  if (stream.entries.size() == 0 && epoch > stream.last_id.ms && feature_level >= 9)
+  if (stream.entries.size() == 0 && epoch > stream.last_id.ms &&
+      level_has(feature_level, Feature::empty_feed_epochs))
     stream.highest_deleted = stream.last_id;
   stream.last_id = {std::max(epoch, stream.last_id.ms), stream.last_id.sequence + 1};
   stream.entries.append(stream.last_id, fields, feed_block_size);

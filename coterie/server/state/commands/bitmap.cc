@@ -55,7 +55,7 @@ void overwrite_bits(Execution& x, const StringText& text, uint64_t offset, uint6
 uint64_t bits_max(const Execution& x) { return string_bytes_max(x) * 8; }
 
 void refuse_high_offset(Execution& x) {
-  if (x.feature_level() < 5) return x.reply().error(bad_offset);
+  if (!x.has(Feature::long_strings)) return x.reply().error(bad_offset);
   x.reply().error(fmt::format("{}: the last bit of a string is {}", bad_offset, bits_max(x) - 1));
 }
 
@@ -80,7 +80,7 @@ void setbit(Execution& x) {
   const bool old = bit_at(*bytes, *offset);
   x.reply().integer(old ? 1 : 0);
   const bool differs = *offset / 8 >= bytes->size() || old != (*bit == 1);
-  if (!differs && x.feature_level() >= 4) return;  // no change, for WATCH too
+  if (!differs && x.has(Feature::unchanged_bits)) return;  // no change, for WATCH too
   overwrite_bits(x, *bytes, *offset, 1, static_cast<uint64_t>(*bit));
   if (differs) x.notify(EventClass::string, "setbit", x.arg(0));
 }
@@ -150,7 +150,7 @@ uint64_t ones(std::string_view bytes, BitRange range) {
 
 // Below level 5 a script pays for the whole string (script_costs.cc).
 void note_bits_read(const Execution& x, uint64_t bits) {
-  if (x.feature_level() >= 5) x.note_work(bits / 128);
+  if (x.has(Feature::noted_work)) x.note_work(bits / 128);
 }
 
 // Calls visit(piece, the range within it, the number of its first bit) until that returns false.
@@ -179,7 +179,8 @@ void bitcount(Execution& x) {
   if (!bytes) return;
   if (bytes->size() == 0 && x.find(x.arg(0)) == nullptr) return x.reply().integer(0);
   // A start without an end is an option of Valkey.
-  if (x.argc() == 2 && x.feature_level() < 5) return x.reply().error(errors::syntax);
+  if (x.argc() == 2 && !x.has(Feature::bitcount_without_end))
+    return x.reply().error(errors::syntax);
   BitRange range{0, bytes->size() * 8};
   if (x.argc() > 1) {
     const auto start = integer_arg(x, 1);
@@ -266,7 +267,7 @@ bool parse_field_offset(Execution& x, std::string_view text, FieldOperation& ope
   if (!number || *number < 0) return x.reply().error(bad_offset), false;
   const __int128 offset = __int128{*number} * unit;
   // As in Redis, a field that is only read may begin at the last bit.
-  const bool reads = operation.kind == FieldOperation::Kind::get && x.feature_level() >= 5;
+  const bool reads = operation.kind == FieldOperation::Kind::get && x.has(Feature::bitfield_bounds);
   if (offset + (reads ? 1 : operation.bits) > bits_max(x)) return refuse_high_offset(x), false;
   operation.offset = static_cast<uint64_t>(offset);
   return true;
@@ -367,7 +368,7 @@ void run_field(Execution& x, const FieldOperation& field, bool has_grown, bool& 
   if (!fresh) return x.reply().null();
   x.reply().integer(adds ? *fresh : old);
   const bool same = !has_grown && text.size() >= field.end_bytes() && *fresh == old;
-  if (same && x.feature_level() >= 4) return;
+  if (same && x.has(Feature::unchanged_bits)) return;
   differs |= !same;
   overwrite_bits(x, text, field.offset, field.bits, static_cast<uint64_t>(*fresh));
 }
@@ -382,7 +383,7 @@ void bitfield(Execution& x) {
   const auto bytes = bytes_at(x, x.arg(0));
   if (!bytes || !may_extend_string(x, bytes->size(), end)) return;
   // As in Redis, the string grows to hold all fields, even those that OVERFLOW FAIL leaves alone.
-  const bool grows = end > bytes->size() && x.feature_level() >= 5;
+  const bool grows = end > bytes->size() && x.has(Feature::bitfield_bounds);
   if (grows) overwrite_string(x, x.arg(0), bytes->size(), end, {});
   x.reply().array(operations->size());
   bool differs = false;

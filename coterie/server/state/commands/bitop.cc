@@ -76,7 +76,7 @@ void combine_bits(const Operation& operation, const std::vector<StringText>& sou
 
 void store_combined_bits(Execution& x, const Operation& operation,
                          const std::vector<StringText>& sources, uint64_t size) {
-  if (size > Limits::value_bytes_max && x.feature_level() >= 5) {
+  if (size > Limits::value_bytes_max && x.has(Feature::long_strings)) {
     Value result(ValueType::paged_string);
     combine_bits(operation, sources, size, [&](uint64_t offset, std::string_view bytes) {
       result.as<PagedString>().overwrite(offset, bytes);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/values/hash.h"
@@ -171,7 +172,8 @@ Result<FieldOptions> parse_hgetex(Words words, int64_t now_ms) {
 }
 
 Result<FieldOptions> parse_hsetex(Words words, int64_t now_ms, uint16_t feature_level) {
-  return GetOrSetParser(words, true, now_ms, feature_level >= 5).parse();
+  return GetOrSetParser(words, true, now_ms, level_has(feature_level, Feature::hsetex_conditions))
+      .parse();
 }
 
 }  // namespace coterie::state

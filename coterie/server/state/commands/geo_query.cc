@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -19,7 +20,7 @@ class QueryParser {
               const SortedSetValue& places, uint16_t feature_level)
       : syntax_(syntax),
         may_store_(may_store),
-        knows_polygons_(feature_level >= 5),
+        knows_polygons_(level_has(feature_level, Feature::geo_polygons)),
         words_(args),
         places_(places) {}
 

@@ -182,7 +182,8 @@ void hrandfield(Execution& x) {
 void hscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  auto scan = ElementScan::begin(x, *record != nullptr, x.feature_level() >= 4 ? "NOVALUES" : "");
+  auto scan =
+      ElementScan::begin(x, *record != nullptr, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
   if (!scan) return;
   const HashValue& hash = (*record)->value.hash();
   const auto persistent = hash.persistent_fields();

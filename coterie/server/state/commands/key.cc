@@ -197,7 +197,7 @@ void scan(Execution& x) {
   if (!cursor) return;
   const auto options = parse_scan_options(x, 1);
   if (!options) return;
-  const bool long_cursors = x.feature_level() < 2;
+  const bool long_cursors = !x.has(Feature::short_cursors);
   if (!long_cursors && may_be_rounded(*cursor)) return x.reply().error(errors::rounded_cursor);
   std::vector<std::string_view> found;
   const unsigned end = end_of_scan(x, *cursor);
@@ -288,13 +288,13 @@ constexpr CommandDefinition key_definitions[] = {
      .name = "count-subscribers",
      .arity = -2,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_subscriber_counts,
+     .feature_level = first_level_of(Feature::subscriber_counts),
      .summary = "Sets how many clients of a node subscribe to some names."},
     {.number = number::drop_subscribers,
      .name = "drop-subscribers",
      .arity = 2,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_subscriber_counts,
+     .feature_level = first_level_of(Feature::subscriber_counts),
      .summary = "Drops the counts of subscribers of a session."},
     {.number = 200,
      .name = "del",

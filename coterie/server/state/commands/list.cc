@@ -202,7 +202,7 @@ std::vector<uint64_t> positions(const Execution& x, const ListValue& list, std::
     if (backwards) std::reverse(matches.begin() + found_before, matches.end());
     looked_at += length;
   }
-  if (x.feature_level() >= 5) x.note_work(looked_at + compared_bytes / 64);
+  if (x.has(Feature::noted_work)) x.note_work(looked_at + compared_bytes / 64);
   if (matches.size() > wanted) matches.resize(wanted);
   matches.erase(matches.begin(), matches.begin() + static_cast<int64_t>(std::min<uint64_t>(
                                                        skipped, matches.size())));

@@ -14,8 +14,6 @@ namespace coterie::state {
 class Execution;
 struct StateData;
 
-inline constexpr uint16_t feature_level_of_subscriber_counts = 5;
-
 namespace number {
 // Args: `begin` or `change`, then three for each name: its kind (Subscription) and its number of
 // clients, both decimal, and the name. `begin` replaces the counts of the session that sends it.

@@ -41,7 +41,7 @@ Value intersection(const Execution& x, std::vector<const SetValue*> sets, uint64
     return (a == nullptr ? 0 : a->size()) < (b == nullptr ? 0 : b->size());
   });
   visit_members(sets[0], [&](std::string_view member) {
-    if (x.feature_level() >= 5) x.note_work(20 * sets.size() * (1 + member.size() / 64));
+    if (x.has(Feature::noted_work)) x.note_work(20 * sets.size() * (1 + member.size() / 64));
     const bool common = std::all_of(sets.begin() + 1, sets.end(),
                                     [&](const SetValue* set) { return contains(set, member); });
     if (common) result.set().add(member);

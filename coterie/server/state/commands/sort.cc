@@ -91,7 +91,7 @@ class Lookups {
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
-    if (x_.feature_level() >= 5) x_.note_work(40 + element.size() / 4);
+    if (x_.has(Feature::noted_work)) x_.note_work(40 + element.size() / 4);
     if (bytes_ <= bytes_max_) return found;
     return fail(
         Fault::refused,
@@ -140,7 +140,7 @@ std::vector<Item> items_of(const Execution& x, const Value& value, const Range& 
   std::vector<Item> items;
   items.reserve(range.count);
   const auto add = [&](std::string_view element) {
-    if (x.feature_level() >= 5) x.note_work(60 + element.size() / 2);
+    if (x.has(Feature::noted_work)) x.note_work(60 + element.size() / 2);
     items.push_back({element, 0, element, items.size()});
   };
   const auto keep_and_add = [&](const ElementText& element) { add(texts.keep(element)); };

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -98,7 +99,8 @@ std::optional<Aggregate> parse_aggregate(std::string_view word, uint16_t feature
   if (same_word(word, "SUM")) return Aggregate::sum;
   if (same_word(word, "MIN")) return Aggregate::least;
   if (same_word(word, "MAX")) return Aggregate::greatest;
-  if (same_word(word, "COUNT") && feature_level >= 5) return Aggregate::count;
+  if (same_word(word, "COUNT") && level_has(feature_level, Feature::aggregate_count))
+    return Aggregate::count;
   return std::nullopt;
 }
 
@@ -210,7 +212,7 @@ void combine(Execution& x, Query query) {
   Value result = combined(query);
   if (query.store) return store_result(x, x.arg(0), std::move(result));
   const SortedSetValue& set = result.sorted_set();
-  if (query.only_count && x.feature_level() >= 5)
+  if (query.only_count && x.has(Feature::noted_work))
     x.note_work(20 * query.visited * query.sources.size());
   if (query.only_count) return x.reply().integer(static_cast<int64_t>(set.size()));
   if (query.scores) {

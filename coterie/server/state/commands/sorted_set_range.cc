@@ -258,7 +258,7 @@ void zrangestore(Execution& x) {
     const Ranks ranks = selected(query, set);
     set.visit(ranks.first, [&](ScoredView element) {
       if (result.elements() == ranks.count()) return false;
-      if (x.feature_level() >= 5) x.note_work(40 * (1 + element.member.size() / 64));
+      if (x.has(Feature::noted_work)) x.note_work(40 * (1 + element.member.size() / 64));
       result.sorted_set().insert(element.member, element.score);
       return true;
     });

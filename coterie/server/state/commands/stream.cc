@@ -32,7 +32,7 @@ StreamProducers::Retention retention_of(const Execution& x, const StreamProducer
 // MAXLEN, MINID, LIMIT, KEEPREF, DELREF and ACKED, of XADD and XTRIM.
 class TrimOptions {
  public:
-  explicit TrimOptions(const Execution& x) : knows_references_(x.feature_level() >= 5) {}
+  explicit TrimOptions(const Execution& x) : knows_references_(x.has(Feature::stream_references)) {}
 
   References references() const { return references_.value_or(References::keep); }
 

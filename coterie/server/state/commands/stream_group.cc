@@ -39,7 +39,7 @@ Result<GroupOptions> parse_group_options(const Execution& x, bool creating) {
 // A group cannot have read more entries than were ever added.
 std::optional<uint64_t> entries_read_of(const Execution& x, const GroupOptions& options,
                                         const Stream* stream) {
-  if (!options.entries_read || x.feature_level() < 5) return options.entries_read;
+  if (!options.entries_read || !x.has(Feature::capped_stream_counts)) return options.entries_read;
   return std::min(*options.entries_read, stream == nullptr ? 0 : stream->entries_added);
 }
 
@@ -91,7 +91,8 @@ Result<void> xgroup_setid(Execution& x) {
   const GroupEdit edit(x, x.arg(0), x.arg(1));
   edit.group().last_delivered = id.value_or(edit.stream().last_id);
   edit.group().entries_read = entries_read_of(x, options, &edit.stream());
-  if (x.feature_level() >= 5) x.pushed(x.arg(0));  // waiting consumers may have entries to read
+  if (x.has(Feature::stream_claims))
+    x.pushed(x.arg(0));  // waiting consumers may have entries to read
   x.notify(EventClass::stream, "xgroup-setid", x.arg(0));
   x.reply().simple("OK");
   return {};
@@ -249,7 +250,7 @@ Result<void> xclaim(Execution& x) {
   for (const StreamId id : ids) claim.attempt(id);
   claim.write_claimed(x.reply());
   // Those who wait with CLAIM may now get an entry earlier than they expected.
-  if (x.feature_level() >= 5 && claim.found() > 0) x.pushed(x.arg(0));
+  if (x.has(Feature::stream_claims) && claim.found() > 0) x.pushed(x.arg(0));
   return {};
 }
 

@@ -135,11 +135,12 @@ Result<void> xpending(Execution& x) {
   if (query) {
     if (query->idle_ms_least > 0) {
       // Where the reply is made in slices, nothing may walk over all entries at once.
-      const bool exact = x.feature_level() >= 5 && x.context().large == nullptr;
+      const bool exact = x.has(Feature::noted_work) && x.context().large == nullptr;
       x.note_work(4 * (exact ? PendingEntriesReply(*group, *query, current_ms(x)).entries_to_visit()
                              : group->pending().size()));
     }
-    x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x), x.feature_level() >= 5);
+    x.reply_large<PendingEntriesReply>(*group, *query, current_ms(x),
+                                       x.has(Feature::memory_limits));
   } else {
     x.note_work(group->consumers().size());
     write_pending_summary(x.reply(), *group);
@@ -200,7 +201,8 @@ Result<void> xinfo_consumers(Execution& x) {
 // ENTRIESREAD, XSETID and RESTORE can leave a group with a count above that of the stream. Such a
 // count says nothing about the lag.
 std::optional<uint64_t> lag_of(const Execution& x, const Stream& stream, const StreamGroup& group) {
-  if (x.feature_level() < 5 || group.entries_read.value_or(0) <= stream.entries_added)
+  if (!x.has(Feature::capped_stream_counts) ||
+      group.entries_read.value_or(0) <= stream.entries_added)
     return stream.lag(group);
   StreamGroup uncounted;
   uncounted.last_delivered = group.last_delivered;

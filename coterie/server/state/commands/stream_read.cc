@@ -56,7 +56,8 @@ Result<int64_t> parse_block(const Execution& x, std::string_view text) {
 }
 
 tl::unexpected<Error> refuse_unbalanced(const Execution& x, bool of_group) {
-  const std::string_view of_xread = x.feature_level() >= 5 ? "ID, '+', or '$'" : "ID or '$'";
+  const std::string_view of_xread =
+      x.has(Feature::xread_last_entry) ? "ID, '+', or '$'" : "ID or '$'";
   return refuse(fmt::format(
       "ERR Unbalanced '{}' list of streams: for each stream key an {} must be specified.",
       x.command().name, of_group ? "ID or '>'" : of_xread));
@@ -83,7 +84,7 @@ Result<ReadRequest> parse_read(const Execution& x, bool of_group) {
     } else if (in.option("NOACK")) {
       if (!of_group) return refuse_option("NOACK");
       request.acknowledged = true;
-    } else if (x.feature_level() >= 5 && in.option("CLAIM", 1)) {
+    } else if (x.has(Feature::stream_claims) && in.option("CLAIM", 1)) {
       if (!of_group) return refuse_option("CLAIM");
       COTERIE_TRY(idle_ms,
                   parse_number(in.take(), "ERR min-idle-time is not an integer or out of range"));
@@ -175,7 +176,7 @@ Result<void> xread(Execution& x) {
     if (!found && x.serving_key()) continue;  // it may become a stream again
     COTERIE_TRY(stream, std::move(found));
     if (request.ids[i] == "$") continue;
-    if (request.ids[i] == "+" && x.feature_level() >= 5) {
+    if (request.ids[i] == "+" && x.has(Feature::xread_last_entry)) {
       const auto last = stream == nullptr ? std::nullopt : stream->entries.last();
       if (last) parts.push_back({request.keys[i], stream->entries, {last->id, last->id}});
       continue;
@@ -211,7 +212,8 @@ Result<std::vector<StreamId>> check_group_read(Execution& x, const ReadRequest& 
   std::vector<StreamId> ids;
   for (size_t i = 0; i < request.keys.size(); ++i) {
     auto found = find_stream(x, request.keys[i]);
-    if (x.serving_key() && found.value_or(nullptr) == nullptr && x.feature_level() < 10)
+    if (x.serving_key() && found.value_or(nullptr) == nullptr &&
+        !x.has(Feature::nogroup_for_waiters))
       return refuse("UNBLOCKED the stream key no longer exists");
     COTERIE_TRY(stream, std::move(found));
     const StreamGroup* group = stream == nullptr ? nullptr : stream->groups.find(*request.group);
@@ -220,7 +222,7 @@ Result<std::vector<StreamId>> check_group_read(Execution& x, const ReadRequest& 
           "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
           request.keys[i], *request.group));
     }
-    if (request.ids[i] == "$" || (request.ids[i] == "+" && x.feature_level() >= 5)) {
+    if (request.ids[i] == "$" || (request.ids[i] == "+" && x.has(Feature::xread_last_entry))) {
       return refuse(
           fmt::format("ERR The {0} ID is meaningless in the context of XREADGROUP: you want to "
                       "read the history "
@@ -363,9 +365,9 @@ uint64_t growth_by(const Execution& x, const ReadRequest& request, std::span<con
 Result<void> xreadgroup(Execution& x) {
   COTERIE_TRY(request, parse_read(x, true));
   COTERIE_TRY(ids, check_group_read(x, request));
-  if (x.feature_level() >= 5 && !x.may_grow(growth_by(x, request, ids))) return {};
+  if (x.has(Feature::memory_limits) && !x.may_grow(growth_by(x, request, ids))) return {};
   // Their number is known afterwards: a key may be named twice.
-  ReplyBuilder parts(64, x.feature_level() >= 5 ? x.reply().bytes_max() : reply_bytes_max);
+  ReplyBuilder parts(64, x.has(Feature::memory_limits) ? x.reply().bytes_max() : reply_bytes_max);
   size_t served = 0;
   for (size_t i = 0; i < ids.size() && !parts.too_large(); ++i) {
     GroupEdit edit(x, request.keys[i], *request.group);
@@ -394,7 +396,7 @@ Result<void> xreadgroup(Execution& x) {
   }
   if (served > 0) {
     if (!parts.too_large()) x.reply().nested_map(served);
-    x.feature_level() >= 5 ? x.reply().append(parts) : x.reply().raw(parts.view());
+    x.has(Feature::memory_limits) ? x.reply().append(parts) : x.reply().raw(parts.view());
   } else if (!wait_for_entries(x, request)) {
     x.reply().null_array();
   }

@@ -91,7 +91,8 @@ inline std::optional<int64_t> deadline_of(Execution& x, const SetOptions& option
 // is changed.
 void set(Execution& x) {
   const auto options = parse_set_options(x.args().subspan(2));
-  if (!options || (options->condition > SetOptions::Condition::equal && x.feature_level() < 4))
+  if (!options ||
+      (options->condition > SetOptions::Condition::equal && !x.has(Feature::set_digests)))
     return x.reply().error(errors::syntax);
   const std::string_view key = x.arg(0);
   auto deadline = deadline_of(x, *options);

@@ -67,7 +67,7 @@ bool StringText::operator==(std::string_view other) const {
 }
 
 uint64_t string_bytes_max(const Execution& x) {
-  return x.feature_level() >= 5 ? PagedString::bytes_max : Limits::value_bytes_max;
+  return x.has(Feature::long_strings) ? PagedString::bytes_max : Limits::value_bytes_max;
 }
 
 bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
@@ -77,7 +77,7 @@ bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
     if (end <= Limits::value_bytes_max && !x.may_use(end - size)) return false;
     return x.may_grow(estimate_of_string(end) - estimate_of_string(size));
   }
-  if (x.feature_level() < 5) {
+  if (!x.has(Feature::long_strings)) {
     x.reply().error(errors::too_large);
   } else {
     x.reply().error(
@@ -89,7 +89,7 @@ bool may_extend_string(Execution& x, uint64_t size, uint64_t end) {
 void overwrite_string(Execution& x, std::string_view key, uint64_t size, uint64_t offset,
                       std::string_view bytes) {
   const uint64_t end = offset + bytes.size();
-  if (std::max(size, end) > Limits::value_bytes_max && x.feature_level() >= 5)
+  if (std::max(size, end) > Limits::value_bytes_max && x.has(Feature::long_strings))
     return overwrite_in_pages(x, key, offset, bytes);
   Edit edit = x.edit_bytes(key, offset, bytes.size());
   if (!edit) return x.put(key, offset == 0 ? bytes : std::string(offset, '\0').append(bytes));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/features.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -54,7 +55,7 @@ constexpr ClusterSetting setting_table[] = {
      syntax::one_of(pubsub_defaults),
      {},
      6},
-    {"prefer-zone", nullptr, {}, {}, feature_level_of_sites, &ClusterSettings::prefer_zone},
+    {"prefer-zone", nullptr, {}, {}, first_level_of(Feature::zones), &ClusterSettings::prefer_zone},
 };
 
 Result<void> add_value(SettingValues& values, std::string_view name, std::string_view text,
@@ -63,7 +64,8 @@ Result<void> add_value(SettingValues& values, std::string_view name, std::string
   if (setting == nullptr || setting->feature_level > feature_level)
     return fail(Fault::invalid, setting_error(name, "no such setting"));
   ClusterSetting at_level = *setting;
-  if (feature_level < 5 && setting->field == &ClusterSettings::script_steps_max)
+  if (!level_has(feature_level, Feature::large_script_budgets) &&
+      setting->field == &ClusterSettings::script_steps_max)
     at_level.syntax = script_steps_of_level_4;
   const Result<std::string> value = at_level.canonical(text);
   if (!value) return fail(Fault::invalid, setting_error(name, value.error().message));
@@ -140,7 +142,7 @@ const ClusterSettings& default_cluster_settings(uint16_t feature_level) {
     settings.script_steps_max = default_script_steps_of_level_5;
     return settings;
   }();
-  return feature_level >= 5 ? of_level_5 : of_level_4;
+  return level_has(feature_level, Feature::large_script_budgets) ? of_level_5 : of_level_4;
 }
 
 const ClusterSettings& ClusterSettings::defaults() const {
@@ -237,9 +239,9 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
   settings.out_of_memory = (bits & bit_out_of_memory) != 0;
   if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
   bool valid = (bits & bit_has_drains) == 0 || decode_drains(in, settings.drains);
-  if ((bits & bit_has_backups) != 0 && level >= feature_level_of_backup_times)
+  if ((bits & bit_has_backups) != 0 && level_has(level, Feature::backup_times))
     settings.backups = {in.get<int64_t>(), in.get<int64_t>()};
-  if ((bits & bit_has_time_resets) != 0 && level >= feature_level_of_time_resets) {
+  if ((bits & bit_has_time_resets) != 0 && level_has(level, Feature::time_resets)) {
     const auto resets = from_wire<TimeResets>(Payload::copy_of(in.get_bytes()));
     if (resets && resets->total_ms >= 0 && resets->revision_lead_ms >= 0)
       settings.time_resets = *resets;

@@ -50,7 +50,6 @@ struct BackupTimes {
 
   bool operator==(const BackupTimes&) const = default;
 };
-inline constexpr uint16_t feature_level_of_backup_times = 7;
 
 struct ClusterSettings {
   int64_t notify_keyspace_events = 0;  // bits of EventClass

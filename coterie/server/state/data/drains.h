@@ -14,7 +14,6 @@
 namespace coterie::state {
 
 inline constexpr uint16_t change_drains_number = 1250;
-inline constexpr uint16_t feature_level_of_sites = 7;
 inline constexpr size_t zone_bytes_max = 63;
 inline constexpr size_t drains_max = 64;
 inline constexpr int64_t drain_grace_seconds_max = 3'600;

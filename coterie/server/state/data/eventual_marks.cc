@@ -73,7 +73,7 @@ void write_eventual_marks(const StateData& state, snapshot::FrameWriter& frame) 
 
 bool read_eventual_marks(StateData& state, snapshot::FrameReader& in) {
   const auto count = in.get<uint32_t>();
-  if (state.feature_level < feature_level_of_eventual || state.eventual != nullptr ||
+  if (!state.has(Feature::eventual) || state.eventual != nullptr ||
       count > EventualMarks::marks_max)
     return false;
   EventualMarks table;

@@ -37,8 +37,7 @@ std::optional<Feed> read_feed(const StateData& state, snapshot::FrameReader& in)
   const auto prefixes = in.get<uint8_t>();
   feed.prefixes.resize(prefixes);
   for (std::string& prefix : feed.prefixes) prefix = in.get_bytes();
-  if (state.feature_level >= feature_level_of_tenants && !in.at_end())
-    feed.owner = in.get<uint32_t>();
+  if (state.has(Feature::tenants) && !in.at_end()) feed.owner = in.get<uint32_t>();
   if (!in.ok() || feed.db >= databases || prefixes == 0 || prefixes > Feed::prefixes_max ||
       feed.max_bytes < Feed::max_bytes_least || feed.whole_bytes > Feed::whole_bytes_max ||
       feed.epoch == 0 || feed.epoch > state.last_feed_epoch ||
@@ -207,7 +206,7 @@ void write_feeds(const StateData& state, snapshot::FrameWriter& frame) {
 }
 
 bool read_feeds(StateData& state, snapshot::FrameReader& in) {
-  if (state.feature_level < feature_level_of_feeds) return false;
+  if (!state.has(Feature::feeds)) return false;
   if (state.last_feed_epoch == 0) {
     state.last_feed_epoch = in.get<uint64_t>();
     return in.ok() && state.last_feed_epoch > 0 && state.last_feed_epoch <= INT64_MAX;

@@ -23,8 +23,6 @@ class Keyspace;
 struct StateData;
 struct Stream;
 
-inline constexpr uint16_t feature_level_of_feeds = 8;
-
 struct Feed {
   // These numbers are format.
   static constexpr size_t prefixes_max = 64;

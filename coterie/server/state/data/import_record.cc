@@ -47,8 +47,7 @@ void write_import(const StateData& state, snapshot::FrameWriter& frame) {
 }
 
 bool read_import(StateData& state, snapshot::FrameReader& in) {
-  if (state.feature_level < feature_level_of_imports || state.current_import != nullptr)
-    return false;
+  if (!state.has(Feature::imports) || state.current_import != nullptr) return false;
   ImportRecord record;
   record.step = in.get<uint64_t>();
   record.heard_ms = in.get<int64_t>();

@@ -18,7 +18,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_imports = 7;
 inline constexpr uint16_t import_number = 1280;  // args: those of COTERIE IMPORT
 
 // All of this is format.

@@ -22,9 +22,7 @@ constexpr std::string_view above_ceiling =
     "OOM command not allowed when used memory > the cluster's memory ceiling. Delete keys, or give "
     "the smallest node more memory";
 
-bool checks_at_apply(const StateData& state) {
-  return state.feature_level >= feature_level_of_memory_limits;
-}
+bool checks_at_apply(const StateData& state) { return state.has(Feature::memory_limits); }
 
 bool can_evict(const StateData& state) {
   return state.settings.maxmemory > 0 && evictable_keys(state) > 0;

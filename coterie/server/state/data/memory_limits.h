@@ -12,8 +12,6 @@ namespace coterie::state {
 
 struct StateData;
 
-inline constexpr uint16_t feature_level_of_memory_limits = 5;
-
 // What is compared with the limit: the estimate of keys and values, what an empty state takes, and
 // counted_table_bytes().
 uint64_t counted_bytes(const StateData& state);

@@ -11,8 +11,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_fingerprints = 5;
-
 inline uint64_t within_share(const StateData& state, int64_t setting_bytes, uint64_t parts) {
   const uint64_t limit = data_limit_bytes(state);
   const auto bytes = static_cast<uint64_t>(setting_bytes);
@@ -30,7 +28,7 @@ inline OnceRetention once_retention(const StateData& state) {
 // which may hold the names of two periods of retention at once.
 inline OnceRetention once_retention(const StateData& state, uint64_t users) {
   OnceRetention retention = once_retention(state);
-  if (state.feature_level >= feature_level_of_tenants && users > 1) {
+  if (state.has(Feature::tenants) && users > 1) {
     const uint64_t names = retention.table_bytes / 16 / FingerprintTable::record_bytes_least;
     retention.reserved_names = std::max<uint64_t>(names / users, 1);
   }

@@ -17,7 +17,6 @@ namespace coterie::state {
 
 // Args: the floor (decimal). In a block of session 0
 inline constexpr uint16_t skip_revisions_number = 14;
-inline constexpr uint16_t skip_revisions_level = 5;
 
 // 4,096 revisions for each millisecond since 2020. None: the time is not within 2020 to 2088, where
 // the floor leaves ample room below 2^53, so that a token is exact in a double.

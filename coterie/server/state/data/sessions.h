@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "coterie/base/digest.h"
+#include "coterie/base/features.h"
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
 #include "coterie/server/state/containers/cow_tree.h"
@@ -61,7 +62,9 @@ struct Session {
   // From feature level 5 on late replies do not count: they are dropped only after a further request
   // is applied, so they must not hold that up. The executor bounds them when it makes them.
   bool replies_full(uint64_t bytes_max, uint16_t feature_level) const {
-    return kept_bytes - (feature_level >= 5 ? late_bytes : 0) > bytes_max;
+    return kept_bytes -
+               (level_has(feature_level, Feature::late_replies_outside_window) ? late_bytes : 0) >
+           bytes_max;
   }
   void acknowledge(uint64_t number);
   // The request last_applied + 1 was applied. An empty reply: it waits. Returns the kept one.

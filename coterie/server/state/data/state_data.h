@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "coterie/base/features.h"
 #include "coterie/base/ids.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/creations.h"
@@ -32,9 +33,6 @@ class Quotas;      // quotas.h
 class UserLimits;  // user_limits.h
 class ViewLeases;  // view_leases.h
 class ViewCopies;  // view_copies.h
-
-// From this level on, feeds are guarded by their prefixes, and users have shares of feeds and of ONCE.
-inline constexpr uint16_t feature_level_of_tenants = 10;
 
 struct StateData {
   Index applied;
@@ -67,6 +65,7 @@ struct StateData {
   std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
   Rehearsal* rehearsal = nullptr;     // set only in the scratch state of a transaction
 
+  bool has(Feature feature) const { return level_has(feature_level, feature); }
   // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.
   int64_t steady_ms() const { return add_ms(now_ms, settings.time_resets.total_ms); }
 };

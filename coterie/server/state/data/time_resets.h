@@ -9,8 +9,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_time_resets = 10;
-
 // An entry has moved log time forward by more than span_ms_least.
 struct TimeLeap {
   static constexpr int64_t span_ms_least = 60'000;

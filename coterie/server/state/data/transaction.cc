@@ -23,7 +23,7 @@ Revision last_change(const StateData& state, uint8_t db, const Record* record) {
 uint64_t seen(const StateData& state, uint8_t db, std::string_view key) {
   const Revision revision =
       last_change(state, db, state.keyspace.find(db, KeyPlace(key), state.now_ms));
-  if (revision || state.feature_level < 2) return revision.value;
+  if (revision || !state.has(Feature::creations)) return revision.value;
   return state.revision.value | seen_absent;
 }
 
@@ -35,7 +35,7 @@ bool unchanged(const StateData& state, const Guard& guard) {
   const uint64_t now = last_change(state, guard.db, record).value;
   const bool was_absent = guard.seen == 0 || (guard.seen & seen_absent) != 0;
   if (was_absent && COTERIE_MUTANT("watch-misses-creation")) return true;
-  if (state.feature_level < 2 || !was_absent) return now == guard.seen;
+  if (!state.has(Feature::creations) || !was_absent) return now == guard.seen;
   if (now != 0) return false;
   // One seen at level 1 says no revision: it counts as seen before all.
   return COTERIE_MUTANT("watch-misses-what-came-and-went") ||

@@ -133,7 +133,7 @@ void write_views(const StateData& state, snapshot::FrameWriter& frame) {
 }
 
 bool read_views(StateData& state, snapshot::FrameReader& in) {
-  if (state.feature_level < feature_level_of_views || state.views != nullptr) return false;
+  if (!state.has(Feature::views) || state.views != nullptr) return false;
   std::vector<ViewLease> all;
   std::set<std::string> ids;
   do {

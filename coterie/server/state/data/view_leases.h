@@ -16,8 +16,6 @@ namespace coterie::state {
 
 struct StateData;
 
-inline constexpr uint16_t feature_level_of_views = 8;
-
 struct ViewLease {
   // These numbers are format.
   static constexpr int64_t ttl_ms_least = 100, ttl_ms_usual = 60'000, ttl_ms_max = 86'400'000;

@@ -12,6 +12,7 @@
 #include <span>
 #include <string_view>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/execution/command_traits.h"
 #include "coterie/server/state/execution/key_specification.h"
 

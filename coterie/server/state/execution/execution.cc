@@ -111,7 +111,7 @@ bool Execution::may_grow(uint64_t bytes) {
 }
 
 bool Execution::may_use(uint64_t bytes) {
-  if (feature_level() < feature_level_of_memory_limits || context_.state == nullptr) return true;
+  if (!has(Feature::memory_limits) || context_.state == nullptr) return true;
   if (bytes <= working_bytes(state())) return true;
   reply_.error(
       fmt::format("OOM the command needs {} bytes of working memory, and the smallest node allows "
@@ -121,14 +121,14 @@ bool Execution::may_use(uint64_t bytes) {
 }
 
 bool Execution::may_reply(uint64_t bytes) {
-  if (feature_level() < feature_level_of_memory_limits || bytes <= reply_.room()) return true;
+  if (!has(Feature::memory_limits) || bytes <= reply_.room()) return true;
   reply_.error(reply_refused_error(reply_.bytes_max()));
   return false;
 }
 
 bool Execution::may_overflow_reply(const LargeReply& large) const {
   constexpr uint64_t framing_bytes = 32;
-  if (feature_level() < feature_level_of_memory_limits) return false;
+  if (!has(Feature::memory_limits)) return false;
   const LargeReply::Cost cost = large.cost();
   return cost.elements > reply_.room() / framing_bytes || cost.bytes > reply_.room() / 2;
 }

@@ -21,6 +21,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/entry.h"
+#include "coterie/base/features.h"
 #include "coterie/base/reply.h"
 #include "coterie/server/state/data/creations.h"
 #include "coterie/server/state/data/effects.h"
@@ -142,6 +143,7 @@ class Execution {
   // What a command does and answers is that of this level (base/entry.h): a change belongs to a new
   // one.
   uint16_t feature_level() const { return context_.feature_level; }
+  bool has(Feature feature) const { return level_has(context_.feature_level, feature); }
   // A number that came by chance, another one for each command: with the request of a read, from
   // the entry for what stands in the log. None: the entry's feature level knows none.
   std::optional<uint64_t> chance() const { return context_.chance; }

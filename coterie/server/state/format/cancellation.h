@@ -9,6 +9,5 @@
 namespace coterie::state {
 
 inline constexpr uint8_t db_of_unblocking = 1;
-inline constexpr uint16_t feature_level_of_unblocking = 7;
 
 }  // namespace coterie::state

@@ -7,8 +7,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_offers = 10;
-
 // A node gets this in place of a reply to a request that goes on waiting. No reply begins like it.
 inline constexpr std::string_view offer_notice = "?";
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/features.h"
 #include "coterie/base/payload.h"
 #include "coterie/server/state/containers/bytes.h"
 
@@ -17,8 +18,8 @@ namespace coterie::state::snapshot {
 // that knows the level can read it.
 inline constexpr uint32_t format_version = 3;
 constexpr uint32_t format_version_of(uint16_t feature_level) {
-  if (feature_level >= 5) return 3;
-  return feature_level >= 2 ? 2 : 1;
+  if (level_has(feature_level, Feature::snapshot_version_3)) return 3;
+  return level_has(feature_level, Feature::stored_level) ? 2 : 1;
 }
 
 enum class FrameKind : uint8_t {

@@ -40,7 +40,7 @@ Result<Path> Request::path(size_t at) {
   if (at >= x.argc()) return Path();
   // JSON.GET keeps all its paths, which take far more memory than their text.
   COTERIE_CHECK(spend(8 + 2 * std::min(x.arg(at).size(), PathLimits::bytes_max)));
-  const bool is_wide = x.feature_level() >= feature_level_of_more_json;
+  const bool is_wide = x.has(Feature::more_json);
   Result<Path> parsed = Path::parse(x.arg(at), is_wide ? Grammar::wide : Grammar::narrow);
   if (!parsed) return refusal("ERR " + parsed.error().message);
   return parsed;

@@ -19,9 +19,6 @@
 
 namespace coterie::state::json {
 
-// It brings JSON.NUMPOWBY, the option FORMAT and the wide grammar of paths.
-inline constexpr uint16_t feature_level_of_more_json = 11;
-
 class Request {
  public:
   explicit Request(Execution& execution);

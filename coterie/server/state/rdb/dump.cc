@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/work_limits.h"
 #include "coterie/server/state/rdb/dump_stream.h"
@@ -108,7 +109,8 @@ class ValueReader {
 
   Value string() {
     const std::string bytes = in_.string();
-    if (bytes.size() <= Limits::value_bytes_max || in_.feature_level() < 5) {
+    if (bytes.size() <= Limits::value_bytes_max ||
+        !level_has(in_.feature_level(), Feature::long_strings)) {
       in_.count_string(bytes.size());
       return Value(bytes);
     }
@@ -213,8 +215,8 @@ class ValueReader {
 
   Value document() {
     Value value(ValueType::json);
-    if (!in_.require(in_.feature_level() >= 8 && in_.length() == module_id_of_documents &&
-                     in_.length() == module_string_mark))
+    if (!in_.require(level_has(in_.feature_level(), Feature::json) &&
+                     in_.length() == module_id_of_documents && in_.length() == module_string_mark))
       return value;
     const std::string text = in_.string();
     const json::Weight expected = json::expected_weight(text);
@@ -255,7 +257,7 @@ Result<Value> restore_value(std::string_view payload, int64_t now_ms, uint16_t f
                             const rdb::Reader::Allowance* allowance, bool keeps_expired) {
   const auto body = rdb::body_of(payload, feature_level);
   if (!body) return fail(Fault::corrupt, "ERR DUMP payload version or checksum are wrong");
-  if (feature_level >= 8 && is_binary_document(*body))
+  if (level_has(feature_level, Feature::json) && is_binary_document(*body))
     return fail(Fault::refused,
                 "ERR Bad data format: a JSON document in another encoding than text. Copy it with "
                 "JSON.GET and JSON.SET");
@@ -336,7 +338,7 @@ void Dump::write_field(const FieldText& field) {
 // A server that expects the other form of a back length aborts when it reads the stream. The version
 // makes all of those refuse the payload instead.
 void Dump::write_block(const StreamBlock& block) {
-  if (feature_level_ < 5) {
+  if (!level_has(feature_level_, Feature::newer_dumps)) {
     rdb::write_stream_block(block, rdb::BackLength::padded, out_);
   } else if (rdb::write_stream_block(block, rdb::BackLength::shortest, out_)) {
     version_ = rdb::version_of_redis_8_8;

@@ -5,6 +5,7 @@
 
 #include <isa-l/crc64.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/work_limits.h"
 #include "coterie/server/state/text/numbers.h"
@@ -97,7 +98,8 @@ std::optional<std::string_view> body_of(std::string_view payload, uint16_t featu
   const std::string_view body = in.raw(payload.size() - version_bytes - checksum_bytes);
   const uint64_t version = in.little_endian(version_bytes);
   const bool of_level_5 = version == version_of_redis_8_8 || version == version_of_valkey_9;
-  if (of_level_5 ? feature_level < 5 : version > version_of_redis_8_6) return std::nullopt;
+  if (of_level_5 ? !level_has(feature_level, Feature::newer_dumps) : version > version_of_redis_8_6)
+    return std::nullopt;
   const uint64_t expected = checksum(payload.substr(0, body.size() + version_bytes));
   return in.little_endian(checksum_bytes) == expected ? std::optional(body) : std::nullopt;
 }

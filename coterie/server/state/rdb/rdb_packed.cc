@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coterie/base/features.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state::rdb {
@@ -84,7 +85,7 @@ std::string PackedReader::next() {
 
 void PackedReader::take_back_length(uint64_t size) {
   std::string expected = back_length(size, BackLength::padded);
-  if (!in_.comes_next(expected) && outer_.feature_level() >= 5)
+  if (!in_.comes_next(expected) && level_has(outer_.feature_level(), Feature::newer_dumps))
     expected = back_length(size, BackLength::shortest);
   in_.require(in_.raw(expected.size()) == expected);
 }

@@ -14,8 +14,6 @@
 
 namespace coterie::state {
 
-inline constexpr uint16_t feature_level_of_shards = 9;
-
 // The group that every cluster begins with. When the cluster is sharded it hands its slots to other
 // groups, and keeps what belongs to the whole cluster: users, scripts, settings, channels, the tables
 // of ONCE and FENCE, and the map.

@@ -126,7 +126,7 @@ void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
 bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
   if (state.shard != nullptr) return read_outbox(*state.shard, in);
   auto stored = from_wire<StoredShard>(Payload::copy_of(in.get_bytes()));
-  if (!stored || state.feature_level < feature_level_of_shards) return false;
+  if (!stored || !state.has(Feature::shards)) return false;
   state.shard = std::make_shared<ShardState>();
   ShardState& shard = *state.shard;
   shard.group = stored->group;

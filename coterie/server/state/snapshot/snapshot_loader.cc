@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/base/crc32c.h"
+#include "coterie/base/features.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/eventual_marks.h"
 #include "coterie/server/state/data/feeds.h"
@@ -31,8 +32,10 @@ namespace {
 Error malformed(const char* what) { return {Fault::corrupt, std::string("snapshot with ") + what}; }
 
 uint8_t last_type_at(uint16_t feature_level) {
-  if (feature_level >= 8) return static_cast<uint8_t>(ValueType::json);
-  return feature_level >= 5 ? static_cast<uint8_t>(ValueType::paged_string) : value_types;
+  if (level_has(feature_level, Feature::json)) return static_cast<uint8_t>(ValueType::json);
+  return level_has(feature_level, Feature::long_strings)
+             ? static_cast<uint8_t>(ValueType::paged_string)
+             : value_types;
 }
 }  // namespace
 
@@ -266,7 +269,7 @@ Result<void> SnapshotLoader::Impl::take_header(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
-  if (state.feature_level < 4 || state.settings != state.settings.defaults())
+  if (!state.has(Feature::cluster_settings) || state.settings != state.settings.defaults())
     return tl::unexpected(malformed("settings out of place"));
   COTERIE_TRY(settings, ClusterSettings::decode(in.get_bytes(), state.feature_level));
   state.settings = std::move(settings);
@@ -274,7 +277,7 @@ Result<void> SnapshotLoader::Impl::take_settings(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
-  if (state.feature_level < 4 || state.creations.last_swap())
+  if (!state.has(Feature::database_swaps) || state.creations.last_swap())
     return tl::unexpected(malformed("swaps out of place"));
   for (uint8_t each = 0; each < databases; ++each)
     state.creations.note_swap(each, Revision(in.get<uint64_t>()));
@@ -284,7 +287,7 @@ Result<void> SnapshotLoader::Impl::take_swaps(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_users(FrameReader& in) {
-  if (state.feature_level < feature_level_of_users || state.users != nullptr)
+  if (!state.has(Feature::users) || state.users != nullptr)
     return tl::unexpected(malformed("users out of place"));
   COTERIE_TRY(users, Users::decode(in.get_bytes()));
   state.users = std::make_shared<const Users>(std::move(users));
@@ -292,7 +295,7 @@ Result<void> SnapshotLoader::Impl::take_users(FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_limits(FrameKind kind, FrameReader& in) {
-  if (state.feature_level >= feature_level_of_limits &&
+  if (state.has(Feature::quotas) &&
       (kind == FrameKind::quotas ? read_quotas(state, in) : read_user_limits(state, in)))
     return {};
   return tl::unexpected(malformed("malformed quotas or limits"));
@@ -300,7 +303,7 @@ Result<void> SnapshotLoader::Impl::take_limits(FrameKind kind, FrameReader& in) 
 
 Result<void> SnapshotLoader::Impl::take_code(FrameKind kind, FrameReader& in) {
   const bool script = kind == FrameKind::script;
-  if (state.feature_level >= 4 && (script ? state.scripts.read(in) : state.libraries.read(in)))
+  if (state.has(Feature::scripts) && (script ? state.scripts.read(in) : state.libraries.read(in)))
     return {};
   return tl::unexpected(malformed(script ? "an impossible script" : "an impossible library"));
 }
@@ -326,9 +329,9 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
   record.value = Value(static_cast<ValueType>(type));
   if (record.value.is(ValueType::string) && elements_missing != 1)
     return tl::unexpected(malformed("a malformed key"));
-  if (record.value.is(ValueType::stream) && state.feature_level < 4)
+  if (record.value.is(ValueType::stream) && !state.has(Feature::streams))
     return tl::unexpected(malformed("a stream where there can be none"));
-  if (timed_hash && (!record.value.is(ValueType::hash) || state.feature_level < 4))
+  if (timed_hash && (!record.value.is(ValueType::hash) || !state.has(Feature::field_expiry)))
     return tl::unexpected(malformed("deadlines of fields where there can be none"));
   return take_elements(in);
 }
@@ -403,7 +406,7 @@ Result<void> SnapshotLoader::Impl::complete_session() {
 }
 
 Result<void> SnapshotLoader::Impl::take_offer(FrameReader& in) {
-  if (state.feature_level < feature_level_of_offers)
+  if (!state.has(Feature::offers))
     return tl::unexpected(malformed("an offer below its feature level"));
   const auto until_ms = in.get<int64_t>();
   const std::string_view key = in.get_bytes();
@@ -476,7 +479,7 @@ Result<void> SnapshotLoader::Impl::complete_client() {
 }
 
 Result<void> SnapshotLoader::Impl::take_once_retired(FrameReader& in) {
-  if (state.feature_level >= 5 && state.once.restore_retired(in)) return {};
+  if (state.has(Feature::fingerprints) && state.once.restore_retired(in)) return {};
   return tl::unexpected(malformed("malformed retired ONCE clients"));
 }
 
@@ -484,7 +487,7 @@ Result<void> SnapshotLoader::Impl::take_fence(FrameKind kind, FrameReader& in) {
   bool good = false;
   if (kind == FrameKind::fence) {
     good = state.fences.read_named(in);
-  } else if (state.feature_level >= 5) {
+  } else if (state.has(Feature::fingerprints)) {
     good = kind == FrameKind::fence_bucket ? state.fences.read_bucket(in)
                                            : state.fences.read_family(in);
   }
@@ -501,14 +504,14 @@ Result<void> SnapshotLoader::Impl::take_creations(FrameReader& in) {
     creation.hash = in.get<uint64_t>();
     creation.revision = Revision(in.get<uint64_t>());
   }
-  if (state.feature_level < 2 || !state.creations.restore(bucket))
+  if (!state.has(Feature::creations) || !state.creations.restore(bucket))
     return tl::unexpected(malformed("malformed creations"));
   return {};
 }
 
 Result<void> SnapshotLoader::Impl::take_subscribers(FrameReader& in) {
   const SessionId of(in.get<uint64_t>());
-  if (state.feature_level < 5 || state.sessions.find(of) == nullptr ||
+  if (!state.has(Feature::subscriber_counts) || state.sessions.find(of) == nullptr ||
       !state.subscribers.read(of, in))
     return tl::unexpected(malformed("malformed counts of subscribers"));
   return {};

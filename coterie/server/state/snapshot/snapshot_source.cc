@@ -192,7 +192,7 @@ void SnapshotSource::Impl::stream_tail(PayloadBuilder& out, size_t size_bytes) {
 
 void SnapshotSource::Impl::put_header(FrameWriter& frame) {
   frame.begin(FrameKind::header);
-  const bool with_level = state.feature_level > 1;
+  const bool with_level = state.has(Feature::stored_level);
   frame.put(snapshot::format_version_of(state.feature_level));
   frame.put(state.applied.value);
   frame.put(state.applied_term.value);

@@ -1,0 +1,95 @@
+// What each feature level (entry.h) has brought, by name. Code asks for a feature and never compares
+// a level with a number: `x.has(Feature::set_digests)`. A command or a setting states its first level
+// in its own definition. docs/formats/entry.md describes the levels.
+#pragma once
+
+#include <cstdint>
+
+namespace coterie {
+
+// The value is the first level that has the feature. It is part of the format, and never changes.
+enum class Feature : uint16_t {
+  creations = 2,  // WATCH notices a key that was created and deleted again
+  chance_in_reads = 2,
+  many_arguments = 2,
+  short_cursors = 2,
+  stored_level = 2,  // snapshots and digests include the level
+
+  chance_in_writes = 3,
+
+  cluster_settings = 4,
+  database_swaps = 4,
+  field_expiry = 4,
+  hscan_novalues = 4,
+  questions = 4,  // between nodes, also those of WAIT
+  rounding_to_even = 4,
+  scripts = 4,
+  set_digests = 4,  // SET with IFNE, IFDEQ or IFDNE
+  streams = 4,
+  unchanged_bits = 4,  // writing the bits that a string already has is no change
+
+  aggregate_count = 5,
+  bitcount_without_end = 5,
+  bitfield_bounds = 5,  // fields that overflow get room, and a read may begin at the last bit
+  busy_messages = 5,
+  capped_stream_counts = 5,  // of entries read, and of deliveries
+  cjson_array_metatable = 5,
+  faster_expiry = 5,  // an entry that writes much removes more expired keys
+  fingerprints = 5,   // of ONCE and FENCE
+  geo_polygons = 5,
+  hsetex_conditions = 5,
+  large_script_budgets = 5,
+  late_replies_outside_window = 5,
+  long_strings = 5,
+  memory_limits = 5,
+  newer_dumps = 5,  // the payloads of Redis 8.8 and Valkey 9
+  noted_work = 5,   // a script is charged for the work that a command has done
+  redirects = 5,
+  revision_skips = 5,
+  script_eviction = 5,
+  scripts_of_redis_7_4 = 5,
+  snapshot_version_3 = 5,
+  stream_claims = 5,  // XREADGROUP has CLAIM; XCLAIM and XGROUP SETID serve waiting consumers
+  stream_references = 5,
+  subscriber_counts = 5,
+  xread_last_entry = 5,
+  zscan_noscores = 5,
+
+  quotas = 6,  // and the limits of users
+  users = 6,
+
+  backup_times = 7,
+  compressed_snapshots = 7,
+  eventual = 7,
+  imports = 7,
+  rosters = 7,
+  unblocking = 7,
+  zones = 7,
+
+  feeds = 8,
+  json = 8,
+  views = 8,
+
+  empty_feed_epochs = 9,  // a new epoch does not overtake the readers of an empty feed
+  leases = 9,
+  shards = 9,
+
+  missing_categories = 10,  // rules may name categories that only Redis has
+  nogroup_for_waiters = 10,
+  offers = 10,
+  pubsub_in_scripts = 10,
+  tenants = 10,  // feeds are guarded by their prefixes, and users have shares of feeds and of ONCE
+  time_resets = 10,
+
+  more_json = 11,  // JSON.NUMPOWBY, the option FORMAT and the wide grammar of paths
+  quota_of_read_keys = 11,
+  removal_notices = 11,
+  time_resets_of_messages = 11,  // those that XADD IDMP remembers
+};
+
+constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }
+constexpr bool level_has(uint64_t level, Feature feature) {
+  return level >= first_level_of(feature);
+}
+
+}  // namespace coterie
