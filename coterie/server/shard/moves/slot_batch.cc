@@ -2,7 +2,6 @@
 #include "coterie/server/shard/moves/slot_batch.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -18,13 +17,6 @@ constexpr size_t pieces_under_way_max = 4;
 constexpr unsigned batch_rounds_max = 16;  // the round after these is the last, however large
 // However low the rate, the target hears of an import this often, and so does not take it for abandoned.
 constexpr Duration piece_interval_max = seconds(10);
-
-std::optional<uint64_t> integer_of_import_reply(const Reply& reply) {
-  uint64_t number = 0;
-  if (!reply.view().starts_with(':')) return std::nullopt;
-  std::from_chars(reply.data() + 1, reply.data() + reply.size(), number);
-  return number;
-}
 
 std::string reason_in_reply(const Reply& reply) {
   if (!is_error(reply)) return "the target has sent an unexpected reply";
@@ -74,13 +66,13 @@ SlotBatch::~SlotBatch() {
 }
 
 void SlotBatch::ask_target(const state::Operation& operation,
-                           void (SlotBatch::*answered)(const Reply&)) {
+                           void (SlotBatch::*answered)(const GroupReply<uint64_t>&)) {
   const uint64_t number = ++last_call_;
   calls_[number] =
       send_operation(groups_, plan_.to, operation, [this, number, answered](const Reply& reply) {
         calls_.erase(number);
         progress_at_ = now();
-        (this->*answered)(reply);
+        (this->*answered)(GroupReply<uint64_t>(reply));
         turn();
       });
 }
@@ -93,14 +85,14 @@ void SlotBatch::begin_import() {
              &SlotBatch::on_begun);
 }
 
-void SlotBatch::on_begun(const Reply& reply) {
-  if (const auto used = integer_of_import_reply(reply)) {  // by an earlier leader
+void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
+  if (const auto used = reply.answer) {  // by an earlier leader
     source_.last_import = std::max(source_.last_import, *used);
     return begin_import();
   }
   // Where every commit is slow, a handover would otherwise fail before it gets more time.
   patience_ = std::clamp((now() - begun_at_) * 8, patience_, patience_ * 8);
-  reply == reply_ok() ? begin_round() : end(reason_in_reply(reply));
+  reply.is_ok() ? begin_round() : end(reason_in_reply(reply.bytes));
 }
 
 void SlotBatch::begin_round() {
@@ -169,9 +161,9 @@ void SlotBatch::send_piece() {
              &SlotBatch::on_piece_taken);
 }
 
-void SlotBatch::on_piece_taken(const Reply& reply) {
-  const auto digest = integer_of_import_reply(reply);
-  if (!digest) return end(reason_in_reply(reply));
+void SlotBatch::on_piece_taken(const GroupReply<uint64_t>& reply) {
+  const auto digest = reply.answer;
+  if (!digest) return end(reason_in_reply(reply.bytes));
   target_digest_ = *digest;
 }
 

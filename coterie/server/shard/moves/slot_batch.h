@@ -71,14 +71,15 @@ class SlotBatch {
  private:
   enum class Stage : uint8_t { beginning, sending, locking, catching_up, committing, ended };
 
-  void ask_target(const state::Operation& operation, void (SlotBatch::*answered)(const Reply&));
+  void ask_target(const state::Operation& operation,
+                  void (SlotBatch::*answered)(const GroupReply<uint64_t>&));
   void begin_import();
-  void on_begun(const Reply& reply);
+  void on_begun(const GroupReply<uint64_t>& reply);
   void begin_round();
   bool may_send() const;
   Instant send_at() const;
   void send_piece();
-  void on_piece_taken(const Reply& reply);
+  void on_piece_taken(const GroupReply<uint64_t>& reply);
   void end_round();
   void lock();
   Instant lock_deadline() const;

@@ -132,17 +132,17 @@ void Attempt::ask(GroupId group) {
   lock.catalog = coordinator_.catalog();
   asked_.insert(group);
   send_operation(groups_, group, lock, [this, alive = alive_, group](const Reply& reply) {
-    if (*alive) on_locked(group, reply);
+    if (*alive) on_locked(group, GroupReply<state::Locked>(reply));
   });
 }
 
-void Attempt::on_locked(GroupId group, const Reply& reply) {
+void Attempt::on_locked(GroupId group, GroupReply<state::Locked> reply) {
   if (!locked_) return;  // another group has refused
-  std::optional<state::Locked> locked = state::decode_answer<state::Locked>(reply);
+  std::optional<state::Locked>& locked = reply.answer;
   if (locked) coordinator_.epochs_[group] = locked->epoch;
   if (locked && locked->outcome == LockOutcome::behind) {
     return coordinator_.send_catalog(group, [this, alive = alive_, group](const Reply& sent) {
-      if (*alive) is_error(sent) ? on_locked(group, sent) : ask(group);
+      if (*alive) is_error(sent) ? on_locked(group, GroupReply<state::Locked>(sent)) : ask(group);
     });
   }
   asked_.erase(group);
@@ -163,8 +163,9 @@ void Attempt::on_locked(GroupId group, const Reply& reply) {
   } else {
     result_.outcome = locked ? locked->outcome : LockOutcome::aborted;
     result_.refused_by = group;
+    result_.failure = reply.failure;
     // A request that waited when its session was closed has merely lost its place.
-    if (!locked && !reply.view().starts_with("-UNBLOCKED")) result_.error = reply;
+    if (!locked && reply.failure != Failure::withdrawn) result_.error = reply.bytes;
     if (locked && participants_[group] == 0) participants_.erase(group);
   }
   std::exchange(locked_, nullptr)(std::move(result_));
@@ -185,19 +186,18 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
   may_be_committed_ = true;
   asked_ = {home_};
   send_operation(groups_, home_, commit, [this, alive = alive_](const Reply& reply) {
-    if (*alive) on_decision(reply);
+    if (*alive) on_decision(GroupReply<state::Decision>(reply));
   });
 }
 
-void Attempt::on_decision(const Reply& reply) {
+void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
   asked_.clear();
-  const auto decision = state::decode_answer<state::Decision>(reply);
-  if (!decision && reply.view().starts_with("-UNKNOWN") &&
-      !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
-    return end_commit(Fate::unknown, reply);
+  const std::optional<state::Decision>& decision = reply.answer;
+  if (reply.failure == Failure::unknown && !COTERIE_MUTANT("shard-unknown-commit-told-as-failed"))
+    return end_commit(Fate::unknown, reply.bytes);
   if (!decision || !decision->committed) {
     release_all();
-    return end_commit(Fate::aborted, decision ? Reply() : reply);
+    return end_commit(Fate::aborted, decision ? Reply() : reply.bytes);
   }
   for (const state::Part& part : others_) {
     // Nobody can tell when a group that has only been read is unlocked.

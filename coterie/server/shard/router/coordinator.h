@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -72,6 +73,7 @@ class Attempt {
     state::Locked::Outcome outcome = state::Locked::Outcome::granted;
     GroupId refused_by = {};
     Reply error = {};  // not empty: that group could not be reached
+    Failure failure = Failure::none;
     std::map<GroupId, state::Locked> granted = {};
   };
   // Of each Lock it fills in the fields up to `catalog`, except `patience_ms`. Without `waits` all groups
@@ -98,8 +100,8 @@ class Attempt {
  private:
   void ask_next();
   void ask(GroupId group);
-  void on_locked(GroupId group, const Reply& reply);
-  void on_decision(const Reply& reply);
+  void on_locked(GroupId group, GroupReply<state::Locked> reply);
+  void on_decision(const GroupReply<state::Decision>& reply);
   void on_finished(GroupId group, const Reply& reply);
   void end_commit(Fate fate, Reply error);
   void release_all();

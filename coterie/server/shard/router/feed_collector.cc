@@ -55,7 +55,7 @@ void FeedCollector::ask_groups() {
 // A group that has no catalog yet refuses the question, and has no entries either.
 void FeedCollector::on_answer(const Reply& reply) {
   if (is_error(reply)) error_ = not_executed_because_of(reply);
-  if (const auto answer = state::decode_answer<state::Rehearsed>(reply)) {
+  if (const auto answer = GroupReply<state::Rehearsed>(reply).answer) {
     for (const state::WaitingEntries& one : answer->outboxes)
       waiting_[one.feed] = std::max(waiting_[one.feed], one.clock);
   }

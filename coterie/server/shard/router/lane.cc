@@ -24,9 +24,8 @@ constexpr size_t round_requests_max = 1'024, round_bytes_max = 1u << 20;
 constexpr size_t shared_requests_max = 256, write_rounds_max = 3, read_rounds_max = 12;
 constexpr Duration overdue_interval = milliseconds(100);
 
-bool is_unblocked(const Reply& reply) { return reply.view().starts_with("-UNBLOCKED"); }
-bool is_timeout(const Reply& reply) {
-  return reply.view().starts_with("-CLUSTERDOWN") || reply.view().starts_with("-UNKNOWN");
+bool is_timeout(Failure failure) {
+  return failure == Failure::unreachable || failure == Failure::unknown;
 }
 
 Reply end_of_scan() {
@@ -57,7 +56,8 @@ void Lane::end_call() {
 }
 
 void Lane::answer(Request& request, Reply reply) {
-  if (!is_timeout(reply)) progress_ = Instant::never();  // the next turn reads the clock
+  if (!is_timeout(failure_of(reply)))
+    progress_ = Instant::never();  // the next turn reads the clock
   refusals_ = 0;
   request.answered = true;
   if (request.wanted) owner_.answer(request.ticket, std::move(reply));
@@ -205,10 +205,10 @@ void Lane::read_view(Request& request) {
   routing_.groups.read(
       route.group,
       {request.command, view.db(), args, view.caller(), false, catalog_, request.ticket},
-      of_round([this, &request, route](Reply reply) {
-        const auto refused = state::decode_answer<state::RoutedOutcome>(reply);
-        refused ? on_refusal(request, route.group, *refused)
-                : answer(request, route.reply_for(std::move(reply)));
+      of_round([this, &request, route](Reply bytes) {
+        RoutedReply reply(std::move(bytes));
+        reply.answer ? on_refusal(request, route.group, *reply.answer)
+                     : answer(request, route.reply_for(std::move(reply.bytes)));
       }));
 }
 
@@ -280,28 +280,29 @@ void Lane::send_through_log(size_t number) {
   const Payload encoded = state::encode(header);
   const std::string_view args[] = {
       encoded.view(), batch.requests.size() > 1 ? commands.view() : first.bytes.view()};
-  batch.call = routing_.groups.write(
-      batch.group, *state::command_by_number(state::number::routed), args,
-      of_round([this, number](Reply reply) { on_routed(batches_[number], std::move(reply)); }),
-      tickets);
+  batch.call = routing_.groups.write(batch.group, *state::command_by_number(state::number::routed),
+                                     args, of_round([this, number](Reply reply) {
+                                       on_routed(batches_[number], RoutedReply(std::move(reply)));
+                                     }),
+                                     tickets);
 }
 
-void Lane::on_routed(Batch& batch, Reply reply) {
+void Lane::on_routed(Batch& batch, RoutedReply reply) {
   batch.call = 0;
   Request& first = *batch.requests[0];
-  std::optional<state::RoutedOutcome> outcome = state::decode_answer<state::RoutedOutcome>(reply);
-  if (!outcome &&
-      is_error(reply)) {  // about the request as a whole, unless it is a blocking command's
+  std::optional<state::RoutedOutcome>& outcome = reply.answer;
+  // A failure is about the request as a whole, unless it is a blocking command's.
+  if (reply.failure != Failure::none) {
     obstacle_ = batch.group;
-    if (is_unblocked(reply) && !first.blocking) return;
-    for (Request* request : batch.requests) answer(*request, reply);
+    if (reply.failure == Failure::withdrawn && !first.blocking) return;
+    for (Request* request : batch.requests) answer(*request, reply.bytes);
     return;
   }
   if (!outcome && batch.group != state::control_group) {
     ++routing_.counters.routed;
-    return answer(first, std::move(reply));
+    return answer(first, std::move(reply.bytes));
   }
-  if (!outcome) outcome.emplace().replies.push_back(std::move(reply));
+  if (!outcome) outcome.emplace().replies.push_back(std::move(reply.bytes));
   const size_t executed = std::min(outcome->replies.size(), batch.requests.size());
   routing_.counters.routed += executed;
   std::vector<std::pair<Request*, Reply>> replies;
@@ -347,18 +348,17 @@ void Lane::on_read(Batch& batch, size_t position, Reply reply) {
   batch.requests[position]->early_reply = std::move(reply);
   for (; batch.answered < batch.requests.size(); ++batch.answered) {
     Request& request = *batch.requests[batch.answered];
-    std::optional<Reply> own = std::exchange(request.early_reply, std::nullopt);
-    if (!own) return;
-    const auto refused = state::decode_answer<state::RoutedOutcome>(*own);
-    if (!refused) {
+    if (!request.early_reply) return;
+    RoutedReply own(*std::exchange(request.early_reply, std::nullopt));
+    if (!own.answer) {
       ++routing_.counters.routed;
-      if (is_timeout(*own)) obstacle_ = batch.group;
-      answer(request, *std::move(own));
+      if (is_timeout(own.failure)) obstacle_ = batch.group;
+      answer(request, std::move(own.bytes));
       continue;
     }
     batch.stopped = true;
     for (Request* later : batch.requests) later->early_reply.reset();
-    return on_refusal(request, batch.group, *refused);
+    return on_refusal(request, batch.group, *own.answer);
   }
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/shard/router/request.h"
 #include "coterie/server/shard/router/transaction_run.h"
 
@@ -67,7 +68,7 @@ class Lane {
   void gather_batches();
   void send_through_log(size_t batch);
   void send_reads(size_t batch);
-  void on_routed(Batch& batch, Reply reply);
+  void on_routed(Batch& batch, RoutedReply reply);
   void on_read(Batch& batch, size_t position, Reply reply);
   void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
   void run_transaction(size_t count);

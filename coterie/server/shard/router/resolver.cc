@@ -84,7 +84,7 @@ void Resolver::resolve(const Key& key, const state::GroupTransaction& transactio
     return carry_out(key, home, {});
   send_operation(groups_, home, state::Abort{key.second, transaction.home_epoch},
                  [this, key, home](const Reply& reply) {
-                   const auto decision = state::decode_answer<state::Decision>(reply);
+                   const auto decision = GroupReply<state::Decision>(reply).answer;
                    decision ? carry_out(key, home, *decision) : try_again(key);
                  });
 }

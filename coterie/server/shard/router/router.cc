@@ -119,7 +119,7 @@ void Router::Lanes::submit(Request request, node::Asker asker,
 }
 
 void Router::Lanes::adopt(node::Ticket ticket, const Reply& refusal) {
-  const auto outcome = state::decode_answer<state::RoutedOutcome>(refusal);
+  const auto outcome = RoutedReply(refusal).answer;
   const auto view = state::CommandView::check(outcome ? outcome->command.view() : "");
   if (!view) return answer(ticket, not_executed("the cluster has just been sharded"));
   Request request{.ticket = ticket,

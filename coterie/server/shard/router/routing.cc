@@ -91,7 +91,7 @@ Reply not_executed(std::string_view reason) {
 // A lock that may have been taken is no effect: the transaction is aborted.
 Reply not_executed_because_of(const Reply& error_of_group) {
   const std::string_view text = error_of_group.view().substr(1, error_of_group.size() - 3);
-  if (!text.starts_with("UNKNOWN")) return error_of_group;
+  if (failure_of(error_of_group) != Failure::unknown) return error_of_group;
   const size_t group = text.find("group ");
   if (group == text.npos) return not_executed("a group does not answer");
   const std::string_view name =

@@ -262,7 +262,7 @@ void TransactionRun::on_locked(const std::map<GroupId, std::vector<std::string>>
   using enum state::Locked::Outcome;
   if (result.refused_by) obstacle_ = result.refused_by;
   // The group answers reads, so the next attempt would begin at once, and meet the same error.
-  if (result.error.view().starts_with("-DISKFULL") || result.error.view().starts_with("-ERR"))
+  if (result.failure == Failure::disks_full || result.failure == Failure::rejected)
     return fail(result.error, true);
   if (!result.error.empty()) return restart_after(result.refused_by);
   // Nothing else makes a group refuse a lock without keys in this way.
@@ -424,12 +424,12 @@ void TransactionRun::ask_groups(std::map<GroupId, state::Rehearse> requests,
     const Payload bytes = state::encode(request);
     const std::string_view argument = bytes.view();
     const auto on_reply = [this, missing, take, asked = group](const Reply& reply) {
-      auto got = state::decode_answer<state::Rehearsed>(reply);
+      GroupReply<state::Rehearsed> got(reply);
       obstacle_ = asked;
-      if (!got && reply.view().starts_with("-ERR")) return fail(reply, true);
-      if (!got) return restart_after(asked);
-      if (!got->holds_locks) return ++suspicions_, restart();
-      take(asked, *std::move(got));
+      if (got.failure == Failure::rejected) return fail(reply, true);
+      if (!got.answer) return restart_after(asked);
+      if (!got.answer->holds_locks) return ++suspicions_, restart();
+      take(asked, *std::move(got.answer));
       if (--*missing > 0) return;
       calls_.clear();
       rehearse_again();
