@@ -4,7 +4,7 @@
 
 #include "coterie/server/script/sha1.h"
 #include "coterie/server/shard/groups/call_trace.h"
-#include "coterie/server/shard/router/reply_parts.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/testing/reply_value.h"

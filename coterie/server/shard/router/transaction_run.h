@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/feed_collection.h"
 #include "coterie/server/shard/router/routing.h"
-#include "coterie/server/shard/router/transaction_rehearsal.h"
 #include "coterie/server/state/data/transaction.h"
 
 namespace coterie::shard {

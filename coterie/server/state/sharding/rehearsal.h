@@ -1,6 +1,7 @@
 // A transaction across groups is rehearsed by the ordinary executor, on a scratch state whose `rehearsal`
 // is set. The executor then hands every command to this interface, which finds out what it answers and
-// notes it as a step for the group that owns its keys. server/shard/router implements it.
+// notes it as a step for the group that owns its keys. server/shard/rehearsal implements it, as a pure
+// function of what the router has fetched: no call leads from the executor to the router or a group.
 #pragma once
 
 #include <cstddef>

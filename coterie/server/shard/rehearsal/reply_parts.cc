@@ -1,5 +1,5 @@
 // See reply_parts.h.
-#include "coterie/server/shard/router/reply_parts.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
 
 #include <algorithm>
 #include <charconv>

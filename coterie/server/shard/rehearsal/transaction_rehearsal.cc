@@ -1,12 +1,12 @@
 // See transaction_rehearsal.h.
-#include "coterie/server/shard/router/transaction_rehearsal.h"
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "coterie/base/random.h"
-#include "coterie/server/shard/router/reply_parts.h"
-#include "coterie/server/shard/router/split_commands.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/rehearsal/split_commands.h"
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_commands.h"

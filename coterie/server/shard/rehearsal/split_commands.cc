@@ -1,11 +1,11 @@
 // See split_commands.h.
-#include "coterie/server/shard/router/split_commands.h"
+#include "coterie/server/shard/rehearsal/split_commands.h"
 
 #include <algorithm>
 #include <cmath>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/shard/router/reply_parts.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
