@@ -6,13 +6,13 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_access.h"
-#include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/offers.h"
@@ -53,7 +53,7 @@ Reply reply_of_timeout() {
 uint64_t late_reply_bytes_max(const StateData& state, SessionId session) {
   constexpr uint64_t bytes_least = 1'024;
   const uint64_t most = working_bytes(state);
-  if (state.feature_level < feature_level_of_memory_limits) return most;
+  if (!state.has(Feature::memory_limits)) return most;
   const uint64_t kept = state.sessions.find(session)->kept_bytes;
   const uint64_t beyond_window = kept - std::min(kept, session_window_bytes(state));
   return std::max(most - std::min(most, beyond_window), bytes_least);
@@ -65,7 +65,7 @@ bool waits_to_claim(const Waiter& waiter) {
   if (!waiter.needs_streams) return false;
   std::vector<std::string_view> args;
   const auto command = CommandView::check(waiter.command.view());
-  if (command->command() == feed_read_number) return false;
+  if (command_by_number(command->command())->has(trait_of_feeds)) return false;
   command->args(args);
   return streams::waits_to_claim(args);
 }
@@ -119,7 +119,7 @@ void Executor::time_out(uint64_t waiter_id) {
     return;
   }
   // It must not be told that there was nothing while its keys hold reserved elements.
-  if (state_.feature_level >= feature_level_of_offers) {
+  if (state_.has(Feature::offers)) {
     if (const auto supply = supply_for(state_, waiter, waiter.keys)) return offer(waiter, *supply);
   }
   if (waits_to_claim(waiter)) {
@@ -260,7 +260,7 @@ bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {
   if (is_intercepted(waiter, key)) return;
-  if (state_.feature_level >= feature_level_of_offers) {
+  if (state_.has(Feature::offers)) {
     // A consumer reads all its streams whenever it is asked.
     const Bytes pushed(key);
     const auto supply = supply_for(
@@ -314,7 +314,7 @@ void Executor::cancel(SessionId session, uint8_t db, std::span<const std::string
     const Waiter waiter = *state_.waiters.find(*id);
     answer(waiter, reply_error("UNBLOCKED the request was cancelled"));
   }
-  if (db != db_of_unblocking || state_.feature_level < feature_level_of_unblocking)
+  if (db != db_of_unblocking || !state_.has(Feature::unblocking))
     state_.sessions.find(session)->drop_late(*number);
   reply.integer(id ? 1 : 0);
 }

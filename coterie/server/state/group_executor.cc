@@ -17,7 +17,6 @@ namespace {
 
 // A routed request ends early when its replies take so much. Its router sends the rest again.
 constexpr size_t routed_replies_bytes_max = 4u << 20;
-constexpr uint16_t script_flush_number = 1312;
 constexpr std::string_view malformed_routed = "ERR malformed routed request";
 
 constexpr CommandDefinition shard_definitions[] = {
@@ -26,7 +25,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .arity = 3,
      .flags = flag_write | flag_blocking | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_shards,
+     .feature_level = first_level_of(Feature::shards),
      .group = "internal",
      .summary = "Executes commands of one connection, as far as their keys are in this group.",
      .arguments = "header commands"},
@@ -35,7 +34,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .arity = 2,
      .flags = flag_write | flag_blocking | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_shards,
+     .feature_level = first_level_of(Feature::shards),
      .group = "internal",
      .summary = "A step of a transaction across groups or of a slot move, or a change of the map.",
      .arguments = "operation"},
@@ -44,7 +43,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_shards,
+     .feature_level = first_level_of(Feature::shards),
      .group = "internal",
      .summary = "Fetches locked keys, and tries commands on a copy of them.",
      .arguments = "request"},
@@ -53,7 +52,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .arity = 2,
      .flags = flag_readonly | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_shards,
+     .feature_level = first_level_of(Feature::shards),
      .keys = all_keys<key_ro>,
      .group = "internal",
      .summary = "How long ago and how often a key was used, as this replica knows it.",
@@ -63,7 +62,7 @@ constexpr CommandDefinition shard_definitions[] = {
      .arity = -2,
      .flags = flag_readonly | flag_refused_in_multi,
      .kind = CommandClass::internal,
-     .feature_level = feature_level_of_shards,
+     .feature_level = first_level_of(Feature::shards),
      .keys = one_key<key_ro>,
      .group = "internal",
      .summary = "Counts or lists the keys that share a slot with this one.",
@@ -103,8 +102,8 @@ std::optional<Reply> GroupExecutor::execute(SessionId session, uint64_t number,
   const Origin origin{session, number, request};
   if (command.number == number::routed) return run_routed(origin, true);
   if (command.number == number::shard_operation) return run_operation(origin);
-  const Reach reach = reach_of(command);
-  if (command.kind == CommandClass::internal && reach == Reach::control) return std::nullopt;
+  if (command.kind == CommandClass::internal && command.reach == Reach::control)
+    return std::nullopt;
   return refusal_answer(Refusal::unrouted, request.bytes());
 }
 
@@ -119,10 +118,10 @@ void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_v
 }
 
 void GroupExecutor::note_command(const CommandDefinition& command) {
-  if (state_.shard->map == nullptr || !changes_catalog(command)) return;
+  if (state_.shard->map == nullptr || !command.has(trait_changes_catalog)) return;
   ShardState& shard = shard_for_write(state_);
   ++shard.catalog_version;
-  if (command.number == script_flush_number) ++shard.script_flushes;
+  if (command.has(trait_flushes_scripts)) ++shard.script_flushes;
 }
 
 void GroupExecutor::load_scripts(const RoutedHeader& header) {

@@ -85,7 +85,7 @@ bool Router::Lanes::names_a_feed(const Request& request) const {
   if (request.stale || scope_.all_groups || scope_.keys.empty() ||
       COTERIE_MUTANT("shard-feed-read-without-collecting"))
     return false;
-  if (request.command->name.starts_with("feed|")) return true;
+  if (request.command->has(state::trait_of_feeds)) return true;
   const state::State* control = routing.groups.local_state(state::control_group);
   return control != nullptr && control->data().feeds != nullptr &&
          std::ranges::any_of(scope_.keys, [&](std::string_view key) {
@@ -119,7 +119,7 @@ void Router::Lanes::submit(Request request, node::Asker asker,
 }
 
 void Router::Lanes::adopt(node::Ticket ticket, const Reply& refusal) {
-  const auto outcome = state::decode_answer<state::RoutedOutcome>(refusal);
+  const auto outcome = RoutedReply(refusal).answer;
   const auto view = state::CommandView::check(outcome ? outcome->command.view() : "");
   if (!view) return answer(ticket, not_executed("the cluster has just been sharded"));
   Request request{.ticket = ticket,

@@ -9,8 +9,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/random.h"
 #include "coterie/server/node/messages/disks_full.h"
-#include "coterie/server/shard/router/reply_parts.h"
-#include "coterie/server/shard/router/split_commands.h"
+#include "coterie/server/shard/rehearsal/reply_parts.h"
+#include "coterie/server/shard/rehearsal/split_commands.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -262,7 +262,7 @@ void TransactionRun::on_locked(const std::map<GroupId, std::vector<std::string>>
   using enum state::Locked::Outcome;
   if (result.refused_by) obstacle_ = result.refused_by;
   // The group answers reads, so the next attempt would begin at once, and meet the same error.
-  if (result.error.view().starts_with("-DISKFULL") || result.error.view().starts_with("-ERR"))
+  if (result.failure == Failure::disks_full || result.failure == Failure::rejected)
     return fail(result.error, true);
   if (!result.error.empty()) return restart_after(result.refused_by);
   // Nothing else makes a group refuse a lock without keys in this way.
@@ -424,12 +424,12 @@ void TransactionRun::ask_groups(std::map<GroupId, state::Rehearse> requests,
     const Payload bytes = state::encode(request);
     const std::string_view argument = bytes.view();
     const auto on_reply = [this, missing, take, asked = group](const Reply& reply) {
-      auto got = state::decode_answer<state::Rehearsed>(reply);
+      GroupReply<state::Rehearsed> got(reply);
       obstacle_ = asked;
-      if (!got && reply.view().starts_with("-ERR")) return fail(reply, true);
-      if (!got) return restart_after(asked);
-      if (!got->holds_locks) return ++suspicions_, restart();
-      take(asked, *std::move(got));
+      if (got.failure == Failure::rejected) return fail(reply, true);
+      if (!got.answer) return restart_after(asked);
+      if (!got.answer->holds_locks) return ++suspicions_, restart();
+      take(asked, *std::move(got.answer));
       if (--*missing > 0) return;
       calls_.clear();
       rehearse_again();
@@ -505,16 +505,16 @@ void TransactionRun::await_push(const std::vector<std::string>& wait_args) {
   const auto request = CommandView::trusted(bytes.view());
   std::vector<std::string_view> args;
   request.args(args);
+  const state::CommandDefinition& command = *state::command_by_number(request.command());
   if (!wait_until_) {
-    int64_t ms = blocking_timeout_ms(*state::command_by_number(request.command()), args);
+    int64_t ms = blocking_timeout_ms(command, args);
     if (ms > 0 && plan_.wait_until_ms)
       ms = std::clamp<int64_t>(*plan_.wait_until_ms - attempt_->time_ms(), 1, ms);
     wait_until_ = ms == 0 ? Instant::never() : now + milliseconds(ms);
   }
   std::vector<std::string_view> keys;
-  state::add_named_keys(*state::command_by_number(request.command()), args, keys);
-  const std::string_view name = state::command_by_number(request.command())->name;
-  if (name == "blmove" || name == "brpoplpush") keys.resize(1);
+  state::add_named_keys(command, args, keys);
+  if (command.split == state::Split::move_element) keys.resize(1);
   if (!wait_args.empty())
     plan_.requests[0] =
         with_arguments(request, std::vector<std::string_view>(wait_args.begin(), wait_args.end()));

@@ -182,7 +182,8 @@ void hrandfield(Execution& x) {
 void hscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::hash);
   if (!record) return;
-  auto scan = ElementScan::begin(x, *record != nullptr, x.feature_level() >= 4 ? "NOVALUES" : "");
+  auto scan =
+      ElementScan::begin(x, *record != nullptr, x.has(Feature::hscan_novalues) ? "NOVALUES" : "");
   if (!scan) return;
   const HashValue& hash = (*record)->value.hash();
   const auto persistent = hash.persistent_fields();
@@ -211,6 +212,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_names_pairs,
      .group = "hash",
      .summary = "Sets fields of a hash.",
      .arguments = "key field value [field value ...]",
@@ -220,6 +222,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_insert>,
+     .traits = trait_names_pairs,
      .group = "hash",
      .summary = "Sets a field of a hash that does not exist.",
      .arguments = "key field value",
@@ -229,6 +232,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_names_pairs,
      .group = "hash",
      .summary = "Sets fields of a hash; HSET with the reply OK.",
      .arguments = "key field value [field value ...]",
@@ -256,6 +260,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_fast,
      .keys = one_key<key_rw | key_delete>,
+     .traits = trait_names_elements,
      .group = "hash",
      .summary = "Deletes fields of a hash.",
      .arguments = "key field [field ...]",
@@ -313,6 +318,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .arity = 4,
      .flags = flag_write | flag_denyoom | flag_fast,
      .keys = one_key<key_rw | key_access | key_update>,
+     .traits = trait_names_pairs,
      .group = "hash",
      .summary = "Adds to the integer at a field of a hash.",
      .arguments = "key field increment",
@@ -333,6 +339,7 @@ constexpr CommandDefinition hash_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
+     .traits = trait_names_pairs,
      .group = "hash",
      .summary = "Adds to the decimal number at a field of a hash, exactly.",
      .arguments = "key field increment",

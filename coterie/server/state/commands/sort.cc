@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/work_limits.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -90,7 +91,7 @@ class Lookups {
     bytes_ +=
         WorkLimits::sort_lookup_bytes + pattern.size() + element.size() + found.value_or("").size();
     x_.note_work((pattern.size() + found.value_or("").size()) / 4);
-    if (x_.feature_level() >= 5) x_.note_work(40 + element.size() / 4);
+    if (x_.has(Feature::noted_work)) x_.note_work(40 + element.size() / 4);
     if (bytes_ <= bytes_max_) return found;
     return fail(
         Fault::refused,
@@ -139,7 +140,7 @@ std::vector<Item> items_of(const Execution& x, const Value& value, const Range& 
   std::vector<Item> items;
   items.reserve(range.count);
   const auto add = [&](std::string_view element) {
-    if (x.feature_level() >= 5) x.note_work(60 + element.size() / 2);
+    if (x.has(Feature::noted_work)) x.note_work(60 + element.size() / 2);
     items.push_back({element, 0, element, items.size()});
   };
   const auto keep_and_add = [&](const ElementText& element) { add(texts.keep(element)); };
@@ -265,6 +266,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = keys_of_sort,
+     .parse_keys = key_grammar::sort,
+     .traits = trait_looks_keys_up,
      .group = "generic",
      .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
      .script_cost = {CostUnit::value_per_word, 20, true},
@@ -278,6 +281,8 @@ constexpr CommandDefinition sort_definitions[] = {
      .flags = flag_readonly,
      .feature_level = 4,
      .keys = std::span(keys_of_sort).first(2),
+     .parse_keys = key_grammar::sort_ro,
+     .traits = trait_looks_keys_up,
      .group = "generic",
      .categories = acl_set | acl_sortedset | acl_list | acl_dangerous,
      .script_cost = {CostUnit::value_per_word, 20, true},

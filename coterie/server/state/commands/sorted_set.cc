@@ -233,7 +233,8 @@ void zrandmember(Execution& x) {
 void zscan(Execution& x) {
   const auto record = find_typed(x, x.arg(0), ValueType::sorted_set);
   if (!record) return;
-  auto scan = ElementScan::begin(x, *record != nullptr, x.feature_level() >= 5 ? "NOSCORES" : "");
+  auto scan =
+      ElementScan::begin(x, *record != nullptr, x.has(Feature::zscan_noscores) ? "NOSCORES" : "");
   if (!scan) return;
   const SortedSetValue::MemberTree members = (*record)->value.sorted_set().by_member();
   scan->limit_by(members);
@@ -255,6 +256,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_names_elements | trait_names_member,
      .group = "sorted-set",
      .summary = "Adds members to a sorted set, or changes their scores.",
      .arguments = "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
@@ -265,6 +267,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_access | key_update>,
+     .traits = trait_names_elements | trait_names_member,
      .group = "sorted-set",
      .summary = "Adds to the score of a member.",
      .arguments = "key increment member",
@@ -275,6 +278,7 @@ constexpr CommandDefinition sorted_set_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 3,
      .keys = one_key<key_rw | key_delete>,
+     .traits = trait_names_elements | trait_names_member,
      .group = "sorted-set",
      .summary = "Removes members from a sorted set.",
      .arguments = "key member [member ...]",

@@ -32,7 +32,7 @@ StreamProducers::Retention retention_of(const Execution& x, const StreamProducer
 // MAXLEN, MINID, LIMIT, KEEPREF, DELREF and ACKED, of XADD and XTRIM.
 class TrimOptions {
  public:
-  explicit TrimOptions(const Execution& x) : knows_references_(x.feature_level() >= 5) {}
+  explicit TrimOptions(const Execution& x) : knows_references_(x.has(Feature::stream_references)) {}
 
   References references() const { return references_.value_or(References::keep); }
 
@@ -444,6 +444,7 @@ constexpr CommandDefinition stream_definitions[] = {
      .flags = flag_write,
      .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
+     .traits = trait_consumes_feed | trait_shortens_feed,
      .group = "stream",
      .tips = tip_nondeterministic_output,
      .summary = "Removes the oldest entries of a stream.",
@@ -475,6 +476,7 @@ constexpr CommandDefinition stream_definitions[] = {
      .flags = flag_write | flag_denyoom | flag_fast,
      .feature_level = 5,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_optional_in_import,
      .group = "stream",
      .summary = "Records which message of a producer an existing entry is.",
      .arguments = "key producer message id",

@@ -39,7 +39,7 @@ Result<GroupOptions> parse_group_options(const Execution& x, bool creating) {
 // A group cannot have read more entries than were ever added.
 std::optional<uint64_t> entries_read_of(const Execution& x, const GroupOptions& options,
                                         const Stream* stream) {
-  if (!options.entries_read || x.feature_level() < 5) return options.entries_read;
+  if (!options.entries_read || !x.has(Feature::capped_stream_counts)) return options.entries_read;
   return std::min(*options.entries_read, stream == nullptr ? 0 : stream->entries_added);
 }
 
@@ -91,7 +91,8 @@ Result<void> xgroup_setid(Execution& x) {
   const GroupEdit edit(x, x.arg(0), x.arg(1));
   edit.group().last_delivered = id.value_or(edit.stream().last_id);
   edit.group().entries_read = entries_read_of(x, options, &edit.stream());
-  if (x.feature_level() >= 5) x.pushed(x.arg(0));  // waiting consumers may have entries to read
+  if (x.has(Feature::stream_claims))
+    x.pushed(x.arg(0));  // waiting consumers may have entries to read
   x.notify(EventClass::stream, "xgroup-setid", x.arg(0));
   x.reply().simple("OK");
   return {};
@@ -249,7 +250,7 @@ Result<void> xclaim(Execution& x) {
   for (const StreamId id : ids) claim.attempt(id);
   claim.write_claimed(x.reply());
   // Those who wait with CLAIM may now get an entry earlier than they expected.
-  if (x.feature_level() >= 5 && claim.found() > 0) x.pushed(x.arg(0));
+  if (x.has(Feature::stream_claims) && claim.found() > 0) x.pushed(x.arg(0));
   return {};
 }
 
@@ -304,6 +305,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = subcommand_key<key_rw | key_insert>,
+     .traits = trait_consumes_feed,
      .summary = "Makes a group that reads the entries above an id.",
      .arguments = "key group id | $ [MKSTREAM] [ENTRIESREAD count]",
      .run = handler<xgroup_create>},
@@ -313,6 +315,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 4,
      .keys = subcommand_key<key_rw | key_insert>,
+     .traits = trait_consumes_feed,
      .summary = "Adds a consumer to a group.",
      .arguments = "key group consumer",
      .run = handler<xgroup_createconsumer>},
@@ -322,6 +325,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .flags = flag_write,
      .feature_level = 4,
      .keys = subcommand_key<key_rw | key_delete>,
+     .traits = trait_consumes_feed,
      .summary = "Removes a consumer; its entries are pending no more.",
      .arguments = "key group consumer",
      .run = handler<xgroup_delconsumer>},
@@ -331,6 +335,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .flags = flag_write,
      .feature_level = 4,
      .keys = subcommand_key<key_rw | key_delete>,
+     .traits = trait_consumes_feed,
      .summary = "Removes a group.",
      .arguments = "key group",
      .run = handler<xgroup_destroy>},
@@ -340,6 +345,7 @@ constexpr CommandDefinition xgroup_subcommands[] = {
      .flags = flag_write,
      .feature_level = 4,
      .keys = subcommand_key<key_rw | key_update>,
+     .traits = trait_consumes_feed,
      .summary = "Sets the id above which a group reads on.",
      .arguments = "key group id | $ [ENTRIESREAD count]",
      .run = handler<xgroup_setid>},
@@ -353,6 +359,7 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_consumes_feed,
      .group = "stream",
      .summary = "Acknowledges entries: they are pending no more.",
      .arguments = "key group id [id ...]",
@@ -363,6 +370,7 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 4,
      .keys = one_key<key_rw | key_update>,
+     .traits = trait_consumes_feed,
      .group = "stream",
      .tips = tip_nondeterministic_output,
      .summary = "Gives pending entries to another consumer.",
@@ -375,6 +383,7 @@ constexpr CommandDefinition stream_group_definitions[] = {
      .flags = flag_write | flag_fast,
      .feature_level = 4,
      .keys = one_key<key_rw | key_delete>,
+     .traits = trait_consumes_feed,
      .group = "stream",
      .tips = tip_nondeterministic_output,
      .summary = "Finds entries that have been pending for long, and gives them to a consumer.",

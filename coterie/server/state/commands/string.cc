@@ -9,6 +9,7 @@
 #include "coterie/server/state/commands/handlers.h"
 #include "coterie/server/state/commands/options.h"
 #include "coterie/server/state/commands/string_handlers.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state {
@@ -90,7 +91,8 @@ inline std::optional<int64_t> deadline_of(Execution& x, const SetOptions& option
 // is changed.
 void set(Execution& x) {
   const auto options = parse_set_options(x.args().subspan(2));
-  if (!options || (options->condition > SetOptions::Condition::equal && x.feature_level() < 4))
+  if (!options ||
+      (options->condition > SetOptions::Condition::equal && !x.has(Feature::set_digests)))
     return x.reply().error(errors::syntax);
   const std::string_view key = x.arg(0);
   auto deadline = deadline_of(x, *options);
@@ -332,6 +334,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_denyoom,
      .keys = key_of_set,
+     .parse_keys = key_grammar::set,
      .group = "string",
      .summary = "Sets the value of a key; with TOKEN the reply is a fencing token.",
      .arguments = "key value [NX | XX | IFEQ old | IFNE old | IFDEQ digest | IFDNE digest] [GET | "
@@ -388,6 +391,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -2,
      .flags = flag_readonly | flag_fast | flag_large_reply,
      .keys = all_keys<key_ro | key_access>,
+     .split = Split::array,
      .group = "string",
      .tips = tip_request_multi_shard,
      .summary = "The values of several keys.",
@@ -398,6 +402,7 @@ constexpr CommandDefinition string_definitions[] = {
      .arity = -3,
      .flags = flag_write | flag_denyoom,
      .keys = keys_and_values,
+     .split = Split::pairs,
      .group = "string",
      .tips = tip_request_multi_shard | tip_response_all_succeeded,
      .summary = "Sets several keys at once.",
@@ -447,6 +452,7 @@ constexpr CommandDefinition string_definitions[] = {
      .flags = flag_write | flag_denyoom,
      .feature_level = 3,
      .keys = keys_of_msetnx,
+     .split = Split::pairs_if_absent,
      .group = "string",
      .summary = "Sets keys if none of them exists.",
      .arguments = "key value [key value ...]",
