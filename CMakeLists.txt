@@ -1,4 +1,4 @@
-# Coterie is two programs (cli/), built from modules. A module is a folder with one library target and, beside its sources, its
+# Coterie is three programs (cli/), built from modules. A module is a folder with one library target and, beside its sources, its
 # tests; which module may enter which is said in coterie/LAYERS and checked by a test.
 cmake_minimum_required(VERSION 3.25)
 project(coterie VERSION 0.4.0 LANGUAGES CXX C)

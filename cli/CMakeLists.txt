@@ -1,31 +1,33 @@
-# Three programs, with a file for each subcommand. `coterie` serves and looks after clusters, and starts the other two. `coterie-transfer`
-# backs up, restores and imports data. `coterie-tools` simulates, checks, tortures and teaches. All but main() are libraries, which the
-# tests use too.
+# Three programs, with a file for each subcommand. All but main() are libraries, which the tests use too.
+#   coterie            serve/, local/, operate/, recipes/   serves and looks after clusters, and starts the other two
+#   coterie-transfer   transfer/                            backs up, restores, imports and processes data
+#   coterie-tools      tools/, course/                      simulates, checks, tortures and teaches
+# This folder has the main() of `coterie`, the table of subcommands, and what the subcommands share.
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(CLI11 REQUIRED)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED IMPORTED_TARGET tomlplusplus)
 
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc)
-file(GLOB_RECURSE fuzzers CONFIGURE_DEPENDS *_fuzz.cc)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/tools_main.cc
-                         ${CMAKE_CURRENT_SOURCE_DIR}/transfer_main.cc ${fuzzers} ${tests})
-set(transfer_sources ${sources})
-list(FILTER transfer_sources INCLUDE REGEX "/cli/transfer/[a-z_0-9]*\\.cc$")
-list(REMOVE_ITEM sources ${transfer_sources})
-if(COTERIE_LABS AND COTERIE_LINK_COURSE)
-  set(with_course ON)
-else()
-  list(FILTER sources EXCLUDE REGEX "/(algorithm|exercise|lab)[a-z_]*\\.cc$")
-  list(FILTER tests EXCLUDE REGEX "/(algorithm|exercise|lab)[a-z_]*\\.cc$")
-endif()
-set(of_tools "/(algorithm|check|exercise|lab|sim|tools|torture)(_[a-z_]*)?\\.cc$")
-set(tools_sources ${sources})
-list(FILTER tools_sources INCLUDE REGEX ${of_tools})
-list(FILTER sources EXCLUDE REGEX ${of_tools})
+# cli_sources(variable pattern...)   the sources of one library. Their tests and fuzzers are added to `tests` and `fuzzers`.
+function(cli_sources variable)
+  file(GLOB files CONFIGURE_DEPENDS ${ARGN})
+  foreach(file ${files})
+    if(file MATCHES "_test\\.cc$")
+      list(APPEND tests ${file})
+    elseif(file MATCHES "_fuzz\\.cc$")
+      list(APPEND fuzzers ${file})
+    elseif(NOT file MATCHES "/main\\.cc$")
+      list(APPEND ${variable} ${file})
+    endif()
+  endforeach()
+  return(PROPAGATE ${variable} tests fuzzers)
+endfunction()
+
+cli_sources(sources *.cc local/*.cc operate/*.cc recipes/*.cc serve/*.cc)
+cli_sources(transfer_sources transfer/*.cc)
+cli_sources(tools_sources tools/*.cc)
 
 add_library(coterie_cli STATIC ${sources})
-target_link_libraries(coterie_cli PUBLIC coterie_serve coterie_process coterie_client coterie_log coterie_node coterie_state coterie_load coterie_certs
+target_link_libraries(coterie_cli PUBLIC coterie_serve coterie_os coterie_client coterie_log coterie_node coterie_state coterie_load coterie_certs
                       coterie_recipes Boost::json CLI11::CLI11 PkgConfig::TOMLPLUSPLUS)
 coterie_precompile(coterie_cli)
 coterie_unite(coterie_cli)
@@ -37,9 +39,11 @@ coterie_precompile(coterie_cli_tools)
 if(COTERIE_QUICK)
   target_compile_options(coterie_cli_tools PRIVATE -Og)
 endif()
-if(with_course)
+if(COTERIE_LABS AND COTERIE_LINK_COURSE)
+  cli_sources(course_sources course/*.cc)
+  target_sources(coterie_cli_tools PRIVATE ${course_sources})
   target_link_libraries(coterie_cli_tools PUBLIC coterie_labs coterie_lab_page coterie_marking coterie_algorithm_runner)
-  set_source_files_properties(tools.cc PROPERTIES COMPILE_DEFINITIONS COTERIE_LABS=1)
+  set_source_files_properties(tools/tools.cc PROPERTIES COMPILE_DEFINITIONS COTERIE_LABS=1)
 endif()
 
 add_library(coterie_cli_transfer STATIC ${transfer_sources})
@@ -49,10 +53,10 @@ coterie_unite(coterie_cli_transfer)
 
 add_executable(coterie main.cc)
 target_link_libraries(coterie PRIVATE coterie_cli)
-add_executable(coterie-transfer transfer_main.cc)
+add_executable(coterie-transfer transfer/main.cc)
 target_link_libraries(coterie-transfer PRIVATE coterie_cli_transfer)
 add_dependencies(coterie-transfer coterie)
-add_executable(coterie-tools tools_main.cc)
+add_executable(coterie-tools tools/main.cc)
 target_link_libraries(coterie-tools PRIVATE coterie_cli_tools)
 add_dependencies(coterie-tools coterie coterie-transfer disk_shim)  # the shim is for `coterie torture`
 coterie_link_optimized_first(coterie base resp raft log net state node shard connection turn serve load)

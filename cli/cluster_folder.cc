@@ -24,11 +24,11 @@ namespace {
 namespace fs = std::filesystem;
 namespace json = boost::json;
 
-json::object process_json(const process::ProcessId& process) {
+json::object process_json(const os::ProcessId& process) {
   return {{"pid", process.pid}, {"started", process.started}};
 }
 
-process::ProcessId process_from(const json::value& value) {
+os::ProcessId process_from(const json::value& value) {
   return {.pid = value.at("pid").to_number<int64_t>(),
           .started = value.at("started").to_number<uint64_t>()};
 }

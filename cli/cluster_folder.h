@@ -16,13 +16,13 @@
 
 #include "coterie/base/result.h"
 #include "coterie/client/redis_url.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::cli {
 
 struct NodeRecord {
   uint64_t id = 0;
-  process::ProcessId process;  // {0, 0}: not running
+  os::ProcessId process;  // {0, 0}: not running
   uint64_t restarts = 0;
   std::string resp, http, peer;  // addresses
 
@@ -39,7 +39,7 @@ struct ClusterAccess {
 };
 
 struct ClusterRecord {
-  process::ProcessId supervisor;  // {0, 0}: not running
+  os::ProcessId supervisor;  // {0, 0}: not running
   bool detached = false;
   std::vector<NodeRecord> nodes;
   ClusterAccess access{};

@@ -11,8 +11,8 @@
 #include "coterie/base/host.h"
 #include "coterie/client/stream.h"
 #include "coterie/client/warning.h"
+#include "coterie/os/shell_word.h"
 #include "coterie/server/tls/context.h"
-#include "coterie/tools/process/shell_word.h"
 
 namespace coterie::cli {
 
@@ -58,7 +58,7 @@ std::string LoginFlags::as_typed() const {
        {std::pair{"--user", user}, std::pair{"--password-file", password_file},
         std::pair{"--cacert", ca_file}, std::pair{"--cert", cert_file},
         std::pair{"--key", key_file}}) {
-    if (!value.empty()) typed += fmt::format(" {} {}", flag, process::shell_word(value));
+    if (!value.empty()) typed += fmt::format(" {} {}", flag, os::shell_word(value));
   }
   return typed;
 }
@@ -149,8 +149,7 @@ std::vector<client::RedisUrl> urls_of(const ClusterRecord& record, const GivenLo
 std::vector<client::RedisUrl> running_local_nodes(const GivenLogin& given) {
   Result<ClusterRecord> record = ClusterFolder(default_cluster_folder).read();
   if (!record) return {};
-  std::erase_if(record->nodes,
-                [](const NodeRecord& node) { return !process::is_alive(node.process); });
+  std::erase_if(record->nodes, [](const NodeRecord& node) { return !os::is_alive(node.process); });
   return urls_of(*record, given);
 }
 

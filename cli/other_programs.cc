@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cli/exit_codes.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 
 namespace coterie::cli {
 
@@ -34,7 +34,7 @@ std::string script_of_clone() {
   namespace fs = std::filesystem;
   if (std::getenv("COTERIE_NO_BUILD") != nullptr) return {};
   std::error_code error;
-  const fs::path program = fs::weakly_canonical(process::own_program(), error);
+  const fs::path program = fs::weakly_canonical(os::own_program(), error);
   const fs::path folder = program.parent_path(), root = folder.parent_path().parent_path();
   const bool is_clone =
       program.filename().string().starts_with("coterie") && folder == root / "build" / "release" &&
@@ -43,7 +43,7 @@ std::string script_of_clone() {
 }
 
 int start_program(const char* file, Arguments arguments) {
-  if (const std::string program = process::find_own_file(file); !program.empty())
+  if (const std::string program = os::find_own_file(file); !program.empty())
     return replace_process(program, {"coterie"}, arguments);
   if (const std::string dev = script_of_clone(); !dev.empty())
     return replace_process(dev, {dev, "run", is_of_the_course(arguments) ? "course" : file},

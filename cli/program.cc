@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/exit_codes.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 
 namespace coterie::cli {
 
@@ -39,7 +39,7 @@ int with_output_written(int code) {
 int run_program(int count, char** words, int (*run)(Arguments)) {
   fill_standard_streams();
   // The system's other name services are modules for its own C library, not for the bundled one.
-  if (process::runs_from_tarball()) ::__nss_configure_lookup("hosts", "files dns");
+  if (os::runs_from_tarball()) ::__nss_configure_lookup("hosts", "files dns");
   const std::vector<std::string> arguments(words + 1, words + count);
   return with_output_written(run(arguments));
 }

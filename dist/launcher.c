@@ -6,7 +6,7 @@
 //   lib/coterie/loaders/NAME            a link to the loader, whose name the process gets
 //   lib/coterie/*.so*                   the libraries
 //
-// The program gets the launcher's path as argv[0]: see coterie/tools/process/own_files.h.
+// The program gets the launcher's path as argv[0]: see coterie/os/own_files.h.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdio.h>

@@ -15,8 +15,8 @@
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
 #include "coterie/course/algorithm_runner/node.h"
 #include "coterie/course/algorithm_runner/supervisor.h"
+#include "coterie/os/shell_word.h"
 #include "coterie/server/net/address.h"
-#include "coterie/tools/process/shell_word.h"
 
 namespace coterie::cli {
 
@@ -137,7 +137,7 @@ Result<int> prepare_algorithm_group(Arguments arguments) {
   COTERIE_CHECK(prepare_group(plan, dir));
   for (size_t i = 0; i < plan.addresses.size(); ++i) {
     fmt::print("coterie algorithm node {}   # at {}\n",
-               process::shell_word(runner::folder_of(dir, NodeId(i + 1))), plan.addresses[i]);
+               os::shell_word(runner::folder_of(dir, NodeId(i + 1))), plan.addresses[i]);
   }
   return exit_done;
 }

@@ -1,5 +1,5 @@
 // See lab_pages.h.
-#include "cli/lab_pages.h"
+#include "cli/course/lab_pages.h"
 
 #include <cstdio>
 #include <filesystem>
@@ -8,15 +8,15 @@
 
 #include <fmt/format.h>
 
+#include "cli/course/lab_progress.h"
 #include "cli/exit_codes.h"
 #include "cli/files.h"
-#include "cli/lab_progress.h"
 #include "coterie/course/lab_runner/page/course.h"
 #include "coterie/course/lab_runner/page/own_values.h"
 #include "coterie/course/lab_runner/verdict.h"
 #include "coterie/course/labs/all.h"
 #include "coterie/course/labs/documents.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 
 namespace coterie::cli {
 
@@ -37,7 +37,7 @@ lab::PageInput run_told(const lab::Lab& lab, lab::Setup setup) {
 bool copy_wasm(const std::filesystem::path& folder) {
   constexpr size_t bytes_max = size_t{64} << 20;
   const std::string name(lab::wasm_script_name);
-  const Result<std::string> script = read_bytes(process::find_own_file(name), bytes_max);
+  const Result<std::string> script = read_bytes(os::find_own_file(name), bytes_max);
   if (script) return write_file(who, (folder / name).string(), *script);
   fmt::print(stderr,
              "{}: {} was not built, so the pages cannot run a lab with your own values; `./dev lab "

@@ -1,5 +1,5 @@
 // See lab_predict.h.
-#include "cli/lab_predict.h"
+#include "cli/course/lab_predict.h"
 
 #include <algorithm>
 

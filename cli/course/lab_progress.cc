@@ -1,5 +1,5 @@
 // See lab_progress.h.
-#include "cli/lab_progress.h"
+#include "cli/course/lab_progress.h"
 
 #include <cstdio>
 

@@ -29,9 +29,9 @@ constexpr uint16_t first_port = 20'000, last_port = 31'000;
 }  // namespace
 
 bool wait_until(Duration patience, const std::function<bool()>& holds) {
-  const Instant deadline = process::monotonic_now() + patience;
+  const Instant deadline = os::monotonic_now() + patience;
   while (!holds()) {
-    if (process::monotonic_now() >= deadline) return false;
+    if (os::monotonic_now() >= deadline) return false;
     poll(nullptr, 0, 10);
   }
   return true;
@@ -48,29 +48,28 @@ Result<std::unique_ptr<DemoCluster>> DemoCluster::start() {
 }
 
 Result<void> DemoCluster::run_supervisor() {
-  Random random(mix_seed(static_cast<uint64_t>(getpid()),
-                         static_cast<uint64_t>(process::monotonic_now().ns)));
+  Random random(
+      mix_seed(static_cast<uint64_t>(getpid()), static_cast<uint64_t>(os::monotonic_now().ns)));
   for (int i = 0; i < port_tries && port_ == 0; ++i) {
     const auto port = static_cast<uint16_t>(random.between(first_port, last_port));
     if (Supervisor(folder_, {.nodes = nodes, .port = port}).check_ports()) port_ = port;
   }
   if (port_ == 0) return fail(Fault::refused, "no free ports were found");
   const std::string said = folder_.root() + "/said";
-  COTERIE_TRY(process, process::spawn({.arguments = {"coterie", "up", "--data", folder_.root(),
-                                                     "--port", std::to_string(port_)},
-                                       .output = said}));
+  COTERIE_TRY(process, os::spawn({.arguments = {"coterie", "up", "--data", folder_.root(), "--port",
+                                                std::to_string(port_)},
+                                  .output = said}));
   supervisor_ = process;
-  const bool ready = wait_until(start_patience, [&] {
-    return last_line(said) == "ready" || !process::is_alive(supervisor_);
-  });
-  if (ready && process::is_alive(supervisor_)) return {};
+  const bool ready = wait_until(
+      start_patience, [&] { return last_line(said) == "ready" || !os::is_alive(supervisor_); });
+  if (ready && os::is_alive(supervisor_)) return {};
   keep_ = true;
   return fail(Fault::io, fmt::format("the cluster did not start: {} (its logs are in {})",
                                      last_line(said), folder()));
 }
 
 DemoCluster::~DemoCluster() {
-  if (process::send_signal(supervisor_, SIGTERM)) {
+  if (os::send_signal(supervisor_, SIGTERM)) {
     waitpid(static_cast<pid_t>(supervisor_.pid), nullptr, 0);
   }
   std::error_code ignored;
@@ -117,9 +116,9 @@ Result<NodeRecord> DemoCluster::record_of(uint64_t node) const {
   return fail(Fault::not_found, fmt::format("there is no node {}", node));
 }
 
-Result<process::ProcessId> DemoCluster::kill(uint64_t node) const {
+Result<os::ProcessId> DemoCluster::kill(uint64_t node) const {
   COTERIE_TRY(record, record_of(node));
-  if (!process::send_signal(record.process, SIGKILL))
+  if (!os::send_signal(record.process, SIGKILL))
     return fail(Fault::io, fmt::format("node {} cannot be killed", node));
   return record.process;
 }

@@ -30,7 +30,7 @@ class DemoCluster {
   // The leader, once a majority agrees on one other than `besides`.
   Result<uint64_t> leader(uint64_t besides = 0) const;
   // kill -9. Returns the process that was killed.
-  Result<process::ProcessId> kill(uint64_t node) const;
+  Result<os::ProcessId> kill(uint64_t node) const;
   Result<NodeRecord> record_of(uint64_t node) const;
 
   std::string folder() const { return folder_.root(); }
@@ -44,7 +44,7 @@ class DemoCluster {
 
   ClusterFolder folder_;
   uint16_t port_ = 0;
-  process::ProcessId supervisor_;
+  os::ProcessId supervisor_;
   bool keep_ = false;
 };
 

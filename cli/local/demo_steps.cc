@@ -25,11 +25,11 @@ Seen message_passing(const DemoCluster& cluster, DemoMemory&) {
   COTERIE_TRY(sender, cluster.connect(1));
   COTERIE_TRY(receiver, cluster.connect(3));
   COTERIE_CHECK(receiver.send({"BLPOP", "inbox", "10"}));
-  const Instant sent = process::monotonic_now();
+  const Instant sent = os::monotonic_now();
   COTERIE_TRY(pushed, sender.command({"RPUSH", "inbox", "hello from node 1"}));
   if (pushed.integer != 1) return unlike("RPUSH was answered with", pushed);
   COTERIE_TRY(popped, receiver.receive(seconds(10)));
-  const Duration took = process::monotonic_now() - sent;
+  const Duration took = os::monotonic_now() - sent;
   if (popped.elements.size() != 2 || popped.elements[1].text != "hello from node 1")
     return unlike("node 3 got", popped);
   return std::vector{
@@ -46,7 +46,7 @@ Seen broadcast(const DemoCluster& cluster, DemoMemory&) {
     subscribers.push_back(std::move(link));
   }
   COTERIE_TRY(publisher, cluster.connect(2));
-  const Instant sent = process::monotonic_now();
+  const Instant sent = os::monotonic_now();
   COTERIE_TRY(published, publisher.command({"PUBLISH", "news", "system update available"}));
   if (published.is_error()) return unlike("PUBLISH was answered with", published);
   for (client::RedisLink& subscriber : subscribers) {
@@ -57,7 +57,7 @@ Seen broadcast(const DemoCluster& cluster, DemoMemory&) {
   }
   return std::vector{
       fmt::format("PUBLISH on node 2; the subscribers of nodes 1, 2 and 3 all had it after {}",
-                  milliseconds_text(process::monotonic_now() - sent))};
+                  milliseconds_text(os::monotonic_now() - sent))};
 }
 
 // Waits until all replicas have applied the same prefix, and compares their states there. Reports
@@ -86,12 +86,12 @@ Result<uint64_t> equal_states(const DemoCluster& cluster) {
 Seen replication(const DemoCluster& cluster, DemoMemory&) {
   std::vector<std::string> seen;
   COTERIE_TRY(writer, cluster.connect(1));
-  const Instant sent = process::monotonic_now();
+  const Instant sent = os::monotonic_now();
   COTERIE_TRY(written, writer.command({"SET", "config:version", "1.2.3"}));
   if (written.text != "OK") return unlike("SET was answered with", written);
   seen.push_back(
       fmt::format("SET config:version 1.2.3 on node 1: on the disks of a majority after {}",
-                  milliseconds_text(process::monotonic_now() - sent)));
+                  milliseconds_text(os::monotonic_now() - sent)));
   for (uint64_t node = 1; node <= DemoCluster::nodes; ++node) {
     COTERIE_TRY(reader, cluster.connect(node));
     COTERIE_TRY(value, reader.command({"GET", "config:version"}));
@@ -126,9 +126,9 @@ class Incrementer {
  private:
   void run() {
     while (!stopping_ && complaint.empty()) {
-      const Instant asked = process::monotonic_now();
+      const Instant asked = os::monotonic_now();
       const Result<resp::Value> reply = link_.command({"INCR", "visits"});
-      longest_wait = std::max(longest_wait, process::monotonic_now() - asked);
+      longest_wait = std::max(longest_wait, os::monotonic_now() - asked);
       if (!reply) {
         complaint = reply.error().message;
       } else if (reply->kind != resp::Value::Kind::integer || reply->integer != acknowledged + 1) {
@@ -158,7 +158,7 @@ Seen failure(const DemoCluster& cluster, DemoMemory& memory) {
   COTERIE_TRY(killed, cluster.kill(leader));
   memory.killed_node = leader;
   memory.killed_process = killed;
-  memory.killed_at = process::monotonic_now();
+  memory.killed_at = os::monotonic_now();
   const int64_t before = client.acknowledged;
   const bool went_on =
       wait_until(seconds(20), [&] { return client.acknowledged >= before + enough; });
@@ -192,7 +192,7 @@ Seen recovery(const DemoCluster& cluster, DemoMemory& memory) {
   if (!back)
     return fail(Fault::timed_out,
                 fmt::format("node {} did not come back within 30 s: {}", node, last));
-  const Duration away = process::monotonic_now() - memory.killed_at;
+  const Duration away = os::monotonic_now() - memory.killed_at;
   COTERIE_TRY(link, cluster.connect(node));
   COTERIE_TRY(value, link.command({"GET", "visits"}));
   if (value.text != std::to_string(memory.acknowledged))

@@ -17,11 +17,11 @@ constexpr Duration patience_with_node = seconds(10);
 
 // Nodes whose supervisor has ended: it was detached, so they went on.
 void stop_orphan(const NodeRecord& node) {
-  if (!process::send_signal(node.process, SIGTERM)) return;
-  process::send_signal(node.process, SIGCONT);
-  if (process::wait_for_end(node.process, patience_with_node)) return;
-  process::send_signal(node.process, SIGKILL);
-  process::wait_for_end(node.process, patience_with_node);
+  if (!os::send_signal(node.process, SIGTERM)) return;
+  os::send_signal(node.process, SIGCONT);
+  if (os::wait_for_end(node.process, patience_with_node)) return;
+  os::send_signal(node.process, SIGKILL);
+  os::wait_for_end(node.process, patience_with_node);
 }
 
 }  // namespace
@@ -38,19 +38,19 @@ int down(Arguments arguments) {
     fmt::print(stderr, "coterie down: {}\n", record.error().message);
     return exit_no_input;
   }
-  bool found = process::send_signal(record->supervisor, SIGTERM);
-  if (found && !process::wait_for_end(record->supervisor, patience_with_supervisor)) {
+  bool found = os::send_signal(record->supervisor, SIGTERM);
+  if (found && !os::wait_for_end(record->supervisor, patience_with_supervisor)) {
     fmt::print(stderr, "coterie down: the supervisor (pid {}) does not stop: killing it\n",
                record->supervisor.pid);
-    process::send_signal(record->supervisor, SIGKILL);
+    os::send_signal(record->supervisor, SIGKILL);
   }
   // What the supervisor has started last is in the record it left.
   const Result<ClusterRecord> left = folder.read();
   bool all_ended = true;
   for (const NodeRecord& node : left ? left->nodes : record->nodes) {
-    found |= process::is_alive(node.process);
+    found |= os::is_alive(node.process);
     stop_orphan(node);
-    if (!process::is_alive(node.process)) continue;
+    if (!os::is_alive(node.process)) continue;
     all_ended = false;
     fmt::print(stderr,
                "coterie down: node {} (pid {}) is still running: it may belong to another user\n",

@@ -52,7 +52,7 @@ int kill_node(Arguments arguments) {
   if (const auto code = flags.parse(arguments)) return *code;
   if (target != "leader") warn_of_connection_flags(flags, "with the number of a node");
   if (!login.password_file.empty()) flags.warn_unused({"--password"}, "with --password-file");
-  const Result<int> signal = process::parse_signal(signal_name);
+  const Result<int> signal = os::parse_signal(signal_name);
   if (!signal) return refuse_to_kill("--signal: " + signal.error().message, exit_usage);
   const Result<ClusterRecord> record = ClusterFolder(data).read();
   if (!record) return refuse_to_kill(record.error().message, exit_no_input);
@@ -61,7 +61,7 @@ int kill_node(Arguments arguments) {
     return refuse_to_kill(node.error().message + login_advice(node.error()), exit_unavailable);
   for (const NodeRecord& one : record->nodes) {
     if (std::to_string(one.id) != *node) continue;
-    if (!process::send_signal(one.process, *signal))
+    if (!os::send_signal(one.process, *signal))
       return refuse_to_kill(fmt::format("node {} is not running", one.id), exit_no);
     fmt::print("sent {} to node {} (pid {})\n",
                sigabbrev_np(*signal) != nullptr ? sigabbrev_np(*signal) : signal_name.c_str(),

@@ -16,9 +16,9 @@
 #include "cli/local/up_security.h"
 #include "cli/login_flags.h"
 #include "cli/terminal.h"
+#include "coterie/operate/certs/layout.h"
+#include "coterie/os/loopback.h"
 #include "coterie/server/serve/serve.h"
-#include "coterie/tools/certs/layout.h"
-#include "coterie/tools/process/loopback.h"
 
 namespace coterie::cli {
 
@@ -30,7 +30,7 @@ constexpr Duration renewal_interval = seconds(3'600);
 constexpr Duration sharding_patience = seconds(10);
 
 bool port_is_free(uint16_t port) {
-  const auto socket = process::listen_on_loopback(port, 1);
+  const auto socket = os::listen_on_loopback(port, 1);
   if (socket) ::close(*socket);
   return socket.has_value();
 }
@@ -131,18 +131,17 @@ void Supervisor::note(const std::string& line) const {
 void Supervisor::start(size_t child) {
   Child& one = children_[child];
   one.start_at = Instant::never();
-  one.started = process::monotonic_now();
+  one.started = os::monotonic_now();
   one.answered = false;
-  const Result<process::ProcessId> process =
-      process::spawn({.program = options_.program,
-                      .arguments = arguments_of(child),
-                      .output = folder_.log_of(child + 1),
-                      .dies_with_parent = options_.nodes_die_with_us});
+  const Result<os::ProcessId> process = os::spawn({.program = options_.program,
+                                                   .arguments = arguments_of(child),
+                                                   .output = folder_.log_of(child + 1),
+                                                   .dies_with_parent = options_.nodes_die_with_us});
   if (process) {
     one.process = *process;
   } else {
     note(fmt::format("node {}: {}", child + 1, process.error().message));
-    one.start_at = process::monotonic_now() + one.policy.after_death({});
+    one.start_at = os::monotonic_now() + one.policy.after_death({});
   }
   write_record(true);
 }
@@ -154,7 +153,7 @@ void Supervisor::bury(size_t child, int wait_status) {
   write_record(true);
   if (stopping_) return;
   const std::string end =
-      fmt::format("node {} (pid {}) {}", child + 1, pid, process::describe_end(wait_status));
+      fmt::format("node {} (pid {}) {}", child + 1, pid, os::describe_end(wait_status));
   one.removed = WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == server::exit_removed;
   if (one.removed) return note(end + ": it was removed from the cluster, and is not started again");
   if (!ready_ && says_why_it_cannot_start(wait_status)) {
@@ -163,7 +162,7 @@ void Supervisor::bury(size_t child, int wait_status) {
     return;
   }
   if (!options_.restart) return note(end);
-  const Instant now = process::monotonic_now();
+  const Instant now = os::monotonic_now();
   const Duration delay = one.policy.after_death(now - one.started);
   one.start_at = now + delay;
   if (one.policy.in_a_loop()) {
@@ -186,7 +185,7 @@ void Supervisor::reap() {
 }
 
 void Supervisor::start_what_is_due() {
-  const Instant now = process::monotonic_now();
+  const Instant now = os::monotonic_now();
   for (size_t i = 0; i < children_.size(); ++i) {
     if (children_[i].start_at > now) continue;
     ++children_[i].restarts;
@@ -212,10 +211,10 @@ void Supervisor::look_for_readiness(const std::function<void()>& on_ready) {
     write_record(true);
     note("ready");
     on_ready();
-  } else if (process::monotonic_now() >= complain_at_) {
-    note(fmt::format("not ready after {:.0f} s: {}", (process::monotonic_now() - begun_).seconds(),
+  } else if (os::monotonic_now() >= complain_at_) {
+    note(fmt::format("not ready after {:.0f} s: {}", (os::monotonic_now() - begun_).seconds(),
                      missing));
-    complain_at_ = process::monotonic_now() + complaint_interval;
+    complain_at_ = os::monotonic_now() + complaint_interval;
   }
 }
 
@@ -240,7 +239,7 @@ std::string Supervisor::shards_missing() {
     const Result<ShardPlan> plan = shard_link_->change({"add", "total", count});
     if (plan) return "the groups are being founded";
     // Nodes are ready before they have all heard each other, and before their feature level has risen.
-    const Instant now = process::monotonic_now();
+    const Instant now = os::monotonic_now();
     if (plan.error().fault == Fault::invalid)
       stop_asking_at_ = std::min(stop_asking_at_, now + sharding_patience);
     const bool may_pass = plan.error().fault == Fault::invalid && now < stop_asking_at_;
@@ -263,8 +262,8 @@ std::string Supervisor::shards_missing() {
 
 // The nodes notice the new files by themselves.
 void Supervisor::renew_when_due() {
-  if (process::monotonic_now() < renew_at_) return;
-  renew_at_ = process::monotonic_now() + renewal_interval;
+  if (os::monotonic_now() < renew_at_) return;
+  renew_at_ = os::monotonic_now() + renewal_interval;
   if (const Result<void> kept = keep_certificates(folder_, children_.size()); !kept)
     note("cannot renew the certificates: " + kept.error().message);
 }
@@ -275,10 +274,10 @@ bool Supervisor::any_running() const {
 }
 
 int Supervisor::wait_milliseconds() const {
-  Instant until = ready_ ? renew_at_ : process::monotonic_now() + readiness_interval;
+  Instant until = ready_ ? renew_at_ : os::monotonic_now() + readiness_interval;
   for (const Child& child : children_) until = std::min(until, child.start_at);
   if (until == Instant::never()) return -1;
-  return static_cast<int>(std::max<int64_t>(0, (until - process::monotonic_now()).ms() + 1));
+  return static_cast<int>(std::max<int64_t>(0, (until - os::monotonic_now()).ms() + 1));
 }
 
 // TERM for all, and KILL for those that are still there after the grace, or after a second signal.
@@ -290,16 +289,16 @@ int Supervisor::stop_all(int signal_socket) {
     ::kill(static_cast<pid_t>(child.process.pid), SIGTERM);
     ::kill(static_cast<pid_t>(child.process.pid), SIGCONT);  // until then it gets no other signal
   }
-  const Instant deadline = process::monotonic_now() + options_.grace;
+  const Instant deadline = os::monotonic_now() + options_.grace;
   bool killed = false;
   reap();
   while (any_running()) {
-    const Duration left = deadline - process::monotonic_now();
+    const Duration left = deadline - os::monotonic_now();
     wait_readable(signal_socket,
                   killed ? -1 : static_cast<int>(std::max<int64_t>(0, left.ms() + 1)));
     const bool impatient = take_signals(signal_socket);
     reap();
-    if (killed || (!impatient && process::monotonic_now() < deadline)) continue;
+    if (killed || (!impatient && os::monotonic_now() < deadline)) continue;
     for (size_t i = 0; i < children_.size(); ++i) {
       if (children_[i].process.pid == 0) continue;
       note(fmt::format("node {} has not stopped: killing it", i + 1));
@@ -313,7 +312,7 @@ int Supervisor::stop_all(int signal_socket) {
 
 int Supervisor::run(const std::function<void()>& on_ready) {
   const int signal_socket = open_signals();
-  begun_ = process::monotonic_now();
+  begun_ = os::monotonic_now();
   complain_at_ = begun_ + complaint_interval;
   if (options_.tls) renew_at_ = begun_ + renewal_interval;
   for (size_t i = 0; i < children_.size(); ++i) start(i);
@@ -360,7 +359,7 @@ ClusterRecord Supervisor::current_record(bool running) const {
   ClusterRecord record;
   record.detached = !options_.nodes_die_with_us;
   record.access = access_;
-  if (running) record.supervisor = process::identify(getpid());
+  if (running) record.supervisor = os::identify(getpid());
   for (size_t i = 0; i < children_.size(); ++i) {
     record.nodes.push_back({.id = i + 1,
                             .process = children_[i].process,

@@ -16,7 +16,7 @@
 namespace coterie::cli {
 
 struct SupervisorOptions {
-  std::string program = process::own_program();
+  std::string program = os::own_program();
   uint64_t nodes = 3;
   uint16_t port = 7379;  // RESP of node 1; the next ports are those of the others, HTTP is 100 and
                          // peers are 200 above
@@ -49,7 +49,7 @@ class Supervisor {
 
  private:
   struct Child {
-    process::ProcessId process;
+    os::ProcessId process;
     RestartPolicy policy;
     Instant started;
     Instant start_at = Instant::never();  // when it is to be started again

@@ -5,9 +5,9 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/client/stream.h"
-#include "coterie/tools/certs/folder.h"
-#include "coterie/tools/certs/layout.h"
-#include "coterie/tools/process/shell_word.h"
+#include "coterie/operate/certs/folder.h"
+#include "coterie/operate/certs/layout.h"
+#include "coterie/os/shell_word.h"
 
 namespace coterie::cli {
 
@@ -86,9 +86,9 @@ Result<void> check_ready(const std::string& address, const ClusterAccess& access
 
 std::string redis_cli_command(uint16_t port, const ClusterAccess& access) {
   std::string command = fmt::format("redis-cli -p {}", port);
-  if (access.tls) command += " --tls --cacert " + process::shell_word(access.ca_file);
+  if (access.tls) command += " --tls --cacert " + os::shell_word(access.ca_file);
   if (access.password_file.empty()) return command;
-  return fmt::format("REDISCLI_AUTH=$(head -1 {}) {}", process::shell_word(access.password_file),
+  return fmt::format("REDISCLI_AUTH=$(head -1 {}) {}", os::shell_word(access.password_file),
                      command);
 }
 

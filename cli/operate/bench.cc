@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/bench_report.h"
 #include "cli/exit_codes.h"
 #include "cli/login_flags.h"
+#include "cli/operate/bench_report.h"
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"

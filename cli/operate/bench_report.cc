@@ -1,5 +1,5 @@
 // See bench_report.h.
-#include "cli/bench_report.h"
+#include "cli/operate/bench_report.h"
 
 #include <vector>
 

@@ -1,17 +1,17 @@
-// coterie certs: the flags of coterie/tools/certs.
+// coterie certs: the flags of coterie/operate/certs.
 #include <cstdio>
 
 #include <fmt/format.h>
 
-#include "cli/certs_report.h"
 #include "cli/exit_codes.h"
+#include "cli/operate/certs_report.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
-#include "coterie/tools/certs/folder.h"
-#include "coterie/tools/certs/layout.h"
+#include "coterie/operate/certs/folder.h"
+#include "coterie/operate/certs/layout.h"
 
 namespace coterie::cli {
 

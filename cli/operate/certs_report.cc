@@ -1,5 +1,5 @@
 // See certs_report.h.
-#include "cli/certs_report.h"
+#include "cli/operate/certs_report.h"
 
 #include <algorithm>
 

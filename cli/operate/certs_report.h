@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/certs/listing.h"
+#include "coterie/operate/certs/listing.h"
 
 namespace coterie::cli {
 

@@ -9,9 +9,9 @@
 #include "cli/exit_codes.h"
 #include "cli/login_flags.h"
 #include "cli/operate/shard_facts.h"
+#include "cli/operate/view_print.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
-#include "cli/view_print.h"
 #include "coterie/client/warning.h"
 
 namespace coterie::cli {

@@ -1,5 +1,5 @@
 // See view_print.h.
-#include "cli/view_print.h"
+#include "cli/operate/view_print.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cli/view_print.h"
+#include "cli/operate/view_print.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // See config_file.h.
-#include "cli/config_file.h"
+#include "cli/serve/config_file.h"
 
 #include <algorithm>
 #include <cmath>

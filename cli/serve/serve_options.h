@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "cli/config_file.h"
+#include "cli/serve/config_file.h"
 #include "coterie/base/result.h"
 #include "coterie/server/node/messages/roster.h"
 #include "coterie/server/serve/serve.h"

@@ -1,11 +1,11 @@
 // See tls_folder.h.
-#include "cli/tls_folder.h"
+#include "cli/serve/tls_folder.h"
 
 #include <fmt/format.h>
 
 #include "cli/serve/join_options.h"
-#include "coterie/tools/certs/layout.h"
-#include "coterie/tools/certs/pem_files.h"
+#include "coterie/operate/certs/layout.h"
+#include "coterie/operate/certs/pem_files.h"
 
 namespace coterie::cli {
 

@@ -12,11 +12,11 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/check_models.h"
 #include "cli/exit_codes.h"
 #include "cli/files.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
+#include "cli/tools/check_models.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/checker/list_append/list_append.h"

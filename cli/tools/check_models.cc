@@ -1,5 +1,5 @@
 // See check_models.h.
-#include "cli/check_models.h"
+#include "cli/tools/check_models.h"
 
 #include <algorithm>
 #include <sstream>

@@ -9,8 +9,8 @@
 
 #include "cli/exit_codes.h"
 #include "cli/files.h"
-#include "cli/sim_run.h"
 #include "cli/subcommands.h"
+#include "cli/tools/sim_run.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/written_number.h"

@@ -10,8 +10,8 @@
 
 #include "cli/exit_codes.h"
 #include "cli/files.h"
-#include "cli/sim_run.h"
 #include "cli/terminal.h"
+#include "cli/tools/sim_run.h"
 #include "coterie/tools/checker/timeline.h"
 
 namespace coterie::cli {

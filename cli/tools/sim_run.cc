@@ -1,5 +1,5 @@
 // One run: reported, drawn, saved as a scenario, shrunk. See sim_run.h.
-#include "cli/sim_run.h"
+#include "cli/tools/sim_run.h"
 
 #include <cstdio>
 #include <optional>

@@ -22,13 +22,13 @@
 #include "cli/login_flags.h"
 #include "cli/subcommands.h"
 #include "cli/terminal.h"
+#include "coterie/os/own_files.h"
+#include "coterie/os/process.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/checker/list_append/list_append.h"
 #include "coterie/tools/checker/timeline.h"
 #include "coterie/tools/picture/space_time_html.h"
-#include "coterie/tools/process/own_files.h"
-#include "coterie/tools/process/process.h"
 #include "coterie/tools/torture/run_diagram.h"
 #include "coterie/tools/torture/run_folder.h"
 
@@ -81,7 +81,7 @@ class Interruptions {
   // Waits until then; true when one has come, now or earlier.
   bool before(Instant until) {
     while (!come_) {
-      const Duration left = std::max(Duration{}, until - process::monotonic_now());
+      const Duration left = std::max(Duration{}, until - os::monotonic_now());
       pollfd one{.fd = socket_, .events = POLLIN, .revents = 0};
       poll(&one, 1, static_cast<int>((left.ns + 999'999) / 1'000'000));
       take();
@@ -302,7 +302,7 @@ int conclude(torture::Run& run, const TortureFlags& flags, const std::string& ag
 
 int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
                     const std::set<torture::FaultKind>& kinds) {
-  const std::string program = process::find_own_file("coterie");
+  const std::string program = os::find_own_file("coterie");
   if (program.empty())
     return refuse("the program coterie, which runs the nodes, is not beside this one",
                   exit_unavailable);
@@ -318,7 +318,7 @@ int torture_our_own(const TortureFlags& flags, const torture::LoadOptions& load,
   options.network = flags.network_kind();
   options.folder = folder.path();
   options.program = program;
-  options.disk_shim = flags.disk_shim.empty() ? process::find_own_file(shim_name) : flags.disk_shim;
+  options.disk_shim = flags.disk_shim.empty() ? os::find_own_file(shim_name) : flags.disk_shim;
   Narration narration(flags.quiet, load.duration);
   torture::Run run;
   {
@@ -447,7 +447,7 @@ int torture_processes(Arguments arguments) {
   if (!given.disk_shim.empty() && !fs::exists(given.disk_shim))
     return refuse(fmt::format("--disk-shim: there is no {}", given.disk_shim), exit_no_input);
   if (given.seed == 0)
-    given.seed = static_cast<uint64_t>(process::monotonic_now().ns / 1'000) % 1'000'000'000 + 1;
+    given.seed = static_cast<uint64_t>(os::monotonic_now().ns / 1'000) % 1'000'000'000 + 1;
   const torture::LoadOptions load{.seed = given.seed,
                                   .clients = static_cast<uint32_t>(given.clients),
                                   .duration = seconds(static_cast<int64_t>(given.seconds)),

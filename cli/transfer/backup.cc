@@ -13,9 +13,9 @@
 #include "cli/transfer/backup_flags.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
-#include "coterie/tools/backup/cluster_source.h"
-#include "coterie/tools/backup/shipper.h"
-#include "coterie/tools/backup/stream.h"
+#include "coterie/operate/backup/cluster_source.h"
+#include "coterie/operate/backup/shipper.h"
+#include "coterie/operate/backup/stream.h"
 
 namespace coterie::cli {
 

@@ -9,8 +9,8 @@
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "coterie/base/readable.h"
+#include "coterie/operate/backup/stream.h"
 #include "coterie/server/encryption/key_source.h"
-#include "coterie/tools/backup/stream.h"
 
 namespace coterie::cli {
 

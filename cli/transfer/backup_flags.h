@@ -8,7 +8,7 @@
 
 #include "cli/flags.h"
 #include "cli/operate/progress.h"
-#include "coterie/tools/backup/replay.h"
+#include "coterie/operate/backup/replay.h"
 
 namespace coterie::cli {
 

@@ -9,8 +9,8 @@
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
-#include "coterie/tools/backup/find.h"
-#include "coterie/tools/backup/stream.h"
+#include "coterie/operate/backup/find.h"
+#include "coterie/operate/backup/stream.h"
 
 namespace coterie::cli {
 

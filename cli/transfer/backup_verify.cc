@@ -8,9 +8,9 @@
 #include "cli/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/backup_flags.h"
-#include "coterie/tools/backup/cluster_source.h"
-#include "coterie/tools/backup/node_finder.h"
-#include "coterie/tools/backup/stream.h"
+#include "coterie/operate/backup/cluster_source.h"
+#include "coterie/operate/backup/node_finder.h"
+#include "coterie/operate/backup/stream.h"
 
 namespace coterie::cli {
 

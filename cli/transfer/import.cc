@@ -1,5 +1,5 @@
 // coterie import: copies the data of Redis or Valkey into a cluster (docs/operate/migration.md).
-#include "coterie/tools/import/import.h"
+#include "coterie/operate/import/import.h"
 
 #include <atomic>
 #include <csignal>
@@ -15,7 +15,7 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/subcommands.h"
-#include "coterie/tools/import/survey.h"
+#include "coterie/operate/import/survey.h"
 
 namespace coterie::cli {
 

@@ -12,8 +12,8 @@
 #include "cli/subcommands.h"
 #include "cli/transfer/mapreduce_flags.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/mapreduce/driver.h"
-#include "coterie/tools/mapreduce/task.h"
+#include "coterie/data/mapreduce/driver.h"
+#include "coterie/data/mapreduce/task.h"
 
 namespace coterie::cli {
 

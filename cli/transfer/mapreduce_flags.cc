@@ -8,8 +8,8 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/mapreduce/environment.h"
-#include "coterie/tools/mapreduce/job_folder.h"
+#include "coterie/data/mapreduce/environment.h"
+#include "coterie/data/mapreduce/job_folder.h"
 
 namespace coterie::cli {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/flags.h"
-#include "coterie/tools/mapreduce/request.h"
+#include "coterie/data/mapreduce/request.h"
 
 namespace coterie::cli {
 

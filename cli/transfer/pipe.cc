@@ -1,5 +1,5 @@
 // coterie pipe: copies keys, streams or files into PostgreSQL, a folder or Coterie (docs/data/pipe.md).
-#include "coterie/tools/pipe/pipe.h"
+#include "coterie/data/pipe/pipe.h"
 
 #include <csignal>
 #include <cstdio>
@@ -17,10 +17,10 @@
 #include "coterie/base/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/recipes/waiting.h"
-#include "coterie/tools/pipe/feed_source.h"
-#include "coterie/tools/pipe/read_ahead.h"
-#include "coterie/tools/pipe/restart.h"
-#include "coterie/tools/pipe/stream_source.h"
+#include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/read_ahead.h"
+#include "coterie/data/pipe/restart.h"
+#include "coterie/data/pipe/stream_source.h"
 
 namespace coterie::cli {
 

@@ -9,10 +9,10 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
 #include "coterie/client/changes/feed_reader.h"
-#include "coterie/tools/pipe/coterie_sink.h"
-#include "coterie/tools/pipe/feed_source.h"
-#include "coterie/tools/pipe/folder_sink.h"
-#include "coterie/tools/pipe/stream_source.h"
+#include "coterie/data/pipe/coterie_sink.h"
+#include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/folder_sink.h"
+#include "coterie/data/pipe/stream_source.h"
 
 namespace coterie::cli {
 

@@ -11,8 +11,8 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/pipe/files_in/input_file.h"
-#include "coterie/tools/pipe/program.h"
+#include "coterie/data/pipe/files_in/input_file.h"
+#include "coterie/data/pipe/program.h"
 
 namespace coterie::cli {
 

@@ -12,9 +12,9 @@
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/pipe_table_flags.h"
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/checkpoint.h"
-#include "coterie/tools/pipe/sink.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/checkpoint.h"
+#include "coterie/data/pipe/sink.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::cli {
 

@@ -10,9 +10,9 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
-#include "coterie/tools/pipe/files_in/csv_row.h"
-#include "coterie/tools/pipe/files_in/file_source.h"
-#include "coterie/tools/pipe/postgres/postgres_sink.h"
+#include "coterie/data/pipe/files_in/csv_row.h"
+#include "coterie/data/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/postgres/postgres_sink.h"
 
 namespace coterie::cli {
 

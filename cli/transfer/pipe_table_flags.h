@@ -9,9 +9,9 @@
 
 #include "cli/flags.h"
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/sink.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/sink.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::cli {
 

@@ -15,9 +15,9 @@
 #include "cli/transfer/backup_flags.h"
 #include "cli/transfer/restore_warnings.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/backup/new_cluster.h"
-#include "coterie/tools/backup/stream.h"
-#include "coterie/tools/process/shell_word.h"
+#include "coterie/operate/backup/new_cluster.h"
+#include "coterie/operate/backup/stream.h"
+#include "coterie/os/shell_word.h"
 
 namespace coterie::cli {
 
@@ -113,7 +113,7 @@ Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) 
 
 // A tag may hold any bytes, and an escaped one would pin another slot.
 std::string shell_word_of_tag(const std::string& tag) {
-  if (readable(tag, tag.size()) == tag) return process::shell_word("{" + tag + "}");
+  if (readable(tag, tag.size()) == tag) return os::shell_word("{" + tag + "}");
   std::string octal;
   for (const char c : tag) octal += fmt::format("\\{:03o}", static_cast<unsigned char>(c));
   return "\"$(printf '{" + octal + "}')\"";
@@ -128,7 +128,7 @@ std::vector<std::string> commands_to_shard(const state::ShardMap& map) {
   const auto rules = [](const state::GroupRecord& group) {
     const std::string zones = readable(fmt::to_string(fmt::join(group.zones, ",")), 2'000);
     return fmt::format("--copies {} --zones {} {}", group.copies,
-                       process::shell_word(zones.empty() ? "*" : zones),
+                       os::shell_word(zones.empty() ? "*" : zones),
                        group.pinned_only ? "--pinned-only" : "--all-keys");
   };
   std::vector<std::string> commands;
@@ -146,12 +146,12 @@ std::vector<std::string> commands_to_shard(const state::ShardMap& map) {
 }
 
 std::string command_to_start(const RestoreWishes& wishes) {
-  std::string command = fmt::format("coterie serve --node {} --data {}", wishes.node,
-                                    process::shell_word(wishes.data));
+  std::string command =
+      fmt::format("coterie serve --node {} --data {}", wishes.node, os::shell_word(wishes.data));
   for (const auto& [flag, value] :
        {std::pair{"--encryption-key-file", wishes.settings.encryption_key_file},
         std::pair{"--encryption-key-command", wishes.settings.encryption_key_command}}) {
-    if (!value.empty()) command += fmt::format(" {} {}", flag, process::shell_word(value));
+    if (!value.empty()) command += fmt::format(" {} {}", flag, os::shell_word(value));
   }
   return command;
 }

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/transfer/backup_flags.h"
-#include "coterie/tools/backup/undone_users.h"
+#include "coterie/operate/backup/undone_users.h"
 
 namespace coterie::cli {
 

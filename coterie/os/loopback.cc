@@ -1,5 +1,5 @@
 // See loopback.h.
-#include "coterie/tools/process/loopback.h"
+#include "coterie/os/loopback.h"
 
 #include <cerrno>
 #include <cstring>
@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace coterie::process {
+namespace coterie::os {
 
 Result<int> listen_on_loopback(uint16_t port, int waiting_max) {
   const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -28,4 +28,4 @@ Result<int> listen_on_loopback(uint16_t port, int waiting_max) {
   return fail(Fault::io, fmt::format("cannot listen on port {}: {}", port, std::strerror(error)));
 }
 
-}  // namespace coterie::process
+}  // namespace coterie::os

@@ -1,11 +1,11 @@
-#include "coterie/tools/process/loopback.h"
+#include "coterie/os/loopback.h"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace coterie::process {
+namespace coterie::os {
 namespace {
 
 // Port 0: the kernel chooses.
@@ -28,4 +28,4 @@ TEST(Loopback, TellsThatAPortIsTakenAndLetsItGoWhenClosed) {
 }
 
 }  // namespace
-}  // namespace coterie::process
+}  // namespace coterie::os

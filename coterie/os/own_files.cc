@@ -1,12 +1,12 @@
 // See own_files.h.
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 
 #include <cerrno>
 #include <filesystem>
 
 #include <sys/auxv.h>
 
-namespace coterie::process {
+namespace coterie::os {
 
 namespace fs = std::filesystem;
 
@@ -34,4 +34,4 @@ std::string find_own_file(const std::string& name) {
   return "";
 }
 
-}  // namespace coterie::process
+}  // namespace coterie::os

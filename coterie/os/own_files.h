@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace coterie::process {
+namespace coterie::os {
 
 // Whether the launcher of the tarball (dist/launcher.c) has started this process. /proc/self/exe is
 // the dynamic loader then, and the launcher stands for the program.
@@ -24,4 +24,4 @@ std::vector<std::string> folders_of_own_files(const std::string& folder);
 // The path of that file of ours, as seen from the program that runs; empty: there is none.
 std::string find_own_file(const std::string& name);
 
-}  // namespace coterie::process
+}  // namespace coterie::os

@@ -1,5 +1,5 @@
 // See process.h.
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 #include <algorithm>
 #include <cctype>
@@ -21,7 +21,7 @@
 
 #include "coterie/base/system_call.h"
 
-namespace coterie::process {
+namespace coterie::os {
 
 namespace {
 
@@ -154,4 +154,4 @@ Instant monotonic_now() {
   return {time.tv_sec * 1'000'000'000LL + time.tv_nsec};
 }
 
-}  // namespace coterie::process
+}  // namespace coterie::os

@@ -9,9 +9,9 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 
-namespace coterie::process {
+namespace coterie::os {
 
 // A process for certain: its number may be given to another one when it has ended, its start time
 // with it may not.
@@ -54,4 +54,4 @@ std::string describe_end(int wait_status);
 
 Instant monotonic_now();
 
-}  // namespace coterie::process
+}  // namespace coterie::os

@@ -1,4 +1,4 @@
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 #include <csignal>
 #include <filesystem>
@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace coterie::process {
+namespace coterie::os {
 namespace {
 
 std::string content(const std::string& path) {
@@ -78,4 +78,4 @@ TEST(Process, Signals) {
 }
 
 }  // namespace
-}  // namespace coterie::process
+}  // namespace coterie::os

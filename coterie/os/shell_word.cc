@@ -1,10 +1,10 @@
 // See shell_word.h.
-#include "coterie/tools/process/shell_word.h"
+#include "coterie/os/shell_word.h"
 
 #include <algorithm>
 #include <cctype>
 
-namespace coterie::process {
+namespace coterie::os {
 
 std::string shell_word(std::string_view word) {
   const auto plain = [](unsigned char c) {
@@ -16,4 +16,4 @@ std::string shell_word(std::string_view word) {
   return quoted + "'";
 }
 
-}  // namespace coterie::process
+}  // namespace coterie::os

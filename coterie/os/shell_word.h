@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-namespace coterie::process {
+namespace coterie::os {
 
 // `word` as one word of a shell command, in quotes if it needs them.
 std::string shell_word(std::string_view word);
 
-}  // namespace coterie::process
+}  // namespace coterie::os

@@ -14,14 +14,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "coterie/os/loopback.h"
 #include "coterie/server/net/address.h"
 #include "coterie/server/resp/request_parser.h"
-#include "coterie/tools/process/loopback.h"
 
 namespace {
 
 int listen_on(uint16_t port) {
-  const auto socket = coterie::process::listen_on_loopback(port, 16);
+  const auto socket = coterie::os::listen_on_loopback(port, 16);
   if (socket) return *socket;
   fmt::print(stderr, "fake node: {}\n", socket.error().message);
   std::exit(69);

@@ -1,9 +1,9 @@
 // The planted bugs of backups. No drawn plan takes a backup, so the schedules that pass in
-// coterie/tools/backup/backup_test.cc look for them.
+// coterie/operate/backup/backup_test.cc look for them.
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/tools/backup/schedules_for_test.h"
+#include "coterie/operate/backup/schedules_for_test.h"
 
 namespace coterie::backup::testing {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/tools/pipe/schedules_for_test.h"
+#include "coterie/data/pipe/schedules_for_test.h"
 
 namespace coterie::pipe::fakes {
 namespace {

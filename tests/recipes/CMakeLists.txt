@@ -18,7 +18,7 @@ file(GLOB cpp_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 if(cpp_tests)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
   set_source_files_properties(cluster_for_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it defines ClusterForTest
-  coterie_test(recipes_e2e_test SOURCES ${sources} USES coterie_recipes coterie_changes coterie_process LABELS recipes slow)
+  coterie_test(recipes_e2e_test SOURCES ${sources} USES coterie_recipes coterie_changes coterie_os LABELS recipes slow)
   target_compile_definitions(recipes_e2e_test PRIVATE COTERIE_BINARY="$<TARGET_FILE:coterie>")
   add_dependencies(recipes_e2e_test coterie)
 endif()

@@ -77,7 +77,7 @@ int ClusterForTest::leader() const {
 
 void ClusterForTest::launch(int node) {
   const char* program = std::getenv("COTERIE_BINARY");
-  process::SpawnOptions options{
+  os::SpawnOptions options{
       .program = program != nullptr ? program : COTERIE_BINARY,
       .arguments = {"coterie", "serve", "--node", std::to_string(node), "--listen",
                     url(node).address(), "--http", "off", "--zone", fmt::format("z{}", node),
@@ -85,7 +85,7 @@ void ClusterForTest::launch(int node) {
       .output = fmt::format("{}/{}.log", folder_, node)};
   for (const auto* flags : {&at(node).flags, &flags_})
     options.arguments.insert(options.arguments.end(), flags->begin(), flags->end());
-  at(node).process = process::spawn(options).value();
+  at(node).process = os::spawn(options).value();
 }
 
 // A node that wants a login does not show its status, but has then at least started.
@@ -118,7 +118,7 @@ void ClusterForTest::kill(int node) {
 }
 
 void ClusterForTest::pause(int node) {
-  at(node).paused = process::send_signal(at(node).process, SIGSTOP);
+  at(node).paused = os::send_signal(at(node).process, SIGSTOP);
   if (!at(node).paused) return;
   const auto pid = static_cast<pid_t>(at(node).process.pid);
   system_call([&] { return ::waitpid(pid, nullptr, WUNTRACED); });
@@ -126,7 +126,7 @@ void ClusterForTest::pause(int node) {
 
 void ClusterForTest::resume(int node) {
   at(node).paused = false;
-  process::send_signal(at(node).process, SIGCONT);
+  os::send_signal(at(node).process, SIGCONT);
 }
 
 }  // namespace coterie

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "coterie/client/client.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 #include "tests/recipes/wait.h"
 
 namespace coterie {
@@ -39,7 +39,7 @@ class ClusterForTest {
   struct Node {
     uint16_t port = 0;
     std::vector<std::string> flags;
-    process::ProcessId process;
+    os::ProcessId process;
     bool paused = false;
   };
 

@@ -12,8 +12,8 @@
 #include "coterie/base/system_call.h"
 #include "coterie/base/written_number.h"
 #include "coterie/course/algorithm_runner/lines.h"
+#include "coterie/os/process.h"
 #include "coterie/server/net/signal_events.h"
-#include "coterie/tools/process/process.h"
 
 namespace coterie::algorithm_runner {
 
@@ -56,7 +56,7 @@ class Supervisor {
  private:
   struct Child {
     NodeId node;
-    process::ProcessId process;
+    os::ProcessId process;
     bool running = false;
     size_t starts = 0;
     world::Descriptor channel;  // its standard streams
@@ -71,7 +71,7 @@ class Supervisor {
   }
 
   void show(const Child& child, std::string_view event) const {
-    const Duration elapsed = process::monotonic_now() - began_;
+    const Duration elapsed = os::monotonic_now() - began_;
     print_line(fmt::format("{:7.3f}  node {}  {}", elapsed.seconds(), child.node, event));
   }
 
@@ -82,10 +82,10 @@ class Supervisor {
       return fail(Fault::io, fmt::format("cannot start a node: {}", std::strerror(errno)));
     child.channel = world::Descriptor(ends[0]);
     const world::Descriptor far_end(ends[1]);
-    process::SpawnOptions options{.arguments = node_arguments_, .streams = far_end.fd()};
+    os::SpawnOptions options{.arguments = node_arguments_, .streams = far_end.fd()};
     options.arguments.insert(options.arguments.begin(), options.program);
     options.arguments.push_back(folder_of(dir_, child.node));
-    COTERIE_TRY(spawned, process::spawn(options));
+    COTERIE_TRY(spawned, os::spawn(options));
     child.process = spawned;
     child.running = true;
     child.starts += 1;
@@ -106,14 +106,14 @@ class Supervisor {
   }
 
   static int kill_and_reap(Child& child) {
-    process::send_signal(child.process, SIGKILL);
+    os::send_signal(child.process, SIGKILL);
     return reap(child);
   }
 
   void on_end(Child& child) {
     if (!child.running) return;
     const int status = reap(child);
-    show(child, process::describe_end(status));
+    show(child, os::describe_end(status));
     if (child.starts == 1 && WIFEXITED(status) && WEXITSTATUS(status) != 0)
       outcome_ = fail(Fault::refused, fmt::format("node {} failed; see above", child.node));
   }
@@ -147,9 +147,9 @@ class Supervisor {
     } else if (!child.running) {
       show(child, "is not running");
     } else if (verb == "kill") {
-      show(child, process::describe_end(kill_and_reap(child)));
+      show(child, os::describe_end(kill_and_reap(child)));
     } else {
-      process::send_signal(child.process, verb == "pause" ? SIGSTOP : SIGCONT);
+      os::send_signal(child.process, verb == "pause" ? SIGSTOP : SIGCONT);
       show(child, verb == "pause" ? "paused" : "resumed");
     }
   }
@@ -165,7 +165,7 @@ class Supervisor {
   const Plan& plan_;
   const std::string& dir_;
   const std::vector<std::string>& node_arguments_;
-  const Instant began_ = process::monotonic_now();
+  const Instant began_ = os::monotonic_now();
   world::Poller poller_;
   world::SignalEvents signals_{poller_};
   std::vector<Child> children_;

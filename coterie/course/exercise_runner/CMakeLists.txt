@@ -1,5 +1,5 @@
 # Students' programs in the simulator: their processes, the exercises, and marking a class.
-coterie_module(exercise_host DIR course/exercise_runner/host UNITY USES coterie_process)
+coterie_module(exercise_host DIR course/exercise_runner/host UNITY USES coterie_os)
 coterie_module(exercise DIR course/exercise_runner USES coterie_exercise_host coterie_sim coterie_checker coterie_recorder Boost::json)
 coterie_module(marking DIR course/exercise_runner/marking UNITY USES coterie_exercise)
 

@@ -1,5 +1,5 @@
 // See gzip_reader.h.
-#include "coterie/tools/gzip/gzip_reader.h"
+#include "coterie/data/gzip/gzip_reader.h"
 
 #include <fmt/format.h>
 #include <isa-l/igzip_lib.h>

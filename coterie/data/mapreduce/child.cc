@@ -1,5 +1,5 @@
 // See child.h.
-#include "coterie/tools/mapreduce/child.h"
+#include "coterie/data/mapreduce/child.h"
 
 #include <algorithm>
 #include <csignal>
@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::map_reduce {
 
@@ -79,11 +79,11 @@ Result<pid_t> start_child(const ChildPlan& plan) {
 }
 
 std::optional<int> wait_for_child(pid_t child, Duration patience) {
-  const Instant give_up = process::monotonic_now() + patience;
+  const Instant give_up = os::monotonic_now() + patience;
   for (Duration pause = microseconds(50);; pause = std::min(pause * 2, milliseconds(20))) {
     int status = W_EXITCODE(255, 0);  // stays if the child cannot be waited for
     if (::waitpid(child, &status, WNOHANG) != 0) return status;
-    if (process::monotonic_now() >= give_up) return std::nullopt;
+    if (os::monotonic_now() >= give_up) return std::nullopt;
     std::this_thread::sleep_for(std::chrono::nanoseconds(pause.ns));
   }
 }

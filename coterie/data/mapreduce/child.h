@@ -8,7 +8,7 @@
 #include <sys/types.h>
 
 #include "coterie/base/time.h"
-#include "coterie/tools/mapreduce/file.h"
+#include "coterie/data/mapreduce/file.h"
 
 namespace coterie::map_reduce {
 

@@ -7,10 +7,10 @@
 
 #include "coterie/base/random.h"
 #include "coterie/base/test_golden.h"
-#include "coterie/tools/mapreduce/fingerprint.h"
-#include "coterie/tools/mapreduce/reporter.h"
-#include "coterie/tools/mapreduce/sorter.h"
-#include "coterie/tools/mapreduce/splits.h"
+#include "coterie/data/mapreduce/fingerprint.h"
+#include "coterie/data/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/sorter.h"
+#include "coterie/data/mapreduce/splits.h"
 
 namespace coterie::map_reduce {
 namespace {

@@ -1,17 +1,17 @@
 // See driver.h.
-#include "coterie/tools/mapreduce/driver.h"
+#include "coterie/data/mapreduce/driver.h"
 
 #include <cstdlib>
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/mapreduce/fingerprint.h"
-#include "coterie/tools/mapreduce/job_folder.h"
-#include "coterie/tools/mapreduce/splits.h"
-#include "coterie/tools/mapreduce/task_loop.h"
-#include "coterie/tools/mapreduce/view_input.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/data/mapreduce/fingerprint.h"
+#include "coterie/data/mapreduce/job_folder.h"
+#include "coterie/data/mapreduce/splits.h"
+#include "coterie/data/mapreduce/task_loop.h"
+#include "coterie/data/mapreduce/view_input.h"
+#include "coterie/os/own_files.h"
 
 namespace coterie::map_reduce {
 
@@ -19,8 +19,8 @@ namespace {
 
 Result<std::unique_ptr<Engine>> engine_for(EngineOptions options, const std::string& run_folder) {
   if (options.program.empty()) {
-    options.program = options.name == "local" ? process::own_program()
-                                              : process::find_own_file("coterie-transfer");
+    options.program =
+        options.name == "local" ? os::own_program() : os::find_own_file("coterie-transfer");
   }
   if (options.program.empty())
     return fail(Fault::not_found, "cannot find the program coterie-transfer: see --program");

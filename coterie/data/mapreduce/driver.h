@@ -1,8 +1,8 @@
 // Runs a job from its input to its committed output (docs/data/mapreduce.md).
 #pragma once
 
-#include "coterie/tools/mapreduce/journal.h"
-#include "coterie/tools/mapreduce/request.h"
+#include "coterie/data/mapreduce/journal.h"
+#include "coterie/data/mapreduce/request.h"
 
 namespace coterie::map_reduce {
 

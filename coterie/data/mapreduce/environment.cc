@@ -1,5 +1,5 @@
 // See environment.h.
-#include "coterie/tools/mapreduce/environment.h"
+#include "coterie/data/mapreduce/environment.h"
 
 #include <algorithm>
 #include <map>

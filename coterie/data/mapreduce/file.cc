@@ -1,5 +1,5 @@
 // See file.h.
-#include "coterie/tools/mapreduce/file.h"
+#include "coterie/data/mapreduce/file.h"
 
 #include <algorithm>
 #include <cstring>

@@ -1,12 +1,12 @@
 // See fingerprint.h.
-#include "coterie/tools/mapreduce/fingerprint.h"
+#include "coterie/data/mapreduce/fingerprint.h"
 
 #include <filesystem>
 
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
-#include "coterie/tools/mapreduce/file.h"
+#include "coterie/data/mapreduce/file.h"
 
 namespace coterie::map_reduce {
 

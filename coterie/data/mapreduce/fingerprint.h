@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "coterie/tools/mapreduce/job.h"
+#include "coterie/data/mapreduce/job.h"
 
 namespace coterie::map_reduce {
 

@@ -1,5 +1,5 @@
 // See input_text.h.
-#include "coterie/tools/mapreduce/input_text.h"
+#include "coterie/data/mapreduce/input_text.h"
 
 #include <algorithm>
 

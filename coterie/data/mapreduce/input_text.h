@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "coterie/base/written_text.h"
-#include "coterie/tools/gzip/gzip_reader.h"
-#include "coterie/tools/mapreduce/file.h"
-#include "coterie/tools/mapreduce/job.h"
+#include "coterie/data/gzip/gzip_reader.h"
+#include "coterie/data/mapreduce/file.h"
+#include "coterie/data/mapreduce/job.h"
 
 namespace coterie::map_reduce {
 

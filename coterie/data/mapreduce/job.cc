@@ -1,5 +1,5 @@
 // See job.h.
-#include "coterie/tools/mapreduce/job.h"
+#include "coterie/data/mapreduce/job.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // See job_folder.h.
-#include "coterie/tools/mapreduce/job_folder.h"
+#include "coterie/data/mapreduce/job_folder.h"
 
 #include <filesystem>
 #include <vector>

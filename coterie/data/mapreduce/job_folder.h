@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "coterie/tools/mapreduce/file.h"
+#include "coterie/data/mapreduce/file.h"
 
 namespace coterie::map_reduce {
 

@@ -1,5 +1,5 @@
 // See journal.h.
-#include "coterie/tools/mapreduce/journal.h"
+#include "coterie/data/mapreduce/journal.h"
 
 #include <thread>
 

@@ -9,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "coterie/tools/mapreduce/child.h"
-#include "coterie/tools/mapreduce/engine.h"
-#include "coterie/tools/mapreduce/launcher_source.h"
-#include "coterie/tools/mapreduce/reporter.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/data/mapreduce/child.h"
+#include "coterie/data/mapreduce/engine.h"
+#include "coterie/data/mapreduce/launcher_source.h"
+#include "coterie/data/mapreduce/reporter.h"
+#include "coterie/os/process.h"
 
 namespace coterie::map_reduce {
 
@@ -29,8 +29,8 @@ class LauncherEngine : public Engine {
 
   ~LauncherEngine() override {
     ::shutdown(socket_.get(), SHUT_WR);
-    const Instant give_up = process::monotonic_now() + seconds(15);
-    while (process::monotonic_now() < give_up && wait(milliseconds(100))) {
+    const Instant give_up = os::monotonic_now() + seconds(15);
+    while (os::monotonic_now() < give_up && wait(milliseconds(100))) {
     }
     ::kill(-launcher_, SIGKILL);  // before it is reaped, while the group's number is still its own
     wait_for_child(launcher_, seconds(5));

@@ -1,5 +1,5 @@
 // See line_table.h.
-#include "coterie/tools/mapreduce/line_table.h"
+#include "coterie/data/mapreduce/line_table.h"
 
 #include <algorithm>
 #include <cstring>

@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "coterie/tools/mapreduce/run_file.h"
+#include "coterie/data/mapreduce/run_file.h"
 
 namespace coterie::map_reduce {
 

@@ -1,5 +1,5 @@
 // See lines.h.
-#include "coterie/tools/mapreduce/lines.h"
+#include "coterie/data/mapreduce/lines.h"
 
 #include <fmt/format.h>
 

@@ -5,9 +5,9 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
-#include "coterie/tools/mapreduce/reporter.h"
-#include "coterie/tools/mapreduce/run_file.h"
-#include "coterie/tools/mapreduce/splits.h"
+#include "coterie/data/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/run_file.h"
+#include "coterie/data/mapreduce/splits.h"
 
 namespace coterie::map_reduce {
 namespace {

@@ -1,5 +1,5 @@
 // See merge.h.
-#include "coterie/tools/mapreduce/merge.h"
+#include "coterie/data/mapreduce/merge.h"
 
 #include <algorithm>
 

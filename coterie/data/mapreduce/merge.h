@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/run_file.h"
+#include "coterie/data/mapreduce/run_file.h"
 
 namespace coterie::map_reduce {
 

@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "coterie/tools/mapreduce/child.h"
-#include "coterie/tools/mapreduce/engine.h"
-#include "coterie/tools/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/child.h"
+#include "coterie/data/mapreduce/engine.h"
+#include "coterie/data/mapreduce/reporter.h"
 
 namespace coterie::map_reduce {
 

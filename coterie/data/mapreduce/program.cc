@@ -1,5 +1,5 @@
 // See program.h.
-#include "coterie/tools/mapreduce/program.h"
+#include "coterie/data/mapreduce/program.h"
 
 #include <csignal>
 #include <thread>
@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::map_reduce {
 
@@ -163,7 +163,7 @@ Result<void> run_program(const Program& program, const GuardedGroup& group, Sour
   if (status != 0) {
     return fail(Fault::refused,
                 fmt::format("the {} {}{}{}", program.role, WIFSIGNALED(status) ? "was " : "",
-                            process::describe_end(status), advice_for(program, status)));
+                            os::describe_end(status), advice_for(program, status)));
   }
   COTERIE_TRY(has_unread, pump.has_unread_input());
   if (!has_unread) return {};

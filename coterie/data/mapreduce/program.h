@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/child.h"
-#include "coterie/tools/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/child.h"
+#include "coterie/data/mapreduce/reporter.h"
 
 namespace coterie::map_reduce {
 

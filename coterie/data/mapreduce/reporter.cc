@@ -1,5 +1,5 @@
 // See reporter.h.
-#include "coterie/tools/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/reporter.h"
 
 #include <algorithm>
 #include <charconv>

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/mapreduce/job.h"
-#include "coterie/tools/mapreduce/lines.h"
+#include "coterie/data/mapreduce/job.h"
+#include "coterie/data/mapreduce/lines.h"
 
 namespace coterie::map_reduce {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "coterie/client/client.h"
-#include "coterie/tools/mapreduce/engine.h"
-#include "coterie/tools/mapreduce/job.h"
-#include "coterie/tools/mapreduce/scheduler.h"
+#include "coterie/data/mapreduce/engine.h"
+#include "coterie/data/mapreduce/job.h"
+#include "coterie/data/mapreduce/scheduler.h"
 
 namespace coterie::map_reduce {
 

@@ -1,5 +1,5 @@
 // See run_file.h.
-#include "coterie/tools/mapreduce/run_file.h"
+#include "coterie/data/mapreduce/run_file.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/file.h"
-#include "coterie/tools/mapreduce/lines.h"
+#include "coterie/data/mapreduce/file.h"
+#include "coterie/data/mapreduce/lines.h"
 
 namespace coterie::map_reduce {
 

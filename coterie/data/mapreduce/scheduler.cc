@@ -1,5 +1,5 @@
 // See scheduler.h.
-#include "coterie/tools/mapreduce/scheduler.h"
+#include "coterie/data/mapreduce/scheduler.h"
 
 #include <algorithm>
 #include <utility>

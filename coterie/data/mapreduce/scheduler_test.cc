@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
-#include "coterie/tools/mapreduce/schedules_for_test.h"
+#include "coterie/data/mapreduce/schedules_for_test.h"
 
 namespace coterie::map_reduce::testing {
 namespace {

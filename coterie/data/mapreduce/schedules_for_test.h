@@ -2,7 +2,7 @@
 // switched on (tests/mutants/mapreduce_mutants_test.cc).
 #pragma once
 
-#include "coterie/tools/mapreduce/scheduler.h"
+#include "coterie/data/mapreduce/scheduler.h"
 
 namespace coterie::map_reduce::testing {
 

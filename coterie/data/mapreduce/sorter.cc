@@ -1,5 +1,5 @@
 // See sorter.h.
-#include "coterie/tools/mapreduce/sorter.h"
+#include "coterie/data/mapreduce/sorter.h"
 
 #include <array>
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/line_table.h"
-#include "coterie/tools/mapreduce/merge.h"
+#include "coterie/data/mapreduce/line_table.h"
+#include "coterie/data/mapreduce/merge.h"
 
 namespace coterie::map_reduce {
 

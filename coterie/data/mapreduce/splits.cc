@@ -1,5 +1,5 @@
 // See splits.h.
-#include "coterie/tools/mapreduce/splits.h"
+#include "coterie/data/mapreduce/splits.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/input_text.h"
-#include "coterie/tools/mapreduce/lines.h"
+#include "coterie/data/mapreduce/input_text.h"
+#include "coterie/data/mapreduce/lines.h"
 
 namespace coterie::map_reduce {
 

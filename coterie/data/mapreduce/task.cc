@@ -1,5 +1,5 @@
 // See task.h.
-#include "coterie/tools/mapreduce/task.h"
+#include "coterie/data/mapreduce/task.h"
 
 #include <algorithm>
 #include <condition_variable>
@@ -14,10 +14,10 @@
 
 #include "coterie/base/crc32c.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/mapreduce/environment.h"
-#include "coterie/tools/mapreduce/program.h"
-#include "coterie/tools/mapreduce/sorter.h"
-#include "coterie/tools/mapreduce/splits.h"
+#include "coterie/data/mapreduce/environment.h"
+#include "coterie/data/mapreduce/program.h"
+#include "coterie/data/mapreduce/sorter.h"
+#include "coterie/data/mapreduce/splits.h"
 
 namespace coterie::map_reduce {
 

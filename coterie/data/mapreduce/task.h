@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "coterie/tools/mapreduce/job.h"
+#include "coterie/data/mapreduce/job.h"
 
 namespace coterie::map_reduce {
 

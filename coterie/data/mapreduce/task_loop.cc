@@ -1,15 +1,15 @@
 // See task_loop.h.
-#include "coterie/tools/mapreduce/task_loop.h"
+#include "coterie/data/mapreduce/task_loop.h"
 
 #include <cstring>
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/mapreduce/file.h"
-#include "coterie/tools/mapreduce/reporter.h"
-#include "coterie/tools/mapreduce/task.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/data/mapreduce/file.h"
+#include "coterie/data/mapreduce/reporter.h"
+#include "coterie/data/mapreduce/task.h"
+#include "coterie/os/process.h"
 
 namespace coterie::map_reduce {
 
@@ -90,11 +90,11 @@ uint32_t TaskLoop::resume() {
 
 Result<Summary> TaskLoop::run(Engine& engine) {
   COTERIE_CHECK(create_small_file(run_folder_ + "/alive", "0"));
-  Instant next_look = process::monotonic_now();
+  Instant next_look = os::monotonic_now();
   while (!scheduler_.is_done() || !is_output_whole()) {
     if (request_.stop.stop_requested()) return fail(Fault::refused, "interrupted");
     if (journal_ != nullptr) COTERIE_CHECK(journal_->check_lock());
-    const Instant now = process::monotonic_now();
+    const Instant now = os::monotonic_now();
     if (now >= next_look) {
       COTERIE_CHECK(look_after_attempts());
       next_look = now + look_interval;
@@ -141,7 +141,7 @@ Result<void> TaskLoop::start(Engine& engine, const Attempt& attempt) {
   COTERIE_CHECK(create_small_file(folder + "/pulse", ""));
   COTERIE_CHECK(engine.start(attempt.id, folder));
   running_[attempt.id] = attempt.task;
-  if (!engine.has_queue()) scheduler_.on_activity(attempt.id, 0, process::monotonic_now());
+  if (!engine.has_queue()) scheduler_.on_activity(attempt.id, 0, os::monotonic_now());
   return {};
 }
 
@@ -163,7 +163,7 @@ Result<void> TaskLoop::on_end(const EndedAttempt& ended) {
 }
 
 Result<void> TaskLoop::commit(uint32_t attempt, uint32_t task, Report report) {
-  if (!scheduler_.on_done(attempt, process::monotonic_now())) return {};
+  if (!scheduler_.on_done(attempt, os::monotonic_now())) return {};
   const std::string output = output_of(task);
   COTERIE_CHECK(make_folder(output.substr(0, output.rfind('/'))));  // it may be lost with its files
   if (const Result<void> moved = rename_file(folder_of(attempt) + "/output", output); !moved) {
@@ -192,7 +192,7 @@ Result<void> TaskLoop::look_after_attempts() {
         unseal<Pulse>(read_small_file(folder_of(attempt) + "/pulse").value_or(""));
     if (!pulse) continue;  // it has not begun, or is just writing
     ++working;
-    scheduler_.on_activity(attempt, pulse->activity, process::monotonic_now());
+    scheduler_.on_activity(attempt, pulse->activity, os::monotonic_now());
     if (status.empty() && !pulse->status.empty())
       status = fmt::format("; {}: {}", task_name(job_, task), readable(pulse->status, 60));
   }

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/mapreduce/journal.h"
-#include "coterie/tools/mapreduce/request.h"
+#include "coterie/data/mapreduce/journal.h"
+#include "coterie/data/mapreduce/request.h"
 
 namespace coterie::map_reduce {
 

@@ -1,5 +1,5 @@
 // See view_input.h.
-#include "coterie/tools/mapreduce/view_input.h"
+#include "coterie/data/mapreduce/view_input.h"
 
 #include <algorithm>
 #include <atomic>
@@ -9,7 +9,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/client/changes/value_json.h"
-#include "coterie/tools/mapreduce/file.h"
+#include "coterie/data/mapreduce/file.h"
 
 namespace coterie::map_reduce {
 

@@ -1,10 +1,10 @@
 // See checkpoint.h.
-#include "coterie/tools/pipe/checkpoint.h"
+#include "coterie/data/pipe/checkpoint.h"
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

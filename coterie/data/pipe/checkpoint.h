@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/sink.h"
+#include "coterie/data/pipe/sink.h"
 
 namespace coterie::pipe {
 

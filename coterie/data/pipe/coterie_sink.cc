@@ -1,5 +1,5 @@
 // See coterie_sink.h.
-#include "coterie/tools/pipe/coterie_sink.h"
+#include "coterie/data/pipe/coterie_sink.h"
 
 #include <algorithm>
 #include <map>
@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/key_owners.h"
-#include "coterie/tools/pipe/value_commands.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/key_owners.h"
+#include "coterie/data/pipe/value_commands.h"
 
 namespace coterie::pipe {
 

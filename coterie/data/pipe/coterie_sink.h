@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "coterie/client/client.h"
-#include "coterie/tools/pipe/sink.h"
+#include "coterie/data/pipe/sink.h"
 
 namespace coterie::pipe {
 

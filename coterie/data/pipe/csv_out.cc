@@ -1,5 +1,5 @@
 // See csv_out.h.
-#include "coterie/tools/pipe/csv_out.h"
+#include "coterie/data/pipe/csv_out.h"
 
 #include <algorithm>
 #include <array>
@@ -10,7 +10,7 @@
 
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/record.h"
-#include "coterie/tools/pipe/unfilled_columns.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/record.h"
+#include "coterie/data/pipe/unfilled_columns.h"
 
 namespace coterie::pipe {
 

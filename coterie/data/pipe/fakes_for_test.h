@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/pipe/pipe.h"
+#include "coterie/data/pipe/pipe.h"
 
 namespace coterie::pipe::fakes {
 

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include "coterie/client/changes/value_json.h"
-#include "coterie/tools/pipe/feed_source.h"
-#include "coterie/tools/pipe/stream_source.h"
+#include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/stream_source.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See feed_source.h.
-#include "coterie/tools/pipe/feed_source.h"
+#include "coterie/data/pipe/feed_source.h"
 
 #include <algorithm>
 #include <chrono>
@@ -12,7 +12,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/client/changes/feed_reader.h"
 #include "coterie/client/changes/view.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -15,7 +15,7 @@
 
 #include "coterie/client/changes/change.h"
 #include "coterie/client/client.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

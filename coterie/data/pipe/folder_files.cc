@@ -1,5 +1,5 @@
 // See folder_files.h.
-#include "coterie/tools/pipe/folder_files.h"
+#include "coterie/data/pipe/folder_files.h"
 
 #include <algorithm>
 #include <cstring>
@@ -14,8 +14,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

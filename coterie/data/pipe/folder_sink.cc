@@ -1,5 +1,5 @@
 // See folder_sink.h.
-#include "coterie/tools/pipe/folder_sink.h"
+#include "coterie/data/pipe/folder_sink.h"
 
 #include <optional>
 
@@ -8,8 +8,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/readable.h"
 #include "coterie/client/client.h"
-#include "coterie/tools/pipe/csv_out.h"
-#include "coterie/tools/pipe/folder_files.h"
+#include "coterie/data/pipe/csv_out.h"
+#include "coterie/data/pipe/folder_files.h"
 
 namespace coterie::pipe {
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/pipe/sink.h"
+#include "coterie/data/pipe/sink.h"
 
 namespace coterie::pipe {
 

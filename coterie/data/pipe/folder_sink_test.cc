@@ -1,10 +1,10 @@
-#include "coterie/tools/pipe/folder_sink.h"
+#include "coterie/data/pipe/folder_sink.h"
 
 #include <gmock/gmock.h>
 
 #include "coterie/base/test_paths.h"
-#include "coterie/tools/pipe/folder_files.h"
-#include "coterie/tools/pipe/schedules_for_test.h"
+#include "coterie/data/pipe/folder_files.h"
+#include "coterie/data/pipe/schedules_for_test.h"
 
 namespace coterie::pipe::fakes {
 namespace {

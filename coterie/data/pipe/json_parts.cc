@@ -1,5 +1,5 @@
 // See json_parts.h.
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 #include <cstdint>
 

@@ -1,5 +1,5 @@
 // See key_owners.h.
-#include "coterie/tools/pipe/key_owners.h"
+#include "coterie/data/pipe/key_owners.h"
 
 #include <fmt/format.h>
 

@@ -1,5 +1,5 @@
 // See middle.h.
-#include "coterie/tools/pipe/middle.h"
+#include "coterie/data/pipe/middle.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -9,8 +9,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/program.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/program.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See pipe.h.
-#include "coterie/tools/pipe/pipe.h"
+#include "coterie/data/pipe/pipe.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/restart.h"
+#include "coterie/data/pipe/restart.h"
 
 namespace coterie::pipe {
 

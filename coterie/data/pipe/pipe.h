@@ -14,10 +14,10 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
-#include "coterie/tools/pipe/checkpoint.h"
-#include "coterie/tools/pipe/middle.h"
-#include "coterie/tools/pipe/sink.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/checkpoint.h"
+#include "coterie/data/pipe/middle.h"
+#include "coterie/data/pipe/sink.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

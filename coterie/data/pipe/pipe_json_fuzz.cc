@@ -2,12 +2,12 @@
 #include <string>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/pipe/checkpoint.h"
-#include "coterie/tools/pipe/csv_out.h"
-#include "coterie/tools/pipe/folder_files.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/middle.h"
-#include "coterie/tools/pipe/value_commands.h"
+#include "coterie/data/pipe/checkpoint.h"
+#include "coterie/data/pipe/csv_out.h"
+#include "coterie/data/pipe/folder_files.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/middle.h"
+#include "coterie/data/pipe/value_commands.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie::pipe;

@@ -1,10 +1,10 @@
 // The loop and the middle, between a source and a sink in memory.
-#include "coterie/tools/pipe/pipe.h"
+#include "coterie/data/pipe/pipe.h"
 
 #include <gmock/gmock.h>
 
-#include "coterie/tools/pipe/read_ahead.h"
-#include "coterie/tools/pipe/schedules_for_test.h"
+#include "coterie/data/pipe/read_ahead.h"
+#include "coterie/data/pipe/schedules_for_test.h"
 
 namespace coterie::pipe::fakes {
 namespace {

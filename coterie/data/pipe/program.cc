@@ -1,5 +1,5 @@
 // See program.h.
-#include "coterie/tools/pipe/program.h"
+#include "coterie/data/pipe/program.h"
 
 #include <algorithm>
 #include <csignal>
@@ -17,8 +17,8 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
-#include "coterie/tools/pipe/record.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/data/pipe/record.h"
+#include "coterie/os/process.h"
 
 namespace coterie::pipe {
 
@@ -60,14 +60,14 @@ class ProgramRun {
 
   Result<void> run() {
     COTERIE_CHECK(start());
-    Instant active = process::monotonic_now();
+    Instant active = os::monotonic_now();
     for (size_t unread = unread_bytes(); output_.reading >= 0 || !has_exited();) {
       if (options_.stop.stop_requested()) return fail(Fault::timed_out, "the pipe was stopped");
       COTERIE_TRY(got_output, exchange());
       const size_t unread_before = std::exchange(unread, unread_bytes());
       if (unread != unread_before || got_output) {
-        active = process::monotonic_now();
-      } else if (process::monotonic_now() - active > options_.timeout) {
+        active = os::monotonic_now();
+      } else if (os::monotonic_now() - active > options_.timeout) {
         return failed(
             fmt::format("has neither read nor written anything for {:g} s, and was killed. It must "
                         "end when its "
@@ -77,7 +77,7 @@ class ProgramRun {
     }
     const int status = reap();
     for (int round = 0; round < 16 && pass_on_errors(); ++round) continue;
-    if (status != 0) return failed("has failed: " + process::describe_end(status));
+    if (status != 0) return failed("has failed: " + os::describe_end(status));
     if (jq_complained_) return failed("has skipped a record because of the error above");
     if (unread_bytes() > 0) return failed("has ended before it had read all of its input");
     return line_.empty() ? Result<void>() : take_(line_);

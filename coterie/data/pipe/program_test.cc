@@ -1,4 +1,4 @@
-#include "coterie/tools/pipe/program.h"
+#include "coterie/data/pipe/program.h"
 
 #include <gmock/gmock.h>
 

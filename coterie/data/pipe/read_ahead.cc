@@ -1,5 +1,5 @@
 // See read_ahead.h.
-#include "coterie/tools/pipe/read_ahead.h"
+#include "coterie/data/pipe/read_ahead.h"
 
 #include <future>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

@@ -1,12 +1,12 @@
 // See record.h.
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/record.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

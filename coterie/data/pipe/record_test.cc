@@ -1,12 +1,12 @@
 // Records as JSON, from the changes of Coterie and back into its commands.
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/record.h"
 
 #include <gmock/gmock.h>
 
-#include "coterie/tools/pipe/feed_source.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/middle.h"
-#include "coterie/tools/pipe/value_commands.h"
+#include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/middle.h"
+#include "coterie/data/pipe/value_commands.h"
 
 namespace coterie::pipe {
 namespace {

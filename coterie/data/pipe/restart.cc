@@ -1,5 +1,5 @@
 // See restart.h.
-#include "coterie/tools/pipe/restart.h"
+#include "coterie/data/pipe/restart.h"
 
 #include <vector>
 

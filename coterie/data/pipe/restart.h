@@ -4,8 +4,8 @@
 #include <string>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/checkpoint.h"
-#include "coterie/tools/pipe/sink.h"
+#include "coterie/data/pipe/checkpoint.h"
+#include "coterie/data/pipe/sink.h"
 
 namespace coterie::pipe {
 

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/tools/pipe/fakes_for_test.h"
-#include "coterie/tools/pipe/folder_sink.h"
+#include "coterie/data/pipe/fakes_for_test.h"
+#include "coterie/data/pipe/folder_sink.h"
 
 namespace coterie::pipe::fakes {
 

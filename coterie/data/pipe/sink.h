@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

@@ -10,7 +10,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See stream_source.h.
-#include "coterie/tools/pipe/stream_source.h"
+#include "coterie/data/pipe/stream_source.h"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@
 #include "coterie/base/utf8.h"
 #include "coterie/client/changes/replies.h"
 #include "coterie/client/recipes/waiting.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

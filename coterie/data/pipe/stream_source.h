@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "coterie/client/client.h"
-#include "coterie/tools/pipe/feed_source.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/feed_source.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

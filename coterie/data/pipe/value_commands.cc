@@ -1,11 +1,11 @@
 // See value_commands.h.
-#include "coterie/tools/pipe/value_commands.h"
+#include "coterie/data/pipe/value_commands.h"
 
 #include <cmath>
 
 #include <fmt/format.h>
 
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -6,7 +6,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/client/command.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

@@ -3,11 +3,11 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/codec.h"
 #include "coterie/base/entry.h"
+#include "coterie/operate/backup/find.h"
+#include "coterie/operate/backup/memory_store_for_test.h"
+#include "coterie/operate/backup/merged_groups.h"
+#include "coterie/operate/backup/replay.h"
 #include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/tools/backup/find.h"
-#include "coterie/tools/backup/memory_store_for_test.h"
-#include "coterie/tools/backup/merged_groups.h"
-#include "coterie/tools/backup/replay.h"
 
 namespace {
 

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
+#include "coterie/operate/backup/find.h"
+#include "coterie/operate/backup/schedules_for_test.h"
 #include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/tools/backup/find.h"
-#include "coterie/tools/backup/schedules_for_test.h"
 
 namespace coterie::backup::testing {
 namespace {

@@ -12,13 +12,13 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/random.h"
+#include "coterie/operate/backup/memory_store_for_test.h"
+#include "coterie/operate/backup/replay.h"
+#include "coterie/operate/backup/retention.h"
+#include "coterie/operate/backup/shipper.h"
 #include "coterie/server/encryption/cryptography.h"
 #include "coterie/server/node/restore_test_util.h"
 #include "coterie/server/state/backup_times.h"
-#include "coterie/tools/backup/memory_store_for_test.h"
-#include "coterie/tools/backup/replay.h"
-#include "coterie/tools/backup/retention.h"
-#include "coterie/tools/backup/shipper.h"
 
 namespace coterie::backup::testing {
 

@@ -1,5 +1,5 @@
 // See catalog.h.
-#include "coterie/tools/backup/catalog.h"
+#include "coterie/operate/backup/catalog.h"
 
 #include <algorithm>
 #include <charconv>

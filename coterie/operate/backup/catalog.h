@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/backup/moment.h"
-#include "coterie/tools/backup/part.h"
+#include "coterie/operate/backup/moment.h"
+#include "coterie/operate/backup/part.h"
 
 namespace coterie::backup {
 

@@ -1,5 +1,5 @@
 // See cluster_source.h.
-#include "coterie/tools/backup/cluster_source.h"
+#include "coterie/operate/backup/cluster_source.h"
 
 #include <algorithm>
 #include <chrono>

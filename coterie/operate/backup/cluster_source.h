@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/tools/backup/feed.h"
+#include "coterie/operate/backup/feed.h"
 
 namespace coterie::backup {
 

@@ -1,12 +1,12 @@
 // See feed.h.
-#include "coterie/tools/backup/feed.h"
+#include "coterie/operate/backup/feed.h"
 
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
 #include "coterie/base/readable.h"
 #include "coterie/client/command.h"
-#include "coterie/tools/backup/part.h"
+#include "coterie/operate/backup/part.h"
 
 namespace coterie::backup {
 

@@ -1,5 +1,5 @@
 // See find.h.
-#include "coterie/tools/backup/find.h"
+#include "coterie/operate/backup/find.h"
 
 #include <algorithm>
 #include <map>
@@ -9,11 +9,11 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
+#include "coterie/operate/backup/logged_commands.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/user_changes.h"
-#include "coterie/tools/backup/logged_commands.h"
 
 namespace coterie::backup {
 

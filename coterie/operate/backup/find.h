@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/backup/log_walk.h"
+#include "coterie/operate/backup/log_walk.h"
 
 namespace coterie::backup {
 

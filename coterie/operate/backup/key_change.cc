@@ -1,5 +1,5 @@
 // See key_change.h.
-#include "coterie/tools/backup/key_change.h"
+#include "coterie/operate/backup/key_change.h"
 
 #include <fmt/format.h>
 

@@ -1,11 +1,11 @@
 // See log_walk.h.
-#include "coterie/tools/backup/log_walk.h"
+#include "coterie/operate/backup/log_walk.h"
 
 #include <algorithm>
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/tools/backup/feed.h"
+#include "coterie/operate/backup/feed.h"
 
 namespace coterie::backup {
 

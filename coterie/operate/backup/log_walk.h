@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/backup/catalog.h"
+#include "coterie/operate/backup/catalog.h"
 
 namespace coterie::backup {
 

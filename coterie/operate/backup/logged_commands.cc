@@ -1,5 +1,5 @@
 // See logged_commands.h.
-#include "coterie/tools/backup/logged_commands.h"
+#include "coterie/operate/backup/logged_commands.h"
 
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/eventual_write.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 namespace coterie::backup::testing {
 

@@ -1,5 +1,5 @@
 // See merged_groups.h.
-#include "coterie/tools/backup/merged_groups.h"
+#include "coterie/operate/backup/merged_groups.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // See moment.h.
-#include "coterie/tools/backup/moment.h"
+#include "coterie/operate/backup/moment.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,5 +1,5 @@
 // See new_cluster.h.
-#include "coterie/tools/backup/new_cluster.h"
+#include "coterie/operate/backup/new_cluster.h"
 
 #include <algorithm>
 #include <filesystem>

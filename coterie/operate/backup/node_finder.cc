@@ -1,5 +1,5 @@
 // See node_finder.h.
-#include "coterie/tools/backup/node_finder.h"
+#include "coterie/operate/backup/node_finder.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/client/router.h"
-#include "coterie/tools/backup/feed.h"
+#include "coterie/operate/backup/feed.h"
 
 namespace coterie::backup {
 

@@ -1,5 +1,5 @@
 // See part.h.
-#include "coterie/tools/backup/part.h"
+#include "coterie/operate/backup/part.h"
 
 #include <algorithm>
 #include <array>

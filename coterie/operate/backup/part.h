@@ -9,10 +9,10 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/operate/object_store/object_store.h"
 #include "coterie/server/compression/compression.h"
 #include "coterie/server/log/keyring.h"
 #include "coterie/server/node/messages/backup_piece.h"
-#include "coterie/tools/object_store/object_store.h"
 
 namespace coterie::backup {
 

@@ -1,12 +1,12 @@
-#include "coterie/tools/backup/part.h"
+#include "coterie/operate/backup/part.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_golden.h"
+#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/memory_store_for_test.h"
 #include "coterie/server/encryption/cryptography.h"
-#include "coterie/tools/backup/catalog.h"
-#include "coterie/tools/backup/memory_store_for_test.h"
 
 namespace coterie::backup::testing {
 namespace {

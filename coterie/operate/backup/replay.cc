@@ -1,5 +1,5 @@
 // See replay.h.
-#include "coterie/tools/backup/replay.h"
+#include "coterie/operate/backup/replay.h"
 
 #include <algorithm>
 
@@ -7,11 +7,11 @@
 #include <fmt/ranges.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/operate/backup/merged_groups.h"
 #include "coterie/server/node/replica/state_checks.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/tools/backup/merged_groups.h"
 
 namespace coterie::backup {
 

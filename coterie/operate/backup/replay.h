@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "coterie/operate/backup/log_walk.h"
 #include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/state/state.h"
-#include "coterie/tools/backup/log_walk.h"
 
 namespace coterie::backup {
 

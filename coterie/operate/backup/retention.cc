@@ -1,5 +1,5 @@
 // See retention.h.
-#include "coterie/tools/backup/retention.h"
+#include "coterie/operate/backup/retention.h"
 
 #include <map>
 #include <span>

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "coterie/base/time.h"
-#include "coterie/tools/backup/catalog.h"
+#include "coterie/operate/backup/catalog.h"
 
 namespace coterie::backup {
 

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "coterie/base/codec.h"
+#include "coterie/operate/backup/backup_test_util.h"
+#include "coterie/operate/backup/new_cluster.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/tools/backup/backup_test_util.h"
-#include "coterie/tools/backup/new_cluster.h"
 
 namespace coterie::backup::testing {
 

@@ -4,11 +4,11 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/operate/backup/memory_store_for_test.h"
+#include "coterie/operate/backup/merged_groups.h"
+#include "coterie/operate/backup/replay.h"
+#include "coterie/operate/backup/sharded_source_for_test.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/tools/backup/memory_store_for_test.h"
-#include "coterie/tools/backup/merged_groups.h"
-#include "coterie/tools/backup/replay.h"
-#include "coterie/tools/backup/sharded_source_for_test.h"
 
 namespace coterie::backup::testing {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "coterie/operate/backup/shipper.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
 #include "coterie/server/state/backup_times.h"
-#include "coterie/tools/backup/shipper.h"
 
 namespace coterie::backup::testing {
 

@@ -1,5 +1,5 @@
 // See shipper.h.
-#include "coterie/tools/backup/shipper.h"
+#include "coterie/operate/backup/shipper.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,9 +8,9 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
+#include "coterie/operate/backup/key_change.h"
+#include "coterie/operate/backup/retention.h"
 #include "coterie/server/node/replica/backup_readers.h"
-#include "coterie/tools/backup/key_change.h"
-#include "coterie/tools/backup/retention.h"
 
 namespace coterie::backup {
 

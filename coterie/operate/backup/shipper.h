@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "coterie/tools/backup/catalog.h"
-#include "coterie/tools/backup/node_finder.h"
+#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/node_finder.h"
 
 namespace coterie::backup {
 

@@ -1,5 +1,5 @@
 // See stream.h.
-#include "coterie/tools/backup/stream.h"
+#include "coterie/operate/backup/stream.h"
 
 #include <cerrno>
 #include <cstring>

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 namespace coterie::backup {
 

@@ -1,14 +1,14 @@
 // See undone_users.h.
-#include "coterie/tools/backup/undone_users.h"
+#include "coterie/operate/backup/undone_users.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "coterie/operate/backup/logged_commands.h"
+#include "coterie/operate/backup/replay.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/user_changes.h"
-#include "coterie/tools/backup/logged_commands.h"
-#include "coterie/tools/backup/replay.h"
 
 namespace coterie::backup {
 

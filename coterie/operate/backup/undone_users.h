@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "coterie/operate/backup/log_walk.h"
 #include "coterie/server/state/users.h"
-#include "coterie/tools/backup/log_walk.h"
 
 namespace coterie::backup {
 

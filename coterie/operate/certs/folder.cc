@@ -1,5 +1,5 @@
 // See folder.h. A key is always written before its certificate.
-#include "coterie/tools/certs/folder.h"
+#include "coterie/operate/certs/folder.h"
 
 #include <algorithm>
 #include <cstring>
@@ -11,7 +11,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
-#include "coterie/tools/certs/layout.h"
+#include "coterie/operate/certs/layout.h"
 
 namespace coterie::certs {
 

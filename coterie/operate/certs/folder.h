@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/certs/pem_files.h"
+#include "coterie/operate/certs/pem_files.h"
 
 namespace coterie::certs {
 

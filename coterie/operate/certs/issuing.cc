@@ -1,5 +1,5 @@
 // See issuing.h.
-#include "coterie/tools/certs/issuing.h"
+#include "coterie/operate/certs/issuing.h"
 
 #include <algorithm>
 

@@ -1,12 +1,12 @@
 // See listing.h.
-#include "coterie/tools/certs/listing.h"
+#include "coterie/operate/certs/listing.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "coterie/tools/certs/layout.h"
+#include "coterie/operate/certs/layout.h"
 
 namespace coterie::certs {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/certs/pem_files.h"
+#include "coterie/operate/certs/pem_files.h"
 
 namespace coterie::certs {
 

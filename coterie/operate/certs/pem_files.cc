@@ -1,5 +1,5 @@
 // See pem_files.h.
-#include "coterie/tools/certs/pem_files.h"
+#include "coterie/operate/certs/pem_files.h"
 
 #include <cerrno>
 #include <cstring>

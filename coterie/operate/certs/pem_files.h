@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/certs/issuing.h"
+#include "coterie/operate/certs/issuing.h"
 
 namespace coterie::certs {
 

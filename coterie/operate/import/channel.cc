@@ -1,5 +1,5 @@
 // See channel.h.
-#include "coterie/tools/import/channel.h"
+#include "coterie/operate/import/channel.h"
 
 #include <algorithm>
 #include <chrono>

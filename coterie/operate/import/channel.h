@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "coterie/client/stream.h"
+#include "coterie/operate/import/values.h"
 #include "coterie/server/resp/value.h"
-#include "coterie/tools/import/values.h"
 
 namespace coterie::importer {
 

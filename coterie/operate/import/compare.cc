@@ -1,5 +1,5 @@
 // See compare.h.
-#include "coterie/tools/import/compare.h"
+#include "coterie/operate/import/compare.h"
 
 #include <algorithm>
 #include <cstdlib>

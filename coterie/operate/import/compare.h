@@ -4,9 +4,9 @@
 #include <functional>
 #include <string_view>
 
-#include "coterie/tools/import/source.h"
-#include "coterie/tools/import/survey.h"
-#include "coterie/tools/import/target.h"
+#include "coterie/operate/import/source.h"
+#include "coterie/operate/import/survey.h"
+#include "coterie/operate/import/target.h"
 
 namespace coterie::importer {
 

@@ -1,5 +1,5 @@
 // See documents.h.
-#include "coterie/tools/import/documents.h"
+#include "coterie/operate/import/documents.h"
 
 #include <algorithm>
 #include <string>

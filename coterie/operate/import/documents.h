@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
+#include "coterie/operate/import/values.h"
 #include "coterie/server/state/json/node.h"
-#include "coterie/tools/import/values.h"
 
 namespace coterie::importer {
 

@@ -1,5 +1,5 @@
 // JSON documents in an import. tests/e2e/test_documents.py has real servers.
-#include "coterie/tools/import/documents.h"
+#include "coterie/operate/import/documents.h"
 
 #include <string>
 

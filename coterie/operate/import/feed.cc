@@ -1,5 +1,5 @@
 // See feed.h.
-#include "coterie/tools/import/feed.h"
+#include "coterie/operate/import/feed.h"
 
 #include <chrono>
 #include <utility>
@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/operate/import/survey.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/tools/import/survey.h"
 
 namespace coterie::importer {
 

@@ -13,7 +13,7 @@
 #include <span>
 #include <thread>
 
-#include "coterie/tools/import/source.h"
+#include "coterie/operate/import/source.h"
 
 namespace coterie::importer {
 

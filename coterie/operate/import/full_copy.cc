@@ -1,5 +1,5 @@
 // See full_copy.h. The import of a file is here too, because it is little more.
-#include "coterie/tools/import/full_copy.h"
+#include "coterie/operate/import/full_copy.h"
 
 #include <utility>
 
@@ -7,8 +7,8 @@
 #include <fmt/ranges.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/operate/import/compare.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/tools/import/compare.h"
 
 namespace coterie::importer {
 

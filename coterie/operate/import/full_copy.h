@@ -6,9 +6,9 @@
 #include <span>
 #include <string>
 
-#include "coterie/tools/import/spool.h"
-#include "coterie/tools/import/survey.h"
-#include "coterie/tools/import/target.h"
+#include "coterie/operate/import/spool.h"
+#include "coterie/operate/import/survey.h"
+#include "coterie/operate/import/target.h"
 
 namespace coterie::importer {
 

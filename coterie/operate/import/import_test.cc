@@ -7,10 +7,10 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/replay.h"
+#include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/rdb_file.h"
-#include "coterie/tools/import/channel.h"
-#include "coterie/tools/import/replay.h"
-#include "coterie/tools/import/survey.h"
 
 namespace coterie::importer {
 namespace {

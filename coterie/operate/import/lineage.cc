@@ -1,5 +1,5 @@
 // See lineage.h.
-#include "coterie/tools/import/lineage.h"
+#include "coterie/operate/import/lineage.h"
 
 #include <algorithm>
 #include <map>

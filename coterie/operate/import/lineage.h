@@ -5,8 +5,8 @@
 #include <set>
 #include <string>
 
-#include "coterie/tools/import/source.h"
-#include "coterie/tools/import/target.h"
+#include "coterie/operate/import/source.h"
+#include "coterie/operate/import/target.h"
 
 namespace coterie::importer {
 

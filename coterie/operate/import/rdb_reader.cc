@@ -1,5 +1,5 @@
 // See rdb_reader.h.
-#include "coterie/tools/import/rdb_reader.h"
+#include "coterie/operate/import/rdb_reader.h"
 
 #include <algorithm>
 

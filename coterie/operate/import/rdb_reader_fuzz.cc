@@ -3,9 +3,9 @@
 #include <string>
 
 #include "coterie/base/assert.h"
+#include "coterie/operate/import/survey.h"
+#include "coterie/operate/import/values.h"
 #include "coterie/server/state/rdb/rdb_file.h"
-#include "coterie/tools/import/survey.h"
-#include "coterie/tools/import/values.h"
 
 namespace coterie::importer {
 namespace {

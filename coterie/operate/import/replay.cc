@@ -1,5 +1,5 @@
 // See replay.h.
-#include "coterie/tools/import/replay.h"
+#include "coterie/operate/import/replay.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/operate/import/import.h"
+#include "coterie/operate/import/values.h"
 #include "coterie/server/resp/request_parser.h"
-#include "coterie/tools/import/import.h"
-#include "coterie/tools/import/values.h"
 
 namespace coterie::importer {
 

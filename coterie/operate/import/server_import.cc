@@ -6,12 +6,12 @@
 
 #include <fmt/format.h>
 
-#include "coterie/tools/import/compare.h"
-#include "coterie/tools/import/feed.h"
-#include "coterie/tools/import/full_copy.h"
-#include "coterie/tools/import/import.h"
-#include "coterie/tools/import/lineage.h"
-#include "coterie/tools/import/replay.h"
+#include "coterie/operate/import/compare.h"
+#include "coterie/operate/import/feed.h"
+#include "coterie/operate/import/full_copy.h"
+#include "coterie/operate/import/import.h"
+#include "coterie/operate/import/lineage.h"
+#include "coterie/operate/import/replay.h"
 
 namespace coterie::importer {
 

@@ -1,5 +1,5 @@
 // See source.h.
-#include "coterie/tools/import/source.h"
+#include "coterie/operate/import/source.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -10,9 +10,9 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/base/readable.h"
+#include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/rdb_file.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/tools/import/survey.h"
 
 namespace coterie::importer {
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/import.h"
+#include "coterie/operate/import/spool.h"
 #include "coterie/server/state/format/slot.h"
-#include "coterie/tools/import/channel.h"
-#include "coterie/tools/import/import.h"
-#include "coterie/tools/import/spool.h"
 
 namespace coterie::importer {
 

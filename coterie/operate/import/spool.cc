@@ -1,5 +1,5 @@
 // See spool.h.
-#include "coterie/tools/import/spool.h"
+#include "coterie/operate/import/spool.h"
 
 #include <cerrno>
 #include <cstdlib>

@@ -1,5 +1,5 @@
 // See survey.h.
-#include "coterie/tools/import/survey.h"
+#include "coterie/operate/import/survey.h"
 
 #include <algorithm>
 #include <optional>
@@ -8,8 +8,8 @@
 #include <fmt/ranges.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/operate/import/values.h"
 #include "coterie/server/state/data/scripts.h"
-#include "coterie/tools/import/values.h"
 
 namespace coterie::importer {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/import/import.h"
-#include "coterie/tools/import/rdb_reader.h"
+#include "coterie/operate/import/import.h"
+#include "coterie/operate/import/rdb_reader.h"
 
 namespace coterie::importer {
 

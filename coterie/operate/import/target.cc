@@ -1,5 +1,5 @@
 // See target.h.
-#include "coterie/tools/import/target.h"
+#include "coterie/operate/import/target.h"
 
 #include <algorithm>
 #include <utility>

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/import/replay.h"
-#include "coterie/tools/import/target_link.h"
+#include "coterie/operate/import/replay.h"
+#include "coterie/operate/import/target_link.h"
 
 namespace coterie::importer {
 

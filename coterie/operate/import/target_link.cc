@@ -1,5 +1,5 @@
 // See target_link.h.
-#include "coterie/tools/import/target_link.h"
+#include "coterie/operate/import/target_link.h"
 
 #include <algorithm>
 #include <utility>

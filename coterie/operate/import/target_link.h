@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "coterie/client/call_plan.h"
-#include "coterie/tools/import/channel.h"
-#include "coterie/tools/import/import.h"
+#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/import.h"
 
 namespace coterie::importer {
 

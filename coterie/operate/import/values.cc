@@ -1,5 +1,5 @@
 // See values.h.
-#include "coterie/tools/import/values.h"
+#include "coterie/operate/import/values.h"
 
 #include <algorithm>
 #include <vector>
@@ -7,12 +7,12 @@
 #include <fmt/format.h>
 
 #include "coterie/base/digest.h"
+#include "coterie/operate/import/documents.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/rdb/dump.h"
 #include "coterie/server/state/values/stream.h"
-#include "coterie/tools/import/documents.h"
 
 namespace coterie::importer {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/tools/import/rdb_reader.h"
+#include "coterie/operate/import/rdb_reader.h"
 
 namespace coterie::importer {
 

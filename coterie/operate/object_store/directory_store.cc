@@ -1,5 +1,5 @@
 // See directory_store.h.
-#include "coterie/tools/object_store/directory_store.h"
+#include "coterie/operate/object_store/directory_store.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 namespace coterie::object_store {
 

@@ -1,11 +1,11 @@
 // See object_store.h.
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 #include <fmt/format.h>
 
-#include "coterie/tools/object_store/directory_store.h"
-#include "coterie/tools/object_store/s3_settings.h"
-#include "coterie/tools/object_store/s3_store.h"
+#include "coterie/operate/object_store/directory_store.h"
+#include "coterie/operate/object_store/s3_settings.h"
+#include "coterie/operate/object_store/s3_store.h"
 
 namespace coterie::object_store {
 

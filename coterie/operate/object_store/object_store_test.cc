@@ -1,6 +1,6 @@
 // The contract of an ObjectStore. It is checked in a directory, and also under the s3:// address in
 // COTERIE_TEST_S3 if that is set (tests/engines/test_s3.py).
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "coterie/tools/object_store/s3_settings.h"
-#include "coterie/tools/object_store/s3_signature.h"
-#include "coterie/tools/object_store/s3_xml.h"
+#include "coterie/operate/object_store/s3_settings.h"
+#include "coterie/operate/object_store/s3_signature.h"
+#include "coterie/operate/object_store/s3_xml.h"
 
 namespace coterie::object_store {
 namespace {

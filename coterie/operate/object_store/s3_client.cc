@@ -1,5 +1,5 @@
 // See s3_client.h.
-#include "coterie/tools/object_store/s3_client.h"
+#include "coterie/operate/object_store/s3_client.h"
 
 #include <chrono>
 #include <thread>
@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/tools/object_store/s3_xml.h"
+#include "coterie/operate/object_store/s3_xml.h"
 
 namespace coterie::object_store {
 

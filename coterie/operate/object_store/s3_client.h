@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/object_store/s3_credentials.h"
+#include "coterie/operate/object_store/s3_credentials.h"
 
 namespace coterie::object_store {
 

@@ -1,5 +1,5 @@
 // See s3_credential_process.h.
-#include "coterie/tools/object_store/s3_credential_process.h"
+#include "coterie/operate/object_store/s3_credential_process.h"
 
 #include <array>
 #include <chrono>

@@ -1,5 +1,5 @@
 // See s3_credential_sources.h.
-#include "coterie/tools/object_store/s3_credential_sources.h"
+#include "coterie/operate/object_store/s3_credential_sources.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/host.h"
-#include "coterie/tools/object_store/s3_credential_process.h"
-#include "coterie/tools/object_store/s3_xml.h"
+#include "coterie/operate/object_store/s3_credential_process.h"
+#include "coterie/operate/object_store/s3_xml.h"
 
 namespace coterie::object_store {
 

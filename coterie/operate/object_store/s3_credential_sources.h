@@ -5,8 +5,8 @@
 #include <functional>
 #include <optional>
 
-#include "coterie/tools/object_store/s3_settings.h"
-#include "coterie/tools/object_store/s3_signature.h"
+#include "coterie/operate/object_store/s3_settings.h"
+#include "coterie/operate/object_store/s3_signature.h"
 
 namespace coterie::object_store {
 

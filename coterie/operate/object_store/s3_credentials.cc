@@ -1,5 +1,5 @@
 // See s3_credentials.h.
-#include "coterie/tools/object_store/s3_credentials.h"
+#include "coterie/operate/object_store/s3_credentials.h"
 
 #include <algorithm>
 

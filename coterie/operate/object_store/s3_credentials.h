@@ -2,7 +2,7 @@
 // that vanishes does not turn the program into another user.
 #pragma once
 
-#include "coterie/tools/object_store/s3_credential_sources.h"
+#include "coterie/operate/object_store/s3_credential_sources.h"
 
 namespace coterie::object_store {
 

@@ -1,5 +1,5 @@
 // The sources of credentials and their renewal. No socket is opened: a function plays all services.
-#include "coterie/tools/object_store/s3_credentials.h"
+#include "coterie/operate/object_store/s3_credentials.h"
 
 #include <filesystem>
 #include <fstream>
@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "coterie/tools/object_store/s3_credential_process.h"
+#include "coterie/operate/object_store/s3_credential_process.h"
 
 namespace coterie::object_store {
 namespace {

@@ -1,5 +1,5 @@
 // See s3_http.h.
-#include "coterie/tools/object_store/s3_http.h"
+#include "coterie/operate/object_store/s3_http.h"
 
 #include <array>
 #include <utility>

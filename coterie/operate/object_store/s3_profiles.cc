@@ -1,5 +1,5 @@
 // See s3_profiles.h.
-#include "coterie/tools/object_store/s3_profiles.h"
+#include "coterie/operate/object_store/s3_profiles.h"
 
 #include <algorithm>
 #include <fstream>

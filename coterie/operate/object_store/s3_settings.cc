@@ -1,5 +1,5 @@
 // See s3_settings.h.
-#include "coterie/tools/object_store/s3_settings.h"
+#include "coterie/operate/object_store/s3_settings.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/written_number.h"
-#include "coterie/tools/object_store/s3_http.h"
+#include "coterie/operate/object_store/s3_http.h"
 
 namespace coterie::object_store {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/object_store/s3_profiles.h"
+#include "coterie/operate/object_store/s3_profiles.h"
 
 namespace coterie::object_store {
 

@@ -1,5 +1,5 @@
 // See s3_signature.h.
-#include "coterie/tools/object_store/s3_signature.h"
+#include "coterie/operate/object_store/s3_signature.h"
 
 #include <algorithm>
 #include <array>

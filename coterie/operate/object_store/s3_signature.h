@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/tools/object_store/s3_http.h"
+#include "coterie/operate/object_store/s3_http.h"
 
 namespace coterie::object_store {
 

@@ -1,5 +1,5 @@
 // See s3_store.h.
-#include "coterie/tools/object_store/s3_store.h"
+#include "coterie/operate/object_store/s3_store.h"
 
 #include <algorithm>
 #include <charconv>
@@ -11,8 +11,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include "coterie/tools/object_store/s3_client.h"
-#include "coterie/tools/object_store/s3_xml.h"
+#include "coterie/operate/object_store/s3_client.h"
+#include "coterie/operate/object_store/s3_xml.h"
 
 namespace coterie::object_store {
 

@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "coterie/tools/object_store/object_store.h"
-#include "coterie/tools/object_store/s3_settings.h"
+#include "coterie/operate/object_store/object_store.h"
+#include "coterie/operate/object_store/s3_settings.h"
 
 namespace coterie::object_store {
 

@@ -1,5 +1,5 @@
 // See s3_xml.h.
-#include "coterie/tools/object_store/s3_xml.h"
+#include "coterie/operate/object_store/s3_xml.h"
 
 #include <algorithm>
 #include <sstream>

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/object_store/object_store.h"
+#include "coterie/operate/object_store/object_store.h"
 
 namespace coterie::object_store {
 

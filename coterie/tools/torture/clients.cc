@@ -9,13 +9,13 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::torture {
 
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 
 // Whoever could not even send does not try again at once.
 constexpr Duration pause_after_refusal = milliseconds(20);

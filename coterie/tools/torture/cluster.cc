@@ -134,13 +134,12 @@ std::vector<std::string> Cluster::arguments_of(uint64_t node) const {
 }
 
 void Cluster::remember(uint64_t node, NodeEvent::Kind kind, std::string how) {
-  events_.push_back(
-      {.node = node, .kind = kind, .at = process::monotonic_now(), .how = std::move(how)});
+  events_.push_back({.node = node, .kind = kind, .at = os::monotonic_now(), .how = std::move(how)});
 }
 
 Result<void> Cluster::launch(uint64_t node) {
   if (running(node)) return {};
-  process::SpawnOptions options{
+  os::SpawnOptions options{
       .program = options_.program, .arguments = arguments_of(node), .output = log_of(node)};
   if (!options_.disk_shim.empty()) {
     options.environment = {"LD_PRELOAD=" + options_.disk_shim,
@@ -182,7 +181,7 @@ std::vector<Ending> Cluster::ended() {
     if (::waitpid(static_cast<pid_t>(at(node).process.pid), &wait_status, WNOHANG) <= 0) continue;
     at(node).process = {};
     all.push_back(
-        {node, fmt::format("{}: {}", process::describe_end(wait_status), last_line(log_of(node)))});
+        {node, fmt::format("{}: {}", os::describe_end(wait_status), last_line(log_of(node)))});
     remember(node, NodeEvent::Kind::ended, all.back().how);
   }
   return all;

@@ -16,8 +16,8 @@
 #include "coterie/base/time.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/redis_url.h"
+#include "coterie/os/process.h"
 #include "coterie/server/resp/value.h"
-#include "coterie/tools/process/process.h"
 #include "coterie/tools/torture/cluster_events.h"
 #include "coterie/tools/torture/network.h"
 
@@ -83,7 +83,7 @@ class Cluster {
 
  private:
   struct Node {
-    process::ProcessId process;
+    os::ProcessId process;
   };
 
   Cluster(const ClusterOptions& options, std::unique_ptr<Network> network);

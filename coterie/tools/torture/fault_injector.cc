@@ -128,7 +128,7 @@ uint64_t FaultInjector::leader() const {
 Result<void> FaultInjector::begin(const ScheduledFault& planned, Instant now) {
   const ScheduledFault fault = struck_at(planned, planned.aimed ? leader() : 0);
   active_.push_back({fault, now + fault.length, struck_.size()});
-  struck_.push_back({.fault = fault, .start = process::monotonic_now()});
+  struck_.push_back({.fault = fault, .start = os::monotonic_now()});
   if (is_of_links(fault.kind)) {
     next_reset_ = now;
     COTERIE_CHECK(set_links());
@@ -165,7 +165,7 @@ Result<void> FaultInjector::begin_at(const ScheduledFault& fault, uint64_t node)
 
 Result<void> FaultInjector::end(const Active& active) {
   const ScheduledFault& fault = active.fault;
-  struck_[active.index].end = process::monotonic_now();
+  struck_[active.index].end = os::monotonic_now();
   if (is_of_links(fault.kind)) {
     COTERIE_CHECK(count_dropped_packets());
     return set_links();
@@ -181,11 +181,11 @@ Result<void> FaultInjector::end_at(const ScheduledFault& fault, uint64_t node) {
       return {};
     case FaultKind::sync:
       COTERIE_CHECK(cluster_.let_syncs_fail(node, false));
-      may_stop_[node].until = process::monotonic_now() + stop_patience;
+      may_stop_[node].until = os::monotonic_now() + stop_patience;
       return cluster_.launch(node);
     case FaultKind::full:
       COTERIE_CHECK(cluster_.free_disk(node));
-      may_stop_[node].until = process::monotonic_now() + stop_patience;
+      may_stop_[node].until = os::monotonic_now() + stop_patience;
       return cluster_.launch(node);
     default:
       return cluster_.launch(node);

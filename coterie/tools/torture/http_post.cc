@@ -15,13 +15,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::torture {
 
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 
 constexpr Duration http_connect_patience = seconds(1);
 constexpr Duration http_look_interval = milliseconds(100);  // how soon it is noticed that we stop

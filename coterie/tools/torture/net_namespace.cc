@@ -70,9 +70,9 @@ Result<std::unique_ptr<NetNamespace::Visit>> NetNamespace::visit() const {
   return inside;
 }
 
-Result<process::ProcessId> NetNamespace::spawn(const process::SpawnOptions& options) const {
+Result<os::ProcessId> NetNamespace::spawn(const os::SpawnOptions& options) const {
   COTERIE_TRY(inside, visit());
-  return process::spawn(options);
+  return os::spawn(options);
 }
 
 Result<std::string> NetNamespace::run(const std::vector<std::string>& words) const {
@@ -88,7 +88,7 @@ Result<std::string> NetNamespace::run(const std::vector<std::string>& words) con
   ::close(file);
   if (!child) return tl::unexpected(child.error());
   if (status == 0) return output;
-  return fail(Fault::refused, fmt::format("{} {}: {}", words[0], process::describe_end(status),
+  return fail(Fault::refused, fmt::format("{} {}: {}", words[0], os::describe_end(status),
                                           output.substr(0, output.find('\n'))));
 }
 

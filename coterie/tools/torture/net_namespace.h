@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::torture {
 
@@ -36,7 +36,7 @@ class NetNamespace {
   const std::string& path() const { return path_; }
 
   Result<std::unique_ptr<Visit>> visit() const;
-  Result<process::ProcessId> spawn(const process::SpawnOptions& options) const;
+  Result<os::ProcessId> spawn(const os::SpawnOptions& options) const;
   // Runs a short command in it, and returns its output. The first word is the program's path.
   // Fault::refused: the command has failed.
   Result<std::string> run(const std::vector<std::string>& words) const;

@@ -9,7 +9,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/client/redis_url.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 #include "coterie/tools/torture/fault_schedule.h"
 
 namespace coterie::torture {
@@ -22,7 +22,7 @@ class Network {
   // The HOST:PORT that `from` dials to reach `to`. If they are the same node, where it listens.
   virtual std::string peer_address(uint64_t from, uint64_t to) const = 0;
   // Starts the node's `coterie serve`, with any further flags that this network needs.
-  virtual Result<process::ProcessId> spawn(uint64_t node, process::SpawnOptions options) = 0;
+  virtual Result<os::ProcessId> spawn(uint64_t node, os::SpawnOptions options) = 0;
 
   // From the return on, exactly these faults of links are in force.
   virtual Result<void> set_faults(const std::vector<ScheduledFault>& faults) = 0;

@@ -75,7 +75,7 @@ class PacketNetwork final : public Network {
     return fmt::format("{}:{}", host_address(to), port_for_peers);
   }
 
-  Result<process::ProcessId> spawn(uint64_t node, process::SpawnOptions options) override {
+  Result<os::ProcessId> spawn(uint64_t node, os::SpawnOptions options) override {
     options.arguments.insert(options.arguments.end(),
                              {"--insecure-network", "--requirepass", node_password});
     return hosts_.at(node - 1)->spawn(options);

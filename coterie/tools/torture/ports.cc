@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "coterie/tools/process/loopback.h"
+#include "coterie/os/loopback.h"
 
 namespace coterie::torture {
 
@@ -20,7 +20,7 @@ Result<Listener> Ports::listen() {
   for (int i = 0; i < tries; ++i) {
     const auto port = static_cast<uint16_t>(random_.between(first_port, last_port));
     if (given_.contains(port)) continue;
-    const auto socket = process::listen_on_loopback(port, listen_backlog);
+    const auto socket = os::listen_on_loopback(port, listen_backlog);
     if (!socket) continue;
     given_.insert(port);
     return Listener{.socket = *socket, .port = port};

@@ -21,13 +21,13 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::torture {
 
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 
 constexpr int waiting_max = 64;  // connections that were not yet accepted
 

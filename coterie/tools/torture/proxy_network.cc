@@ -21,8 +21,8 @@ class ProxyNetwork final : public Network {
 
   Result<void> connect(uint64_t nodes) {
     // Two runs with one seed may be side by side: ports are not the seed's.
-    Ports ports(mix_seed(static_cast<uint64_t>(getpid()),
-                         static_cast<uint64_t>(process::monotonic_now().ns)));
+    Ports ports(
+        mix_seed(static_cast<uint64_t>(getpid()), static_cast<uint64_t>(os::monotonic_now().ns)));
     for (uint64_t to = 1; to <= nodes; ++to) {
       COTERIE_TRY(client_port, ports.free());
       COTERIE_TRY(peer_port, ports.free());
@@ -47,8 +47,8 @@ class ProxyNetwork final : public Network {
     return fmt::format("127.0.0.1:{}", from == to ? peer_ports_.at(to) : links_.at({from, to}));
   }
 
-  Result<process::ProcessId> spawn(uint64_t /*node*/, process::SpawnOptions options) override {
-    return process::spawn(options);
+  Result<os::ProcessId> spawn(uint64_t /*node*/, os::SpawnOptions options) override {
+    return os::spawn(options);
   }
 
   Result<void> set_faults(const std::vector<ScheduledFault>& faults) override {

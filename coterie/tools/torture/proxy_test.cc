@@ -7,13 +7,13 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 #include "coterie/tools/torture/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 
 // A listener, a link to it, and connections through it.
 class ProxyTest : public testing::Test {

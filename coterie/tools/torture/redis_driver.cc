@@ -5,13 +5,13 @@
 #include <string_view>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::torture {
 
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 
 constexpr Duration connect_patience = seconds(1);
 constexpr Duration redis_look_interval = milliseconds(100);  // how soon stop() is noticed

@@ -20,7 +20,7 @@ namespace coterie::torture {
 
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 using workload::Kind;
 
 constexpr Duration start_patience = seconds(60);   // until a new cluster is whole

@@ -10,13 +10,13 @@
 #include <gtest/gtest.h>
 #include <poll.h>
 
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 #include "coterie/tools/torture/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
 
-using process::monotonic_now;
+using os::monotonic_now;
 using testing::HasSubstr;
 using testing::IsEmpty;
 

@@ -21,7 +21,7 @@
 
 #include "coterie/base/system_call.h"
 #include "coterie/course/exercise_runner/host/call_filter.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::exercise {
 
@@ -76,7 +76,7 @@ Result<std::unique_ptr<ProcessGroup>> ProcessGroup::start(const Command& command
   if (child == 0) group->become(command, prepare);
   setpgid(child, child);  // here too: either process may run first
   group->leader_ = child;
-  group->next_check_ = process::monotonic_now() + check_interval;
+  group->next_check_ = os::monotonic_now() + check_interval;
   return group;
 }
 
@@ -173,7 +173,7 @@ Result<void> ProcessGroup::collect() {
 
 Result<void> ProcessGroup::check_usage() {
   const Usage usage = usage_of(leader_);
-  next_check_ = process::monotonic_now() + check_interval;
+  next_check_ = os::monotonic_now() + check_interval;
   if (usage.threads > limits_.threads)
     return exceeded(fmt::format("has more than {} processes and threads", limits_.threads));
   if (usage.memory_bytes > limits_.memory_bytes)
@@ -188,7 +188,7 @@ Result<void> ProcessGroup::check_usage() {
 
 Result<void> ProcessGroup::supervise() {
   if (interrupted != 0) return fail(Fault::io, "was interrupted");
-  return process::monotonic_now() >= next_check_ ? check_usage() : Result<void>();
+  return os::monotonic_now() >= next_check_ ? check_usage() : Result<void>();
 }
 
 // The threads are sampled after each check_interval of waiting. Samples are counted, not the time
@@ -198,7 +198,7 @@ Result<Activity> ProcessGroup::wait(bool for_room) {
                     {out_.read_end, POLLIN, 0},
                     {error_.read_end, POLLIN, 0},
                     {for_room ? in_.write_end : -1, POLLOUT, 0}};
-  const Instant begin = process::monotonic_now();
+  const Instant begin = os::monotonic_now();
   const int64_t left_ms = std::max<int64_t>(1, (check_interval - waited_).ms());
   if (poll(ready, std::size(ready), static_cast<int>(left_ms)) == 0) {
     waited_ = {};
@@ -211,7 +211,7 @@ Result<Activity> ProcessGroup::wait(bool for_room) {
     return fail(Fault::invalid,
                 fmt::format("slept for {:g} s of real time", limits_.asleep.seconds()));
   }
-  waited_ = waited_ + (process::monotonic_now() - begin);
+  waited_ = waited_ + (os::monotonic_now() - begin);
   if (signalfd_siginfo signal; ready[0].revents != 0)
     system_call([&] { return read(child_signals_, &signal, sizeof signal); });
   if (ready[1].revents != 0 || ready[2].revents != 0) {
@@ -237,7 +237,7 @@ Result<std::string> ProcessGroup::await_line() {
     COTERIE_CHECK(collect());
     if (auto line = take_line()) return *std::move(line);
     const int status = end.si_code == CLD_EXITED ? W_EXITCODE(end.si_status, 0) : end.si_status;
-    return fail(Fault::refused, process::describe_end(status));
+    return fail(Fault::refused, os::describe_end(status));
   }
 }
 

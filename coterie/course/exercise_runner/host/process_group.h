@@ -25,7 +25,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/course/exercise_runner/host/usage.h"
-#include "coterie/tools/process/shell_word.h"
+#include "coterie/os/shell_word.h"
 
 namespace coterie::exercise {
 
@@ -46,7 +46,7 @@ struct Command {
   Limits limits = {};
 };
 
-using process::shell_word;
+using os::shell_word;
 
 // From now on SIGINT, SIGTERM and SIGHUP make every wait fail, so that all is cleaned up.
 void fail_waits_on_interrupt();

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "coterie/course/exercise_runner/host/usage.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::exercise {
 
@@ -142,7 +142,7 @@ Result<void> Scheduler::take_event() {
   }
   if (event.thread == group_->leader()) {
     COTERIE_CHECK(group_->collect());
-    return fail(Fault::refused, process::describe_end(event.status));
+    return fail(Fault::refused, os::describe_end(event.status));
   }
   if (thread == nullptr) return {};
   thread->state = State::ended;

@@ -15,7 +15,7 @@
 #include "coterie/course/lab_runner/real/measure.h"
 #include "coterie/course/lab_runner/real/socket.h"
 #include "coterie/course/lab_runner/real/system_error.h"
-#include "coterie/tools/process/own_files.h"
+#include "coterie/os/own_files.h"
 #include "coterie/tools/torture/ports.h"
 
 namespace coterie::real {
@@ -37,7 +37,7 @@ Result<void> remove_when_parent_dies(const std::string& folder) {
 }
 
 Result<std::unique_ptr<Cluster>> Cluster::start() {
-  const std::string program = process::find_own_file("coterie");
+  const std::string program = os::find_own_file("coterie");
   if (program.empty())
     return fail(Fault::not_found, "the program coterie is missing: ./dev program builds it");
   std::error_code error;
@@ -59,7 +59,7 @@ Cluster::~Cluster() {
 Result<void> Cluster::launch(const std::string& program) {
   COTERIE_TRY(remover, Worker::start([this] { return remove_when_parent_dies(folder_); }));
   remover_.emplace(std::move(remover));
-  torture::Ports ports(static_cast<uint64_t>(process::monotonic_now().ns));
+  torture::Ports ports(static_cast<uint64_t>(os::monotonic_now().ns));
   std::string peers;
   for (size_t id = 1; id <= nodes; ++id) {
     COTERIE_TRY(port, ports.free());
@@ -71,13 +71,13 @@ Result<void> Cluster::launch(const std::string& program) {
     url.host = "127.0.0.1";
     url.port = port;
     const std::string data = fmt::format("{}/{}", folder_, id);
-    const process::SpawnOptions options{
+    const os::SpawnOptions options{
         .program = program,
         .arguments = {"coterie", "serve", "--node", std::to_string(id), "--cluster", peers,
                       "--listen", fmt::format("{}:{}", url.host, port), "--http", "off", "--data",
                       data},
         .output = data + ".log"};
-    COTERIE_TRY(started, process::spawn(options));
+    COTERIE_TRY(started, os::spawn(options));
     processes_.push_back(started);
   }
   return {};
@@ -104,7 +104,7 @@ void Cluster::kill(size_t node) {
 }
 
 ClusterCounter::ClusterCounter(const Cluster& cluster, size_t first_node)
-    : cluster_(cluster), node_(first_node), key_(std::to_string(process::monotonic_now().ns)) {}
+    : cluster_(cluster), node_(first_node), key_(std::to_string(os::monotonic_now().ns)) {}
 
 Result<uint64_t> ClusterCounter::increment(size_t client, const std::function<void()>& sent) {
   number_ += 1;

@@ -15,7 +15,7 @@
 #include "coterie/base/result.h"
 #include "coterie/client/redis_link.h"
 #include "coterie/course/lab_runner/real/worker.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::real {
 
@@ -47,7 +47,7 @@ class Cluster {
   std::string folder_;
   std::optional<Worker> remover_;
   std::vector<client::RedisUrl> urls_;
-  std::vector<process::ProcessId> processes_;
+  std::vector<os::ProcessId> processes_;
 };
 
 // A client of a new counter in a cluster, which outlives it. Its requests are numbered, so that it

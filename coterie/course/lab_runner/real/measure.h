@@ -11,17 +11,17 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/course/lab_runner/row.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::real {
 
 class Stopwatch {
  public:
-  Duration elapsed() const { return process::monotonic_now() - started_; }
+  Duration elapsed() const { return os::monotonic_now() - started_; }
   double seconds() const { return elapsed().seconds(); }
 
  private:
-  Instant started_ = process::monotonic_now();
+  Instant started_ = os::monotonic_now();
 };
 
 struct Summary {

@@ -37,13 +37,13 @@ TEST(RealWorker, ReportsThatItFailed) {
 }
 
 TEST(RealWorker, EndsWithItsOwner) {
-  process::ProcessId id;
+  os::ProcessId id;
   {
     const auto worker = Worker::start(wait_for_ever);
-    id = process::identify(worker->pid());
-    EXPECT_TRUE(process::is_alive(id));
+    id = os::identify(worker->pid());
+    EXPECT_TRUE(os::is_alive(id));
   }
-  EXPECT_FALSE(process::is_alive(id));
+  EXPECT_FALSE(os::is_alive(id));
 }
 
 TEST(RealWorker, EndsWhenItsParentIsKilled) {

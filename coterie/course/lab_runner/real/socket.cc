@@ -11,7 +11,7 @@
 
 #include "coterie/base/system_call.h"
 #include "coterie/course/lab_runner/real/system_error.h"
-#include "coterie/tools/process/loopback.h"
+#include "coterie/os/loopback.h"
 
 namespace coterie::real {
 
@@ -79,7 +79,7 @@ Result<void> Socket::receive(std::span<char> buffer) const {
 }
 
 Result<Listener> Listener::open() {
-  COTERIE_TRY(descriptor, process::listen_on_loopback(0, SOMAXCONN));
+  COTERIE_TRY(descriptor, os::listen_on_loopback(0, SOMAXCONN));
   Socket socket = tcp_socket(descriptor);
   fcntl(descriptor, F_SETFL, 0);  // blocking
   sockaddr_in address{};

@@ -11,7 +11,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/system_call.h"
 #include "coterie/course/lab_runner/real/system_error.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::real {
 
@@ -32,7 +32,7 @@ Result<void> Worker::wait() {
   const pid_t pid = std::exchange(pid_, 0);
   int status = 0;
   if (system_call([&] { return waitpid(pid, &status, 0); }) < 0) return cannot("wait for a worker");
-  if (status != 0) return fail(Fault::io, "a worker: " + process::describe_end(status));
+  if (status != 0) return fail(Fault::io, "a worker: " + os::describe_end(status));
   return {};
 }
 

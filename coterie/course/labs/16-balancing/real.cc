@@ -47,17 +47,17 @@ class Balancer {
 
   Result<Measured> run(uint64_t requests) {
     for (uint32_t i = 0; i < options_.servers; ++i) COTERIE_CHECK(start_server());
-    Instant due = process::monotonic_now();
+    Instant due = os::monotonic_now();
     for (uint64_t i = 0; i < requests; ++i) {
       due = due + draw_gap(options_, random_);
       do {
         COTERIE_CHECK(collect(due));
-      } while (process::monotonic_now() < due);
+      } while (os::monotonic_now() < due);
       COTERIE_CHECK(send(due));
     }
-    const Instant limit = process::monotonic_now() + real::patience;
+    const Instant limit = os::monotonic_now() + real::patience;
     while (measured_.response_ns.count() + measured_.refused.hits < requests &&
-           process::monotonic_now() < limit)
+           os::monotonic_now() < limit)
       COTERIE_CHECK(collect(limit));
     return measured_;
   }
@@ -85,7 +85,7 @@ class Balancer {
 
   // Takes the answers that are there, or else waits for one, at most until then.
   Result<void> collect(Instant until) {
-    const int64_t wait_ns = std::max<int64_t>(0, (until - process::monotonic_now()).ns);
+    const int64_t wait_ns = std::max<int64_t>(0, (until - os::monotonic_now()).ns);
     const timespec wait{wait_ns / seconds(1).ns, wait_ns % seconds(1).ns};
     if (ppoll(polled_.data(), polled_.size(), &wait, nullptr) < 0) {
       if (errno == EINTR) return {};
@@ -95,7 +95,7 @@ class Balancer {
       if (polled_[i].revents == 0) continue;
       COTERIE_TRY(job, sockets_[i].receive_value<Job>());
       pool_.finished(NodeId(i + 1));
-      measured_.response_ns.record((process::monotonic_now() - job.due).ns);
+      measured_.response_ns.record((os::monotonic_now() - job.due).ns);
     }
     return {};
   }

@@ -142,7 +142,7 @@ Result<void> Servers::launch() {
   }
   for (const Side side : {east, west}) {
     for (const real::Stopwatch watch; !sql(side, "SELECT"); usleep(20'000)) {
-      if (watch.elapsed() > start_patience || process::identify(processes_[side].pid()).pid == 0)
+      if (watch.elapsed() > start_patience || os::identify(processes_[side].pid()).pid == 0)
         return tl::unexpected(failure_of(side_names[side]));
     }
   }

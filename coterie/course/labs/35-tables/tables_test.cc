@@ -7,7 +7,7 @@
 #include "coterie/course/lab_runner/real/socket.h"
 #include "coterie/course/labs/35-tables/real.h"
 #include "coterie/course/labs/35-tables/real_servers.h"
-#include "coterie/tools/process/process.h"
+#include "coterie/os/process.h"
 
 namespace coterie::labs::tabular {
 
@@ -75,8 +75,8 @@ TEST_F(TablesOnPostgres, AKilledLabLeavesNoServerAndNoFileBehind) {
   std::string told(4096, 0);
   told.resize(pair.client.receive_some(told).value());
   ASSERT_FALSE(told.empty());
-  const process::ProcessId server = process::identify(static_cast<int64_t>(numbers_in(told)[0]));
-  EXPECT_TRUE(process::wait_for_end(server, seconds(60)));
+  const os::ProcessId server = os::identify(static_cast<int64_t>(numbers_in(told)[0]));
+  EXPECT_TRUE(os::wait_for_end(server, seconds(60)));
   EXPECT_FALSE(pair.client.receive_value<char>());  // until the last of its workers has ended
   EXPECT_FALSE(std::filesystem::exists(told.substr(told.find('/'))));
 }

@@ -1,5 +1,5 @@
 // See cell_notation.h.
-#include "coterie/tools/pipe/files_in/cell_notation.h"
+#include "coterie/data/pipe/files_in/cell_notation.h"
 
 #include <algorithm>
 #include <array>

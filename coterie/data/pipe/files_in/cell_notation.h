@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/tools/pipe/column.h"
+#include "coterie/data/pipe/column.h"
 
 namespace coterie::pipe {
 

@@ -1,8 +1,8 @@
 // See column_survey.h.
-#include "coterie/tools/pipe/files_in/column_survey.h"
+#include "coterie/data/pipe/files_in/column_survey.h"
 
 #include "coterie/base/written_text.h"
-#include "coterie/tools/pipe/files_in/cell_notation.h"
+#include "coterie/data/pipe/files_in/cell_notation.h"
 
 namespace coterie::pipe {
 

@@ -1,11 +1,11 @@
 // See csv_column.h.
-#include "coterie/tools/pipe/files_in/csv_column.h"
+#include "coterie/data/pipe/files_in/csv_column.h"
 
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/files_in/cell_notation.h"
-#include "coterie/tools/pipe/record.h"
+#include "coterie/data/pipe/files_in/cell_notation.h"
+#include "coterie/data/pipe/record.h"
 
 namespace coterie::pipe {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/files_in/column_survey.h"
-#include "coterie/tools/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/files_in/column_survey.h"
+#include "coterie/data/pipe/files_in/file_source.h"
 
 namespace coterie::pipe {
 

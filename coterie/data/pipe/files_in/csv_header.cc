@@ -1,5 +1,5 @@
 // See csv_header.h.
-#include "coterie/tools/pipe/files_in/csv_header.h"
+#include "coterie/data/pipe/files_in/csv_header.h"
 
 #include <algorithm>
 #include <map>
@@ -9,9 +9,9 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/pipe/files_in/cell_notation.h"
-#include "coterie/tools/pipe/files_in/csv_row.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/files_in/cell_notation.h"
+#include "coterie/data/pipe/files_in/csv_row.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/files_in/file_source.h"
 
 namespace coterie::pipe {
 

@@ -7,10 +7,10 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/utf8.h"
-#include "coterie/tools/pipe/files_in/cell_notation.h"
-#include "coterie/tools/pipe/files_in/csv_header.h"
-#include "coterie/tools/pipe/files_in/csv_row.h"
-#include "coterie/tools/pipe/files_in/row_reader.h"
+#include "coterie/data/pipe/files_in/cell_notation.h"
+#include "coterie/data/pipe/files_in/csv_header.h"
+#include "coterie/data/pipe/files_in/csv_row.h"
+#include "coterie/data/pipe/files_in/row_reader.h"
 
 namespace coterie::pipe {
 

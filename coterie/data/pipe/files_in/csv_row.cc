@@ -1,5 +1,5 @@
 // See csv_row.h.
-#include "coterie/tools/pipe/files_in/csv_row.h"
+#include "coterie/data/pipe/files_in/csv_row.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,5 +1,5 @@
 // See earlier_rules.h.
-#include "coterie/tools/pipe/files_in/earlier_rules.h"
+#include "coterie/data/pipe/files_in/earlier_rules.h"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "coterie/tools/pipe/files_in/csv_column.h"
+#include "coterie/data/pipe/files_in/csv_column.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See file_source.h.
-#include "coterie/tools/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/files_in/file_source.h"
 
 #include <algorithm>
 #include <charconv>
@@ -12,10 +12,10 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/files_in/earlier_rules.h"
-#include "coterie/tools/pipe/files_in/input_file.h"
-#include "coterie/tools/pipe/files_in/row_reader.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/files_in/earlier_rules.h"
+#include "coterie/data/pipe/files_in/input_file.h"
+#include "coterie/data/pipe/files_in/row_reader.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

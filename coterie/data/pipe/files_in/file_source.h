@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/files_in/csv_row.h"
-#include "coterie/tools/pipe/source.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/files_in/csv_row.h"
+#include "coterie/data/pipe/source.h"
 
 namespace coterie::pipe {
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/pipe/files_in/file_source.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/json_parts.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie::pipe;

@@ -1,5 +1,5 @@
 // Files as people save them give the rows of a clean file, or a message that names the cause.
-#include "coterie/tools/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/files_in/file_source.h"
 
 #include <fstream>
 

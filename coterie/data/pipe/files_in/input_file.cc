@@ -1,5 +1,5 @@
 // See input_file.h.
-#include "coterie/tools/pipe/files_in/input_file.h"
+#include "coterie/data/pipe/files_in/input_file.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -15,7 +15,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
-#include "coterie/tools/gzip/gzip_reader.h"
+#include "coterie/data/gzip/gzip_reader.h"
 
 namespace coterie::pipe {
 

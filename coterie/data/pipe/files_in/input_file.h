@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/folder_files.h"
+#include "coterie/data/pipe/folder_files.h"
 
 namespace coterie::pipe {
 

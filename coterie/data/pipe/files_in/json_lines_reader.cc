@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/utf8.h"
-#include "coterie/tools/pipe/files_in/row_reader.h"
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/files_in/row_reader.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/pipe/files_in/csv_column.h"
-#include "coterie/tools/pipe/files_in/file_source.h"
-#include "coterie/tools/pipe/files_in/text_file.h"
+#include "coterie/data/pipe/files_in/csv_column.h"
+#include "coterie/data/pipe/files_in/file_source.h"
+#include "coterie/data/pipe/files_in/text_file.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See text_file.h.
-#include "coterie/tools/pipe/files_in/text_file.h"
+#include "coterie/data/pipe/files_in/text_file.h"
 
 #include <algorithm>
 #include <cstring>

@@ -14,7 +14,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/gzip/gzip_reader.h"
+#include "coterie/data/gzip/gzip_reader.h"
 
 namespace coterie::pipe {
 

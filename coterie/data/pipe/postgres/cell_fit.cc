@@ -1,5 +1,5 @@
 // See cell_fit.h.
-#include "coterie/tools/pipe/postgres/cell_fit.h"
+#include "coterie/data/pipe/postgres/cell_fit.h"
 
 #include <algorithm>
 

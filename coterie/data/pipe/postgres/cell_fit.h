@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "coterie/tools/pipe/postgres/table.h"
+#include "coterie/data/pipe/postgres/table.h"
 
 namespace coterie::pipe {
 

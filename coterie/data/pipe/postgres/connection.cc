@@ -1,5 +1,5 @@
 // See connection.h. The codes are those of PostgreSQL's manual, appendix A.
-#include "coterie/tools/pipe/postgres/connection.h"
+#include "coterie/data/pipe/postgres/connection.h"
 
 #include <algorithm>
 #include <chrono>
@@ -15,7 +15,7 @@
 #include <poll.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
 

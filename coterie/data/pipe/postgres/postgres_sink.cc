@@ -1,5 +1,5 @@
 // See postgres_sink.h.
-#include "coterie/tools/pipe/postgres/postgres_sink.h"
+#include "coterie/data/pipe/postgres/postgres_sink.h"
 
 #include <algorithm>
 #include <optional>
@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/checkpoint.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/postgres/sql_text.h"
-#include "coterie/tools/pipe/postgres/table_writer.h"
+#include "coterie/data/pipe/checkpoint.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/postgres/table_writer.h"
 
 namespace coterie::pipe {
 

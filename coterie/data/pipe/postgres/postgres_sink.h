@@ -10,8 +10,8 @@
 #include <string>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/column.h"
-#include "coterie/tools/pipe/sink.h"
+#include "coterie/data/pipe/column.h"
+#include "coterie/data/pipe/sink.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See row_encoder.h.
-#include "coterie/tools/pipe/postgres/row_encoder.h"
+#include "coterie/data/pipe/postgres/row_encoder.h"
 
 #include <algorithm>
 #include <ctime>
@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/postgres/cell_fit.h"
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/postgres/cell_fit.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
 

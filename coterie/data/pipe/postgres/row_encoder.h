@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/postgres/table.h"
-#include "coterie/tools/pipe/record.h"
-#include "coterie/tools/pipe/unfilled_columns.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/postgres/table.h"
+#include "coterie/data/pipe/record.h"
+#include "coterie/data/pipe/unfilled_columns.h"
 
 namespace coterie::pipe {
 

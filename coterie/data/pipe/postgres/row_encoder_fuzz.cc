@@ -4,9 +4,9 @@
 #include <string>
 
 #include "coterie/base/assert.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/postgres/row_encoder.h"
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/postgres/row_encoder.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie::pipe;

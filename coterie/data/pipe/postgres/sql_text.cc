@@ -1,5 +1,5 @@
 // See sql_text.h.
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 #include "coterie/base/utf8.h"
 

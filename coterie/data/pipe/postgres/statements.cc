@@ -1,11 +1,11 @@
 // See statements.h. In all statements, t is the user's table and s is a staged line.
-#include "coterie/tools/pipe/postgres/statements.h"
+#include "coterie/data/pipe/postgres/statements.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
 

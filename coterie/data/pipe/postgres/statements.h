@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "coterie/tools/pipe/postgres/table.h"
+#include "coterie/data/pipe/postgres/table.h"
 
 namespace coterie::pipe {
 

@@ -1,5 +1,5 @@
 // See table.h.
-#include "coterie/tools/pipe/postgres/table.h"
+#include "coterie/data/pipe/postgres/table.h"
 
 #include <algorithm>
 #include <set>
@@ -10,8 +10,8 @@
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
-#include "coterie/tools/pipe/json_parts.h"
-#include "coterie/tools/pipe/postgres/sql_text.h"
+#include "coterie/data/pipe/json_parts.h"
+#include "coterie/data/pipe/postgres/sql_text.h"
 
 namespace coterie::pipe {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/tools/pipe/postgres/connection.h"
-#include "coterie/tools/pipe/postgres/postgres_sink.h"
+#include "coterie/data/pipe/postgres/connection.h"
+#include "coterie/data/pipe/postgres/postgres_sink.h"
 
 namespace coterie::pipe {
 

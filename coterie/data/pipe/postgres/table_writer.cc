@@ -1,12 +1,12 @@
 // See table_writer.h.
-#include "coterie/tools/pipe/postgres/table_writer.h"
+#include "coterie/data/pipe/postgres/table_writer.h"
 
 #include <algorithm>
 
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <fmt/format.h>
 
-#include "coterie/tools/pipe/json_parts.h"
+#include "coterie/data/pipe/json_parts.h"
 
 namespace coterie::pipe {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/pipe/postgres/row_encoder.h"
-#include "coterie/tools/pipe/postgres/statements.h"
+#include "coterie/data/pipe/postgres/row_encoder.h"
+#include "coterie/data/pipe/postgres/statements.h"
 
 namespace coterie::pipe {
 
