@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "cli/data_directory.h"
+#include "coterie/os/files.h"
 
 namespace coterie::cli {
 
@@ -185,14 +186,9 @@ Result<void> ClusterFolder::write(const ClusterRecord& record) const {
                                    {"key_file", access.key_file},
                                    {"password_file", access.password_file}};
   }
-  // Whole or not at all, for whoever reads it meanwhile.
-  const fs::path next = root_ / "up.json.next";
-  std::ofstream out(next, std::ios::binary | std::ios::trunc);
-  out << json::serialize(whole) << '\n';
-  out.close();
-  std::error_code error;
-  if (out) fs::rename(next, root_ / "up.json", error);
-  if (!out || error) return fail(Fault::io, fmt::format("cannot write {}/up.json", root()));
+  const std::string path = root_ / "up.json";
+  if (os::replace_without_sync(path, path + ".next", json::serialize(whole) + '\n') != 0)
+    return fail(Fault::io, fmt::format("cannot write {}/up.json", root()));
   return {};
 }
 

@@ -8,12 +8,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "coterie/base/written_text.h"
+#include "coterie/os/files.h"
 #include "coterie/server/net/files/file_system.h"
 
 namespace coterie::cli {
@@ -57,25 +56,10 @@ Result<void> replace_file(const std::string& path, std::string_view text) {
   const std::filesystem::path real = std::filesystem::canonical(path, error);
   struct stat old {};
   if (error || ::stat(real.c_str(), &old) != 0) return failure(error ? error.value() : errno);
-  std::string next = real.string() + ".XXXXXX";
-  const int file = ::mkostemp(next.data(), O_CLOEXEC);
-  if (file < 0) return failure(errno);
-  errno = ENOSPC;  // what a short write means
-  const bool replaced = ::fchown(file, old.st_uid, old.st_gid) == 0 &&
-                        ::fchmod(file, old.st_mode & ACCESSPERMS) == 0 &&
-                        ::write(file, text.data(), text.size()) == std::ssize(text) &&
-                        ::fsync(file) == 0 && ::rename(next.c_str(), real.c_str()) == 0;
-  int code = errno;
-  ::close(file);
-  if (!replaced) {
-    ::unlink(next.c_str());
-    return failure(code);
-  }
-  const int folder = ::open(real.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return failure(errno);
-  code = ::fsync(folder) == 0 ? 0 : errno;
-  ::close(folder);
-  if (code == 0 || world::has_no_directory_sync(code)) return {};
+  const auto [code, is_visible] =
+      os::replace_durably(real, text, {old.st_uid, old.st_gid, old.st_mode & ACCESSPERMS});
+  if (code == 0) return {};
+  if (!is_visible) return failure(code);
   return fail(Fault::io, fmt::format("the directory of {} cannot be synced: {} (on {})", path,
                                      std::strerror(code), world::describe_file_system(path)));
 }

@@ -12,7 +12,7 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
 coterie_module(compression DIR server/compression UNITY USES coterie_base PkgConfig::ZSTD)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET GLOBAL spdlog)
 set_source_files_properties(net/name_lookup_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it defines NamedForTest
-coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_world coterie_tls coterie_compression PkgConfig::SPDLOG)
+coterie_module(net DIR server/net UNITY WITH_SUBFOLDERS USES coterie_os coterie_world coterie_tls coterie_compression PkgConfig::SPDLOG)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET GLOBAL liburing>=2.2)
 target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
 set_source_files_properties(net/socket_batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # liburing.h has macros with common names

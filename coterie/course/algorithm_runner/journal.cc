@@ -11,7 +11,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/system_call.h"
-#include "coterie/server/net/files/file_system.h"
+#include "coterie/os/files.h"
 #include "coterie/server/world/frame.h"
 #include "coterie/server/world/world.h"
 
@@ -19,14 +19,12 @@ namespace coterie::algorithm_runner {
 
 namespace {
 
-tl::unexpected<Error> file_error(const std::string& path) {
-  return fail(Fault::io, fmt::format("{}: {}", path, std::strerror(errno)));
+tl::unexpected<Error> file_error(const std::string& path, int error = errno) {
+  return fail(Fault::io, fmt::format("{}: {}", path, std::strerror(error)));
 }
 
 Result<void> sync_folder(const std::string& path) {
-  const world::Descriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!folder.is_open() || (::fsync(folder.fd()) != 0 && !world::has_no_directory_sync(errno)))
-    return file_error(path);
+  if (const int error = os::sync_folder(path)) return file_error(path, error);
   return {};
 }
 

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <fstream>
 
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/course/algorithm_runner/journal.h"
 #include "coterie/course/algorithm_runner/lines.h"
+#include "coterie/os/files.h"
 #include "coterie/server/net/net_world.h"
 
 namespace coterie::algorithm_runner {
@@ -22,12 +22,9 @@ constexpr size_t waiting_messages_max = 1000;  // for one peer; later ones are l
 constexpr size_t event_bytes_shown = 500;
 
 Result<void> write_whole_file(const std::string& path, const std::string& content) {
-  const std::string unfinished = path + ".part";
-  std::ofstream file(unfinished, std::ios::binary);
-  file << content;
-  file.close();
-  if (file && std::rename(unfinished.c_str(), path.c_str()) == 0) return {};
-  return fail(Fault::io, fmt::format("{}: {}", path, std::strerror(errno)));
+  const int error = os::replace_without_sync(path, path + ".part", content);
+  if (error == 0) return {};
+  return fail(Fault::io, fmt::format("{}: {}", path, std::strerror(error)));
 }
 
 class NodeProcess final : public world::Process {

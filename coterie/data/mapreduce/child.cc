@@ -60,19 +60,19 @@ Result<pid_t> start_child(const ChildPlan& plan) {
   if (!plan.name.empty()) words.front() = const_cast<char*>(plan.name.c_str());
   std::vector<char*> environment;
   if (plan.environment) environment = pointers_to(*plan.environment);
-  COTERIE_TRY(failure, Pipe::create());
+  COTERIE_TRY(failure, create_pipe());
   const pid_t parent = ::getpid();
   const pid_t child = fork_without_signals();
   if (child < 0) return file_error("start", plan.command.front(), -child);
   if (child == 0) {
     const int number =
         become_child(plan, words.data(), plan.environment ? environment.data() : environ, parent);
-    [[maybe_unused]] const ssize_t told = ::write(failure.write_end.get(), &number, sizeof number);
+    [[maybe_unused]] const ssize_t told = ::write(failure.write_end.fd(), &number, sizeof number);
     ::_exit(127);
   }
   failure.write_end.reset();
   int number = 0;
-  if (system_call([&] { return ::read(failure.read_end.get(), &number, sizeof number); }) <= 0)
+  if (system_call([&] { return ::read(failure.read_end.fd(), &number, sizeof number); }) <= 0)
     return child;
   system_call([&] { return ::waitpid(child, nullptr, 0); });
   return file_error("start", plan.command.front(), number);
@@ -89,7 +89,7 @@ std::optional<int> wait_for_child(pid_t child, Duration patience) {
 }
 
 Result<GuardedGroup> GuardedGroup::create() {
-  COTERIE_TRY(lifeline, Pipe::create());
+  COTERIE_TRY(lifeline, create_pipe());
   const pid_t leader = fork_without_signals();
   if (leader < 0) return file_error("start", "a process", -leader);
   if (leader == 0) {
@@ -98,7 +98,7 @@ Result<GuardedGroup> GuardedGroup::create() {
     // Whoever reads the task's output must not wait for this process too.
     for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; ++stream) ::close(stream);
     char byte = 0;
-    system_call([&] { return ::read(lifeline.read_end.get(), &byte, 1); });
+    system_call([&] { return ::read(lifeline.read_end.fd(), &byte, 1); });
     ::kill(0, SIGKILL);
     ::_exit(0);
   }

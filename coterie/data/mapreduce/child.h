@@ -38,11 +38,11 @@ class GuardedGroup {
   pid_t id() const { return leader_; }
 
  private:
-  GuardedGroup(pid_t leader, Descriptor lifeline)
+  GuardedGroup(pid_t leader, os::Descriptor lifeline)
       : leader_(leader), lifeline_(std::move(lifeline)) {}
 
   pid_t leader_;
-  Descriptor lifeline_;
+  os::Descriptor lifeline_;
 };
 
 }  // namespace coterie::map_reduce

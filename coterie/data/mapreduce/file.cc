@@ -12,6 +12,7 @@
 #include "coterie/base/crc32c.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 
 namespace coterie::map_reduce {
 
@@ -31,14 +32,10 @@ tl::unexpected<Error> file_error(std::string_view verb, std::string_view path, i
               fmt::format("cannot {} {}: {}", verb, readable(path, 1'000), std::strerror(number)));
 }
 
-void Descriptor::reset() {
-  if (is_open()) ::close(release());
-}
-
-Result<Pipe> Pipe::create() {
-  int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return file_error("create", "a pipe", errno);
-  return Pipe{Descriptor(ends[0]), Descriptor(ends[1])};
+Result<os::Pipe> create_pipe() {
+  os::Pipe pipe;
+  if (const int error = pipe.open()) return file_error("create", "a pipe", error);
+  return pipe;
 }
 
 Result<File> File::open(const std::string& path) {
@@ -55,7 +52,7 @@ Result<File> File::create(const std::string& path) {
 
 Result<struct stat> File::status() const {
   struct stat status = {};
-  if (::fstat(descriptor_.get(), &status) != 0) return file_error("examine", path_, errno);
+  if (::fstat(descriptor_.fd(), &status) != 0) return file_error("examine", path_, errno);
   return status;
 }
 
@@ -63,8 +60,7 @@ Result<size_t> File::read_at(uint64_t offset, char* into, size_t size) const {
   size_t done = 0;
   while (done < size) {
     const ssize_t count = system_call([&] {
-      return ::pread(descriptor_.get(), into + done, size - done,
-                     static_cast<off_t>(offset + done));
+      return ::pread(descriptor_.fd(), into + done, size - done, static_cast<off_t>(offset + done));
     });
     if (count < 0) return file_error("read", path_, static_cast<int>(-count));
     if (count == 0) break;
@@ -74,18 +70,14 @@ Result<size_t> File::read_at(uint64_t offset, char* into, size_t size) const {
 }
 
 Result<void> File::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count =
-        system_call([&] { return ::write(descriptor_.get(), bytes.data(), bytes.size()); });
-    if (count < 0) return file_error("write", path_, static_cast<int>(-count));
-    bytes.remove_prefix(static_cast<size_t>(count));
-  }
+  if (const int error = os::write_all(descriptor_.fd(), bytes))
+    return file_error("write", path_, error);
   return {};
 }
 
 Result<void> File::sync() {
-  const int result = system_call([&] { return ::fsync(descriptor_.get()); });
-  // Some file systems cannot sync a folder.
+  const int result = system_call([&] { return ::fsync(descriptor_.fd()); });
+  // Some file systems cannot sync.
   if (result < 0 && result != -EINVAL) return file_error("write", path_, -result);
   return {};
 }
@@ -112,9 +104,9 @@ Result<void> create_small_file(const std::string& path, std::string_view bytes) 
 }
 
 Result<void> overwrite_file(const std::string& path, std::string_view bytes) {
-  const Descriptor file(open_descriptor(path, O_WRONLY));
-  if (!file.is_open()) return file_error("open", path, -file.get());
-  if (::write(file.get(), bytes.data(), bytes.size()) < 0) return file_error("write", path, errno);
+  const os::Descriptor file(open_descriptor(path, O_WRONLY));
+  if (!file.is_open()) return file_error("open", path, -file.fd());
+  if (::write(file.fd(), bytes.data(), bytes.size()) < 0) return file_error("write", path, errno);
   return {};
 }
 
@@ -140,8 +132,8 @@ Result<void> make_folder(const std::string& path) {
 }
 
 Result<void> sync_folder(const std::string& path) {
-  COTERIE_TRY(folder, File::open(path));
-  return folder.sync();
+  if (const int error = os::sync_folder(path)) return file_error("write", path, error);
+  return {};
 }
 
 Result<void> rename_file(const std::string& from, const std::string& to) {

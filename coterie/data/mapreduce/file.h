@@ -9,38 +9,14 @@
 #include <sys/stat.h>
 
 #include "coterie/base/result.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::map_reduce {
 
 // "cannot `verb` `path`: ..." for the errno `number`.
 tl::unexpected<Error> file_error(std::string_view verb, std::string_view path, int number);
 
-// Owns a file descriptor.
-class Descriptor {
- public:
-  explicit Descriptor(int number = -1) : number_(number) {}
-  Descriptor(Descriptor&& other) noexcept : number_(other.release()) {}
-  Descriptor& operator=(Descriptor&& other) noexcept {
-    std::swap(number_, other.number_);
-    return *this;
-  }
-  ~Descriptor() { reset(); }
-
-  int get() const { return number_; }
-  bool is_open() const { return number_ >= 0; }
-  int release() { return std::exchange(number_, -1); }
-  void reset();
-
- private:
-  int number_;
-};
-
-// Programs that are started do not inherit either end.
-struct Pipe {
-  static Result<Pipe> create();
-
-  Descriptor read_end, write_end;
-};
+Result<os::Pipe> create_pipe();
 
 class File {
  public:
@@ -60,7 +36,7 @@ class File {
  private:
   File(int number, std::string path) : descriptor_(number), path_(std::move(path)) {}
 
-  Descriptor descriptor_;
+  os::Descriptor descriptor_;
   std::string path_;
 };
 

@@ -64,10 +64,10 @@ Result<JobFolder> JobFolder::take(const std::string& output, bool has_cluster_lo
 
 Result<void> JobFolder::lock(bool is_shared) {
   const std::string path = path_ + "/lock";
-  lock_ = Descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+  lock_ = os::Descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
   if (!lock_.is_open()) return file_error("create", path, errno);
   // Other errors mean that the file system has no locks. Renaming the run still keeps the output right.
-  if (::flock(lock_.get(), (is_shared ? LOCK_SH : LOCK_EX) | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+  if (::flock(lock_.fd(), (is_shared ? LOCK_SH : LOCK_EX) | LOCK_NB) == 0 || errno != EWOULDBLOCK)
     return {};
   return fail(Fault::timed_out,
               fmt::format("TAKEN another driver is making {}", readable(output_, 1'000)));

@@ -40,7 +40,7 @@ class JobFolder {
   Result<void> make_subfolders() const;
 
   std::string output_, path_, run_;
-  Descriptor lock_;
+  os::Descriptor lock_;
 };
 
 }  // namespace coterie::map_reduce

@@ -21,14 +21,14 @@ namespace {
 
 class LauncherEngine : public Engine {
  public:
-  LauncherEngine(std::string name, pid_t launcher, Descriptor socket, Descriptor output)
+  LauncherEngine(std::string name, pid_t launcher, os::Descriptor socket, os::Descriptor output)
       : name_(std::move(name)),
         launcher_(launcher),
         socket_(std::move(socket)),
         output_(std::move(output)) {}
 
   ~LauncherEngine() override {
-    ::shutdown(socket_.get(), SHUT_WR);
+    ::shutdown(socket_.fd(), SHUT_WR);
     const Instant give_up = os::monotonic_now() + seconds(15);
     while (os::monotonic_now() < give_up && wait(milliseconds(100))) {
     }
@@ -42,7 +42,7 @@ class LauncherEngine : public Engine {
   Result<void> start(uint32_t attempt, const std::string& /*folder*/) override {
     const std::string line = fmt::format("{}\n", attempt);
     // If the launcher has ended, wait() says so.
-    while (::send(socket_.get(), line.data(), line.size(), MSG_NOSIGNAL) < 0 && errno == EINTR) {
+    while (::send(socket_.fd(), line.data(), line.size(), MSG_NOSIGNAL) < 0 && errno == EINTR) {
     }
     return {};
   }
@@ -50,13 +50,13 @@ class LauncherEngine : public Engine {
   void stop(uint32_t /*attempt*/) override {}  // its worker sees that its folder is gone
 
   Result<std::vector<EndedAttempt>> wait(Duration patience) override {
-    pollfd streams[] = {{socket_.get(), POLLIN, 0}, {output_.get(), POLLIN, 0}};
+    pollfd streams[] = {{socket_.fd(), POLLIN, 0}, {output_.fd(), POLLIN, 0}};
     ::poll(streams, 2, static_cast<int>(patience.ms()));
     char bytes[65536];
-    const ssize_t count = ::recv(socket_.get(), bytes, sizeof bytes, MSG_DONTWAIT);
+    const ssize_t count = ::recv(socket_.fd(), bytes, sizeof bytes, MSG_DONTWAIT);
     const bool has_ended = count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR);
     if (count > 0) received_.append(bytes, static_cast<size_t>(count));
-    const ssize_t printed = ::read(output_.get(), bytes, sizeof bytes);
+    const ssize_t printed = ::read(output_.fd(), bytes, sizeof bytes);
     if (printed > 0) said_.add({bytes, static_cast<size_t>(printed)});
     if (printed == 0) output_.reset();
     if (has_ended) {
@@ -87,7 +87,7 @@ class LauncherEngine : public Engine {
 
   std::string name_;
   pid_t launcher_;
-  Descriptor socket_, output_;
+  os::Descriptor socket_, output_;
   size_t slots_ = 0;
   std::string received_;
   Tail said_;
@@ -100,18 +100,18 @@ Result<std::unique_ptr<Engine>> launcher_engine(const EngineOptions& options,
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return file_error("create", "a socket", errno);
-  Descriptor ours(ends[0]);
-  const Descriptor theirs(ends[1]);
-  COTERIE_TRY(output, Pipe::create());
-  ::fcntl(output.read_end.get(), F_SETFL, O_NONBLOCK);
+  os::Descriptor ours(ends[0]);
+  const os::Descriptor theirs(ends[1]);
+  COTERIE_TRY(output, create_pipe());
+  ::fcntl(output.read_end.fd(), F_SETFL, O_NONBLOCK);
   // With -c, Python would prefer a user's queue.py in this folder to its own.
   const std::string source =
       std::string("import sys; sys.path = [p for p in sys.path if p]\n") + launcher_source();
   ChildPlan plan{.command = {options.python, "-c", source, options.name, options.address,
                              std::to_string(options.workers), options.program, run_folder},
-                 .input = theirs.get(),
-                 .output = output.write_end.get(),
-                 .errors = output.write_end.get()};
+                 .input = theirs.fd(),
+                 .output = output.write_end.fd(),
+                 .errors = output.write_end.fd()};
   plan.command.insert(plan.command.end(), options.options.begin(), options.options.end());
   const Result<pid_t> launcher = start_child(plan);
   if (!launcher) return fail(Fault::timed_out, launcher.error().message + ": see --python");

@@ -59,11 +59,11 @@ class ProcessEngine : public Engine {
   bool has_queue() const override { return is_slurm_; }
 
   Result<void> start(uint32_t attempt, const std::string& folder) override {
-    COTERIE_TRY(output, Pipe::create());
+    COTERIE_TRY(output, create_pipe());
     ChildPlan plan{.command = command_,
                    .name = is_slurm_ ? "" : "coterie",
-                   .output = output.write_end.get(),
-                   .errors = output.write_end.get(),
+                   .output = output.write_end.fd(),
+                   .errors = output.write_end.fd(),
                    .death_signal = stop_signal()};
     plan.command.push_back(folder);
     const Result<pid_t> pid = start_child(plan);
@@ -85,7 +85,7 @@ class ProcessEngine : public Engine {
     std::vector<pollfd> outputs;
     outputs.reserve(children_.size());
     for (const auto& [attempt, child] : children_)
-      outputs.push_back({child.output.get(), POLLIN, 0});
+      outputs.push_back({child.output.fd(), POLLIN, 0});
     ::poll(outputs.data(), outputs.size(), static_cast<int>(patience.ms()));
     std::vector<EndedAttempt> ended;
     size_t at = 0;
@@ -104,7 +104,7 @@ class ProcessEngine : public Engine {
  private:
   struct Child {
     pid_t pid = 0;
-    Descriptor output;  // ends when the process does
+    os::Descriptor output;  // ends when the process does
     Tail said;
   };
 
@@ -113,7 +113,7 @@ class ProcessEngine : public Engine {
 
   static void read_output(Child& child) {
     char bytes[4096];
-    const ssize_t count = ::read(child.output.get(), bytes, sizeof bytes);
+    const ssize_t count = ::read(child.output.fd(), bytes, sizeof bytes);
     if (count > 0) child.said.add({bytes, static_cast<size_t>(count)});
     if (count == 0) child.output.reset();
   }

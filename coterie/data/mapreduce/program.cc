@@ -54,19 +54,19 @@ class Pump {
       : source_(input), sink_(output), reporter_(reporter), buffer_(128u << 10, '\0') {}
 
   Result<void> start(const Program& program, const GuardedGroup& group) {
-    for (Pipe* pipe : {&input_, &output_, &errors_}) {
-      COTERIE_TRY(made, Pipe::create());
+    for (os::Pipe* pipe : {&input_, &output_, &errors_}) {
+      COTERIE_TRY(made, create_pipe());
       *pipe = std::move(made);
     }
-    has_large_pipes_ = ::fcntl(input_.write_end.get(), F_SETPIPE_SZ, program_pipe_bytes) > 0 &&
-                       ::fcntl(output_.read_end.get(), F_SETPIPE_SZ, program_pipe_bytes) > 0;
-    for (const Descriptor* ours : {&input_.write_end, &output_.read_end, &errors_.read_end})
-      ::fcntl(ours->get(), F_SETFL, O_NONBLOCK);
+    has_large_pipes_ = ::fcntl(input_.write_end.fd(), F_SETPIPE_SZ, program_pipe_bytes) > 0 &&
+                       ::fcntl(output_.read_end.fd(), F_SETPIPE_SZ, program_pipe_bytes) > 0;
+    for (const os::Descriptor* ours : {&input_.write_end, &output_.read_end, &errors_.read_end})
+      ::fcntl(ours->fd(), F_SETFL, O_NONBLOCK);
     COTERIE_TRY(child, start_shell({.command = {},
                                     .environment = program.environment,
-                                    .input = input_.read_end.get(),
-                                    .output = output_.write_end.get(),
-                                    .errors = errors_.write_end.get(),
+                                    .input = input_.read_end.fd(),
+                                    .output = output_.write_end.fd(),
+                                    .errors = errors_.write_end.fd(),
                                     .group = group.id()},
                                    program.command));
     child_ = child;
@@ -80,9 +80,9 @@ class Pump {
   Result<int> run() {
     std::optional<int> status;
     while (!status || (*status == 0 && output_.read_end.is_open())) {
-      pollfd streams[] = {{input_.write_end.get(), POLLOUT, 0},
-                          {output_.read_end.get(), POLLIN, 0},
-                          {errors_.read_end.get(), POLLIN, 0}};
+      pollfd streams[] = {{input_.write_end.fd(), POLLOUT, 0},
+                          {output_.read_end.fd(), POLLIN, 0},
+                          {errors_.read_end.fd(), POLLIN, 0}};
       const bool is_ending = !output_.read_end.is_open() && !errors_.read_end.is_open();
       const int ready = ::poll(streams, 3, is_ending ? 0 : 20);
       COTERIE_TRY(written, feed());
@@ -102,7 +102,7 @@ class Pump {
   Result<bool> has_unread_input() {
     COTERIE_CHECK(feed());
     int waiting = 0;
-    return ::ioctl(input_.read_end.get(), FIONREAD, &waiting) == 0 && waiting > 0;
+    return ::ioctl(input_.read_end.fd(), FIONREAD, &waiting) == 0 && waiting > 0;
   }
 
  private:
@@ -117,7 +117,7 @@ class Pump {
         input_.write_end.reset();
         break;
       }
-      const ssize_t count = ::write(input_.write_end.get(), unsent_.data(), unsent_.size());
+      const ssize_t count = ::write(input_.write_end.fd(), unsent_.data(), unsent_.size());
       if (count < 0 && errno != EAGAIN && errno != EINTR)
         return file_error("write to", "the program", errno);
       if (count < 0) break;
@@ -127,10 +127,10 @@ class Pump {
     return written;
   }
 
-  Result<size_t> drain(Descriptor& from, Sink& to) {
+  Result<size_t> drain(os::Descriptor& from, Sink& to) {
     size_t received = 0;
     while (from.is_open() && received < program_pipe_bytes) {
-      const ssize_t count = ::read(from.get(), buffer_.data(), buffer_.size());
+      const ssize_t count = ::read(from.fd(), buffer_.data(), buffer_.size());
       if (count < 0 && errno != EAGAIN && errno != EINTR)
         return file_error("read from", "the program", errno);
       if (count == 0) from.reset();
@@ -145,7 +145,7 @@ class Pump {
   Source& source_;
   Sink& sink_;
   Reporter& reporter_;
-  Pipe input_, output_, errors_;
+  os::Pipe input_, output_, errors_;
   bool has_large_pipes_ = false;
   pid_t child_ = 0;
   std::string_view unsent_;

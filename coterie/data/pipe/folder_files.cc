@@ -16,6 +16,7 @@
 #include "coterie/base/system_call.h"
 #include "coterie/data/pipe/json_parts.h"
 #include "coterie/data/pipe/record.h"
+#include "coterie/os/files.h"
 
 namespace coterie::pipe {
 
@@ -31,10 +32,10 @@ tl::unexpected<Error> disk_error(std::string_view verb, const FolderDisk::Path& 
   return fail(number == ENOENT ? Fault::not_found : Fault::io, text);
 }
 
-Result<Descriptor> open_descriptor(const FolderDisk::Path& path, int flags) {
+Result<os::Descriptor> open_descriptor(const FolderDisk::Path& path, int flags) {
   const int number = system_call([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0666); });
   if (number < 0) return disk_error((flags & O_CREAT) != 0 ? "create" : "open", path, -number);
-  return Descriptor(number);
+  return os::Descriptor(number);
 }
 
 std::string encode_series(const Series& series) {
@@ -55,10 +56,6 @@ std::optional<Series> decode_series(std::string_view json) {
 
 }  // namespace
 
-Descriptor::~Descriptor() {
-  if (number_ >= 0) ::close(number_);
-}
-
 Result<void> FolderDisk::make_folder(const Path& path) const {
   std::error_code ignored;
   if (path.empty() || std::filesystem::is_directory(path, ignored)) return {};
@@ -70,33 +67,28 @@ Result<void> FolderDisk::make_folder(const Path& path) const {
   return disk_error("create the folder", path, number == EEXIST ? ENOTDIR : number);
 }
 
-Result<Descriptor> FolderDisk::create(const Path& path) const {
+Result<os::Descriptor> FolderDisk::create(const Path& path) const {
   COTERIE_CHECK(may_change());
   return open_descriptor(path, O_WRONLY | O_CREAT | O_TRUNC);
 }
 
-Result<void> FolderDisk::write(const Descriptor& file, const Path& path,
+Result<void> FolderDisk::write(const os::Descriptor& file, const Path& path,
                                std::string_view bytes) const {
   COTERIE_CHECK(may_change());
-  while (!bytes.empty()) {
-    const ssize_t written =
-        system_call([&] { return ::write(file.number(), bytes.data(), bytes.size()); });
-    if (written < 0) return disk_error("write", path, static_cast<int>(-written));
-    bytes.remove_prefix(static_cast<size_t>(written));
-  }
+  if (const int error = os::write_all(file.fd(), bytes)) return disk_error("write", path, error);
   return {};
 }
 
-Result<void> FolderDisk::sync(const Descriptor& file, const Path& path) const {
-  const int result = system_call([&] { return ::fsync(file.number()); });
-  // Some network file systems cannot sync a folder, and need not.
+Result<void> FolderDisk::sync(const os::Descriptor& file, const Path& path) const {
+  const int result = system_call([&] { return ::fsync(file.fd()); });
+  // Some network file systems cannot sync, and need not.
   if (result < 0 && result != -EINVAL) return disk_error("sync", path, -result);
   return {};
 }
 
 Result<void> FolderDisk::sync_folder(const Path& path) const {
-  COTERIE_TRY(folder, open_descriptor(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY));
-  return sync(folder, path);
+  if (const int error = os::sync_folder(path)) return disk_error("sync", path, error);
+  return {};
 }
 
 Result<void> FolderDisk::rename(const Path& from, const Path& to) const {
@@ -118,8 +110,7 @@ Result<void> FolderDisk::read(const Path& path,
   COTERIE_TRY(file, open_descriptor(path, O_RDONLY));
   std::string piece(folder_buffer_bytes, '\0');
   while (true) {
-    const ssize_t size =
-        system_call([&] { return ::read(file.number(), piece.data(), piece.size()); });
+    const ssize_t size = system_call([&] { return ::read(file.fd(), piece.data(), piece.size()); });
     if (size < 0) return disk_error("read", path, static_cast<int>(-size));
     if (size == 0) return {};
     COTERIE_CHECK(take({piece.data(), static_cast<size_t>(size)}));
@@ -136,10 +127,10 @@ Result<void> FolderDisk::list(const Path& path,
   return {};
 }
 
-Result<Descriptor> FolderDisk::lock(const Path& path, const std::stop_token& stop) {
+Result<os::Descriptor> FolderDisk::lock(const Path& path, const std::stop_token& stop) {
   COTERIE_TRY(folder, open_descriptor(path, O_RDONLY | O_DIRECTORY));
   for (int round = 0; round < 3'000 && !stop.stop_requested(); ++round) {
-    if (::flock(folder.number(), LOCK_EX | LOCK_NB) == 0) return folder;
+    if (::flock(folder.fd(), LOCK_EX | LOCK_NB) == 0) return folder;
     if (errno != EWOULDBLOCK && errno != EINTR) return disk_error("lock", path, errno);
     ::poll(nullptr, 0, 10);
   }
@@ -209,7 +200,7 @@ Result<void> SeriesWriter::append(std::string_view header, std::string_view line
 }
 
 void SeriesWriter::forget() {
-  file_ = Descriptor();
+  file_ = os::Descriptor();
   buffer_.clear();
   series_ = {series_.last + 1, series_.last, 0, series_.last + 1};
 }
@@ -247,7 +238,7 @@ Result<void> SeriesWriter::write_buffer() {
 
 Result<void> SeriesWriter::close_part() {
   COTERIE_CHECK(write_buffer());
-  return disk_.sync(std::exchange(file_, Descriptor()), names_.hidden(series_.last));
+  return disk_.sync(std::exchange(file_, os::Descriptor()), names_.hidden(series_.last));
 }
 
 }  // namespace coterie::pipe

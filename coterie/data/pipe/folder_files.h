@@ -12,25 +12,9 @@
 #include <vector>
 
 #include "coterie/base/result.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::pipe {
-
-class Descriptor {
- public:
-  explicit Descriptor(int number = -1) : number_(number) {}
-  Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
-  Descriptor& operator=(Descriptor&& other) noexcept {
-    std::swap(number_, other.number_);
-    return *this;
-  }
-  ~Descriptor();
-
-  int number() const { return number_; }
-  bool is_open() const { return number_ >= 0; }
-
- private:
-  int number_;
-};
 
 // Calls to the file system. Their errors name the file; a full disk is Fault::no_space.
 class FolderDisk {
@@ -41,9 +25,9 @@ class FolderDisk {
       : before_change_(std::move(before_change)) {}
 
   Result<void> make_folder(const Path& path) const;  // durably, with its parents
-  Result<Descriptor> create(const Path& path) const;
-  Result<void> write(const Descriptor& file, const Path& path, std::string_view bytes) const;
-  Result<void> sync(const Descriptor& file, const Path& path) const;
+  Result<os::Descriptor> create(const Path& path) const;
+  Result<void> write(const os::Descriptor& file, const Path& path, std::string_view bytes) const;
+  Result<void> sync(const os::Descriptor& file, const Path& path) const;
   Result<void> sync_folder(const Path& path) const;
   Result<void> rename(const Path& from,
                       const Path& to) const;    // Fault::not_found: `from` is missing
@@ -55,7 +39,7 @@ class FolderDisk {
   // Of a folder that may be missing. `take` may remove the entry.
   static Result<void> list(const Path& path, const std::function<Result<void>(const Path&)>& take);
   // Held until the descriptor is closed. Fault::timed_out: another process has held it for long.
-  static Result<Descriptor> lock(const Path& path, const std::stop_token& stop);
+  static Result<os::Descriptor> lock(const Path& path, const std::stop_token& stop);
 
  private:
   Result<void> may_change() const { return before_change_ ? before_change_() : Result<void>(); }
@@ -115,7 +99,7 @@ class SeriesWriter {
   PartNames names_;
   Series series_;
   uint64_t part_bytes_;
-  Descriptor file_;
+  os::Descriptor file_;
   std::string buffer_;
 };
 

@@ -41,7 +41,7 @@ class FolderSink final : public Sink {
   Result<std::string> load() override {
     abandon();
     manifest_ = {};
-    const Result<Descriptor> lock = FolderDisk::lock(root_, stop_);
+    const Result<os::Descriptor> lock = FolderDisk::lock(root_, stop_);
     if (!lock && lock.error().fault == Fault::not_found) return "";
     if (!lock) return tl::unexpected(lock.error());
     COTERIE_TRY(manifest, read_manifest());

@@ -11,6 +11,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 
 namespace coterie::backup {
 
@@ -26,12 +27,7 @@ tl::unexpected<Error> stream_failure(int error, std::string_view what) {
 class StandardOutput final : public object_store::ObjectWriter {
  public:
   Result<void> append(std::string_view bytes) override {
-    while (!bytes.empty()) {
-      const auto written =
-          system_call([&] { return ::write(STDOUT_FILENO, bytes.data(), bytes.size()); });
-      if (written < 0) return failure(static_cast<int>(-written));
-      bytes.remove_prefix(static_cast<size_t>(written));
-    }
+    if (const int error = os::write_all(STDOUT_FILENO, bytes)) return failure(error);
     return {};
   }
   Result<void> finish() override {

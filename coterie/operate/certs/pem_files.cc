@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
-#include "coterie/server/net/files/file_system.h"
+#include "coterie/os/files.h"
 
 namespace coterie::certs {
 
@@ -56,22 +56,12 @@ Result<bool> replace(const Path& named, const std::string& text, mode_t mode) {
   } else if (::stat(path.parent_path().c_str(), &model) != 0) {
     return cannot_write(named, errno);
   }
-  std::string next = path.string() + ".XXXXXX";
-  const int file = ::mkostemp(next.data(), O_CLOEXEC);
-  if (file < 0) return cannot_write(named, errno);
-  // When root renews, the node's user must still be able to read. Others cannot give files away.
-  const bool owned =
-      ::fchown(file, model.st_uid, model.st_gid) == 0 || errno == EPERM || errno == EINVAL;
-  if (owned) errno = ENOSPC;  // what a short write means
-  const bool written = owned && ::fchmod(file, mode) == 0 &&
-                       ::write(file, text.data(), text.size()) == std::ssize(text) &&
-                       ::fsync(file) == 0;
-  const int code = errno;
-  ::close(file);
-  const Result<void> moved = written ? move_file(next, path) : cannot_write(named, code);
-  if (moved) return true;
-  ::unlink(next.c_str());
-  return tl::unexpected(moved.error());
+  // When root renews, the node's user must still be able to read.
+  const os::Replacement result = os::replace_durably(
+      path, text,
+      {.user = model.st_uid, .group = model.st_gid, .mode = mode, .owner_is_optional = true});
+  if (result.error != 0) return cannot_write(result.is_visible ? path : named, result.error);
+  return true;
 }
 
 }  // namespace
@@ -104,12 +94,8 @@ Result<bool> write_key(const Path& path, const Key& key) {
 
 Result<void> move_file(const Path& from, const Path& to) {
   if (::rename(from.c_str(), to.c_str()) != 0) return cannot_write(to, errno);
-  const int folder = ::open(to.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return cannot_write(to, errno);
-  const int code = ::fsync(folder) == 0 ? 0 : errno;
-  ::close(folder);
-  if (code == 0 || world::has_no_directory_sync(code)) return {};
-  return cannot_write(to, code);
+  if (const int error = os::sync_folder(to.parent_path())) return cannot_write(to, error);
+  return {};
 }
 
 }  // namespace coterie::certs

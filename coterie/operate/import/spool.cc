@@ -13,6 +13,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 
 namespace coterie::importer {
 
@@ -72,13 +73,8 @@ Result<std::unique_ptr<SpoolFile>> SpoolFile::create(const std::string& director
 SpoolFile::~SpoolFile() { ::close(descriptor_); }
 
 Result<void> SpoolFile::append(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count =
-        system_call([&] { return ::write(descriptor_, bytes.data(), bytes.size()); });
-    if (count < 0) return spool_failure(directory_, -count);
-    bytes.remove_prefix(static_cast<size_t>(count));
-    size_ += static_cast<uint64_t>(count);
-  }
+  if (const int error = os::write_all(descriptor_, bytes)) return spool_failure(directory_, error);
+  size_ += bytes.size();
   return {};
 }
 

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 
 namespace coterie::object_store {
 
@@ -39,26 +40,13 @@ tl::unexpected<Error> file_error(std::string_view verb, const fs::path& path, in
   return fail(number == ENOENT ? Fault::not_found : Fault::io, text);
 }
 
-// `number` is a descriptor, or a negated errno.
-struct OpenFile {
-  explicit OpenFile(int opened) : number(opened) {}
-  OpenFile(const fs::path& path, int flags)
-      : number(system_call([&] { return ::open(path.c_str(), flags | O_CLOEXEC); })) {}
-  OpenFile(const OpenFile&) = delete;
-  OpenFile& operator=(const OpenFile&) = delete;
-  ~OpenFile() {
-    if (number >= 0) ::close(number);
-  }
-
-  const int number;
-};
+// A descriptor, or a negated errno.
+os::Descriptor open_existing(const fs::path& path, int flags) {
+  return os::Descriptor(system_call([&] { return ::open(path.c_str(), flags | O_CLOEXEC); }));
+}
 
 Result<void> sync_directory(const fs::path& directory) {
-  const OpenFile file(directory.empty() ? "." : directory, O_RDONLY | O_DIRECTORY);
-  const int result =
-      file.number < 0 ? file.number : system_call([&] { return ::fsync(file.number); });
-  // Some network file systems cannot sync a directory, and need not.
-  if (result < 0 && result != -EINVAL) return file_error("sync", directory, -result);
+  if (const int error = os::sync_folder(directory)) return file_error("sync", directory, error);
   return {};
 }
 
@@ -74,36 +62,23 @@ Result<void> make_directories(const fs::path& directory) {
 
 class FileWriter final : public ObjectWriter {
  public:
-  FileWriter(int descriptor, std::string unfinished, fs::path path)
-      : file_(descriptor), unfinished_(std::move(unfinished)), path_(std::move(path)) {
-    ::flock(file_.number, LOCK_EX | LOCK_NB);  // tells remove_abandoned() that the writer is alive
-  }
-  ~FileWriter() override {
-    if (!unfinished_.empty()) ::unlink(unfinished_.c_str());
+  FileWriter(os::DraftFile file, fs::path path) : file_(std::move(file)), path_(std::move(path)) {
+    ::flock(file_.fd(), LOCK_EX | LOCK_NB);  // tells remove_abandoned() that the writer is alive
   }
 
   Result<void> append(std::string_view bytes) override {
-    while (!bytes.empty() && failure_ == 0) {
-      const size_t size = std::min(bytes.size(), file_piece_bytes);
-      const ssize_t written =
-          system_call([&] { return ::write(file_.number, bytes.data(), size); });
-      if (written < 0) {
-        failure_ = static_cast<int>(-written);
-      } else {
-        bytes.remove_prefix(static_cast<size_t>(written));
-        size_ += written;
-        start_write_back();
-      }
-    }
-    if (failure_ != 0) return file_error("write", path_, failure_);
+    do {
+      const std::string_view piece = bytes.substr(0, file_piece_bytes);
+      if (const int error = file_.append(piece)) return file_error("write", path_, error);
+      bytes.remove_prefix(piece.size());
+      size_ += std::ssize(piece);
+      start_write_back();
+    } while (!bytes.empty());
     return {};
   }
 
   Result<void> finish() override {
-    if (failure_ == 0) failure_ = -system_call([&] { return ::fsync(file_.number); });
-    if (failure_ == 0 && ::rename(unfinished_.c_str(), path_.c_str()) != 0) failure_ = errno;
-    if (failure_ != 0) return file_error("write", path_, failure_);
-    unfinished_.clear();
+    if (const int error = file_.commit(path_)) return file_error("write", path_, error);
     return sync_directory(path_.parent_path());
   }
 
@@ -111,35 +86,34 @@ class FileWriter final : public ObjectWriter {
   // Only a hint: finish() reports the errors.
   void start_write_back() {
     if (size_ - written_back_ < write_back_bytes) return;
-    ::sync_file_range(file_.number, written_back_, size_ - written_back_, SYNC_FILE_RANGE_WRITE);
+    ::sync_file_range(file_.fd(), written_back_, size_ - written_back_, SYNC_FILE_RANGE_WRITE);
     written_back_ = size_;
   }
 
-  OpenFile file_;
-  std::string unfinished_;
+  os::DraftFile file_;
   fs::path path_;
   int64_t size_ = 0;
   int64_t written_back_ = 0;
-  int failure_ = 0;  // the first errno; bytes are missing from then on
 };
 
 class FileReader final : public ObjectReader {
  public:
-  explicit FileReader(fs::path path) : path_(std::move(path)), file_(path_, O_RDONLY) {}
+  explicit FileReader(fs::path path)
+      : path_(std::move(path)), file_(open_existing(path_, O_RDONLY)) {}
 
-  int error_number() const { return std::max(-file_.number, 0); }
+  int error_number() const { return std::max(-file_.fd(), 0); }
 
   Result<std::string_view> next() override {
     piece_.resize(file_piece_bytes);
     const ssize_t size =
-        system_call([&] { return ::read(file_.number, piece_.data(), piece_.size()); });
+        system_call([&] { return ::read(file_.fd(), piece_.data(), piece_.size()); });
     if (size < 0) return file_error("read", path_, static_cast<int>(-size));
     return std::string_view(piece_.data(), static_cast<size_t>(size));
   }
 
  private:
   fs::path path_;
-  OpenFile file_;
+  os::Descriptor file_;
   std::string piece_;
 };
 
@@ -153,10 +127,9 @@ class DirectoryStore final : public ObjectStore {
     COTERIE_CHECK(check_object_name(name));
     fs::path path = root_ / name;
     COTERIE_CHECK(make_directories(path.parent_path()));
-    std::string unfinished = path.parent_path() / fmt::format("{}XXXXXX", unfinished_prefix);
-    const int descriptor = ::mkostemp(unfinished.data(), O_CLOEXEC);
-    if (descriptor < 0) return file_error("create", path, errno);
-    return std::make_unique<FileWriter>(descriptor, std::move(unfinished), std::move(path));
+    os::DraftFile file(path.parent_path() / unfinished_prefix);
+    if (file.error() != 0) return file_error("create", path, file.error());
+    return std::make_unique<FileWriter>(std::move(file), std::move(path));
   }
 
   Result<std::unique_ptr<ObjectReader>> open(const std::string& name) override {
@@ -212,8 +185,8 @@ class DirectoryStore final : public ObjectStore {
       if (!path.filename().string().starts_with(unfinished_prefix)) return;
       // The writer of a new, empty file may not have locked it yet.
       if (status.st_size == 0 && std::time(nullptr) - status.st_mtime < 60) return;
-      const OpenFile file(path, O_RDWR);
-      if (file.number >= 0 && ::flock(file.number, LOCK_EX | LOCK_NB) == 0) ::unlink(path.c_str());
+      const os::Descriptor file = open_existing(path, O_RDWR);
+      if (file.is_open() && ::flock(file.fd(), LOCK_EX | LOCK_NB) == 0) ::unlink(path.c_str());
     });
   }
 

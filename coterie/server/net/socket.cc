@@ -12,10 +12,6 @@
 
 namespace coterie::world {
 
-Descriptor::~Descriptor() {
-  if (is_open()) ::close(fd_);
-}
-
 std::optional<Endpoint> Endpoint::numeric(const HostPort& place) {
   Endpoint endpoint;
   auto& address = endpoint.address_;

@@ -1,4 +1,4 @@
-// TCP sockets that never block, their addresses, and the ownership of descriptors.
+// TCP sockets that never block, and their addresses.
 #pragma once
 
 #include <optional>
@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "coterie/os/descriptor.h"
 #include "coterie/server/net/address.h"
 
 namespace coterie::tls {
@@ -17,24 +18,7 @@ class Session;
 
 namespace coterie::world {
 
-// Owns a file descriptor. Negative: none.
-class Descriptor {
- public:
-  Descriptor() = default;
-  explicit Descriptor(int fd) : fd_(fd) {}
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Descriptor();
-
-  int fd() const { return fd_; }
-  bool is_open() const { return fd_ >= 0; }
-
- private:
-  int fd_ = -1;
-};
+using os::Descriptor;
 
 // An IPv4 or IPv6 address with a port, as the kernel takes it.
 class Endpoint {

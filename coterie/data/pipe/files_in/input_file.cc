@@ -16,6 +16,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
 #include "coterie/data/gzip/gzip_reader.h"
+#include "coterie/os/files.h"
 
 namespace coterie::pipe {
 
@@ -67,7 +68,7 @@ Result<void> copy_piped(int input, InputFile& file, const std::stop_token& stop)
   const int copy = ::mkostemp(name.data(), O_CLOEXEC);
   if (copy < 0) return failure(errno);
   ::unlink(name.c_str());
-  file.copy = Descriptor(copy);
+  file.copy = os::Descriptor(copy);
   file.path = fmt::format("/proc/self/fd/{}", copy);
   std::string buffer(size_t{64} << 10, '\0'), head;
   while (true) {
@@ -75,11 +76,7 @@ Result<void> copy_piped(int input, InputFile& file, const std::stop_token& stop)
     if (bytes.empty()) return {};
     head += bytes.substr(0, gzip_signature.size() - head.size());
     file.may_be_cut_off = head != gzip_signature && static_cast<unsigned char>(bytes.back()) > '\r';
-    while (!bytes.empty()) {
-      const ssize_t count = system_call([&] { return ::write(copy, bytes.data(), bytes.size()); });
-      if (count < 0) return failure(static_cast<int>(-count));
-      bytes.remove_prefix(static_cast<size_t>(count));
-    }
+    if (const int error = os::write_all(copy, bytes)) return failure(error);
   }
 }
 
@@ -88,7 +85,7 @@ Result<void> copy_if_piped(InputFile& file, const std::stop_token& stop) {
   if (std::error_code ignored; !std::filesystem::is_fifo(file.path, ignored)) return {};
   const int input = ::open(file.path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (input < 0) return fail(Fault::io, std::strerror(errno));
-  const Descriptor closer(input);
+  const os::Descriptor closer(input);
   return copy_piped(input, file, stop);
 }
 

@@ -9,13 +9,14 @@
 
 #include "coterie/base/result.h"
 #include "coterie/data/pipe/folder_files.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::pipe {
 
 struct InputFile {
   std::string name;  // for messages
   std::string path;  // can be opened any number of times while `copy` lives
-  Descriptor copy = Descriptor();
+  os::Descriptor copy = os::Descriptor();
   bool may_be_cut_off = false;  // it is a copy, and ends in the middle of a line
 };
 

@@ -19,6 +19,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 #include "coterie/server/net/files/file_system.h"
 #include "coterie/server/net/files/open_file.h"
 
@@ -89,7 +90,7 @@ int FileStore::make_directory() {
     const int error = calls_.sync_all(fd);
     calls_.close(fd);
     // A read-only directory above the data directory has nothing to sync.
-    return has_no_directory_sync(-error) || error == -EROFS ? 0 : -error;
+    return os::has_no_directory_sync(-error) || error == -EROFS ? 0 : -error;
   };
   if (const int error = sync_above(there.empty() ? "." : there.string()); error != 0) return error;
   for (auto path = missing.rbegin(); path != missing.rend(); ++path) {
@@ -258,7 +259,7 @@ void FileStore::carry_out(DiskTask& task, const Breathe& breathe) {
 }
 
 std::string FileStore::durability_warning() {
-  if (!has_no_directory_sync(-calls_.sync_all(directory_))) return {};
+  if (!os::has_no_directory_sync(-calls_.sync_all(directory_))) return {};
   return fmt::format(
       "the data directory {} is on {}, which cannot sync directories: new files may be missing "
       "after a loss of power. A local file system such as ext4 or XFS is safer",

@@ -15,6 +15,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
+#include "coterie/os/files.h"
 #include "coterie/server/net/files/direct_buffer.h"
 #include "coterie/server/net/files/file_store.h"
 #include "coterie/server/net/files/file_system.h"
@@ -323,7 +324,7 @@ void FileStore::free_blocks(OpenFile& removed, const Breathe& breathe) {
 
 Result<void> FileStore::sync_directory() {
   const int error = calls_.sync_all(directory_);
-  if (error == 0 || has_no_directory_sync(-error)) return {};
+  if (error == 0 || os::has_no_directory_sync(-error)) return {};
   return fail(Fault::io,
               fmt::format("cannot sync the directory {}: {} (on {})", settings_.directory,
                           std::strerror(-error), describe_file_system(settings_.directory)));

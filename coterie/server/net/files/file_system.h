@@ -1,15 +1,9 @@
-// What differs between file systems, and their names for messages.
+// The names of file systems, for messages.
 #pragma once
 
-#include <cerrno>
 #include <string>
 
 namespace coterie::world {
-
-// Whether this errno from fsync() of a directory says that the file system has no such operation,
-// as some network file systems and shared folders of virtual machines do. Nothing more can be done
-// for a file's name there, so every caller goes on. Any other error is a failure.
-constexpr bool has_no_directory_sync(int error) { return error == EINVAL || error == EOPNOTSUPP; }
 
 // The file system on which `path` lies, or would lie. Both fields are empty if that cannot be found
 // out.
