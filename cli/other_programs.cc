@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/exit_codes.h"
+#include "coterie/os/child.h"
 #include "coterie/os/own_files.h"
 
 namespace coterie::cli {
@@ -20,11 +21,7 @@ namespace {
 int replace_process(const std::string& program, std::vector<std::string> words,
                     Arguments arguments) {
   words.insert(words.end(), arguments.begin(), arguments.end());
-  std::vector<char*> pointers;
-  pointers.reserve(words.size() + 1);
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  ::execv(program.c_str(), pointers.data());
+  ::execv(program.c_str(), os::exec_pointers(words).data());
   fmt::print(stderr, "coterie: {} cannot be started: {}\n", program, std::strerror(errno));
   return exit_software;
 }

@@ -3,7 +3,8 @@
 #   what ends in _test.cc is built and run. Each DIR/*_fuzz.cc is a fuzzer of its own, in the preset `fuzz`. With RARE_PATHS
 #   its tests, taken together, must reach every path that is marked in the module. With PUBLIC_AS name it is also a library for
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
-#   With UNITY it is compiled as a unity build (coterie_unite).
+#   With UNITY it is compiled as a unity build (coterie_unite). An INTERNAL library is installed without its headers, because a public
+#   one links it.
 # coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
 #   `slow` keeps it out of ./dev test --quick.
 include(${CMAKE_CURRENT_LIST_DIR}/build_time.cmake)
@@ -71,7 +72,7 @@ function(coterie_plant_bugs variable)
 endfunction()
 
 function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
   set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
   set(glob GLOB)
   if(MODULE_WITH_SUBFOLDERS)
@@ -105,6 +106,9 @@ function(coterie_module name)
   endif()
   if(MODULE_PUBLIC_AS)
     coterie_public_library(coterie_${name} ${MODULE_PUBLIC_AS} ${MODULE_DIR})
+  elseif(MODULE_INTERNAL AND PROJECT_IS_TOP_LEVEL)
+    set_target_properties(coterie_${name} PROPERTIES EXPORT_NAME internal_${name})
+    install(TARGETS coterie_${name} EXPORT coterie ARCHIVE DESTINATION lib COMPONENT development)
   endif()
   if(COTERIE_TESTS AND tests)
     if(MODULE_RARE_PATHS)

@@ -7,7 +7,7 @@ find_package(OpenSSL 3 REQUIRED GLOBAL)
 pkg_check_modules(FMT REQUIRED IMPORTED_TARGET fmt)
 
 coterie_module(base DIR base UNITY RARE_PATHS PUBLIC_AS base USES PkgConfig::ISAL PkgConfig::XXHASH PkgConfig::FMT TEST_USES rapidcheck)
-coterie_module(os DIR os UNITY USES coterie_base)
+coterie_module(os DIR os UNITY INTERNAL USES coterie_base)
 add_subdirectory(server)
 add_subdirectory(client)
 if(PROJECT_IS_TOP_LEVEL)

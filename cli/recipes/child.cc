@@ -23,6 +23,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"
 #include "coterie/client/client.h"
+#include "coterie/os/child.h"
 
 namespace coterie::cli {
 
@@ -43,14 +44,6 @@ std::vector<std::string> child_environment(const ChildOptions& options) {
     if (!fits) all.push_back(escaped + "1");
   }
   return all;
-}
-
-std::vector<char*> exec_pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> result;
-  result.reserve(texts.size() + 1);
-  for (const std::string& text : texts) result.push_back(const_cast<char*>(text.c_str()));
-  result.push_back(nullptr);
-  return result;
 }
 
 tl::unexpected<Error> cannot_start_child(int reason) {
@@ -171,8 +164,8 @@ class ChildRun {
 
   Result<void> start() {
     const std::vector<std::string> variables = child_environment(options_);
-    const std::vector<char*> environment = exec_pointers(variables);
-    const std::vector<char*> command = exec_pointers(options_.command);
+    const std::vector<char*> environment = os::exec_pointers(variables);
+    const std::vector<char*> command = os::exec_pointers(options_.command);
     // In a script or a pipeline, others share our place in the foreground. The child then gets the
     // terminal only when it tries to use it.
     uses_terminal_ = in_foreground(::getpgrp()) && ::getpgrp() == ::getpid() &&

@@ -3,5 +3,5 @@ coterie_module(client DIR client UNITY PUBLIC_AS client USES coterie_resp coteri
 coterie_module(guard DIR client/guard UNITY RARE_PATHS PUBLIC_AS guard USES coterie_base TEST_USES rapidcheck)
 coterie_module(balance DIR client/balance UNITY RARE_PATHS PUBLIC_AS balance USES coterie_base TEST_USES coterie_sim)
 add_subdirectory(functions)
-coterie_module(recipes DIR client/recipes UNITY PUBLIC_AS recipes USES coterie_client coterie_functions)
+coterie_module(recipes DIR client/recipes UNITY PUBLIC_AS recipes USES coterie_client coterie_functions coterie_os)
 coterie_module(changes DIR client/changes UNITY PUBLIC_AS changes USES coterie_recipes)

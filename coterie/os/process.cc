@@ -10,49 +10,23 @@
 #include <ctime>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "coterie/base/system_call.h"
+#include "coterie/os/child.h"
 
 namespace coterie::os {
 
 namespace {
 
 constexpr int exit_not_begun = 70;  // sysexits: EX_SOFTWARE, the program could not be run
-
-// In the child, between fork and exec: system calls only.
-[[noreturn]] void become(const char* program, char* const* arguments, char* const* environment,
-                         int input, int output, pid_t parent, bool dies_with_parent) {
-  setpgid(0, 0);
-  if (dies_with_parent) {
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) _exit(exit_not_begun);  // it ended before we asked
-  }
-  sigset_t none;
-  sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
-  dup2(input >= 0 ? input : open("/dev/null", O_RDONLY), STDIN_FILENO);
-  dup2(output, STDOUT_FILENO);
-  dup2(output, STDERR_FILENO);
-  execve(program, arguments, environment);
-  _exit(exit_not_begun);
-}
-
-// As execve takes them.
-std::vector<char*> pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> result;
-  result.reserve(texts.size() + 1);
-  for (const std::string& text : texts) result.push_back(const_cast<char*>(text.c_str()));
-  result.push_back(nullptr);
-  return result;
-}
 
 }  // namespace
 
@@ -63,19 +37,20 @@ Result<ProcessId> spawn(const SpawnOptions& options) {
   });
   if (output < 0)
     return fail(Fault::io, fmt::format("{}: {}", options.output, std::strerror(-output)));
-  const std::vector<char*> arguments = pointers(options.arguments);
-  std::vector<char*> environment = pointers(options.environment);
-  environment.pop_back();
-  for (char** one = environ; *one != nullptr; ++one) environment.push_back(*one);
-  environment.push_back(nullptr);
-  const pid_t parent = getpid();
-  const pid_t child = fork();
-  if (child == 0)
-    become(options.program.c_str(), arguments.data(), environment.data(), options.streams, output,
-           parent, options.dies_with_parent);
-  const std::string reason = std::strerror(errno);
+  ChildPlan plan{.command = options.arguments,
+                 .environment = options.environment,
+                 .input = options.streams >= 0 ? output : -1,
+                 .output = output,
+                 .errors = output,
+                 .signals = ChildPlan::Signals::unblocked,
+                 .death_signal = options.dies_with_parent ? SIGKILL : 0,
+                 .failure_code = exit_not_begun};
+  plan.name = std::exchange(plan.command.front(), options.program);
+  for (char** one = environ; *one != nullptr; ++one) plan.environment->emplace_back(*one);
+  const pid_t child = start_child(plan);
   close(output);
-  if (child < 0) return fail(Fault::io, fmt::format("cannot start a process: {}", reason));
+  if (child < 0)
+    return fail(Fault::io, fmt::format("cannot start a process: {}", std::strerror(-child)));
   // A child that has ended already must still be waited for, by its number.
   return ProcessId{.pid = child, .started = identify(child).started};
 }

@@ -1,4 +1,4 @@
-// Starting, finding and stopping processes.
+// Long-lived processes, such as nodes, which one program starts and another may find and stop.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@ struct SpawnOptions {
 };
 
 // Starts a process in a process group of its own, so that Ctrl-C reaches its parent alone.
+// REQUIRES: `arguments` is not empty
 Result<ProcessId> spawn(const SpawnOptions& options);
 
 // The process with that number as it is now; {0, 0} when there is none.

@@ -17,7 +17,7 @@ pkg_check_modules(URING REQUIRED IMPORTED_TARGET GLOBAL liburing>=2.2)
 target_link_libraries(coterie_net PRIVATE PkgConfig::URING)
 set_source_files_properties(net/socket_batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # liburing.h has macros with common names
 coterie_module(log DIR server/log UNITY RARE_PATHS USES coterie_world TEST_USES coterie_sim)
-coterie_module(encryption DIR server/encryption UNITY USES coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
+coterie_module(encryption DIR server/encryption UNITY USES coterie_os coterie_log OpenSSL::Crypto TEST_USES coterie_sim)
 coterie_module(hashing DIR server/hashing USES coterie_base OpenSSL::Crypto)
 add_subdirectory(script)
 pkg_check_modules(RE2 REQUIRED re2)

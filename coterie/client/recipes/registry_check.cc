@@ -2,20 +2,15 @@
 #include "coterie/client/recipes/registry_check.h"
 
 #include <algorithm>
-#include <chrono>
 #include <csignal>
 #include <system_error>
-#include <thread>
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/base/system_call.h"
 #include "coterie/client/stream.h"
+#include "coterie/os/child.h"
 
 namespace coterie::recipes {
 
@@ -54,52 +49,27 @@ Result<void> check_by_http(const client::RedisUrl& endpoint, const std::string& 
                           readable(response.substr(0, response.find_first_of("\r\n")), 60)));
 }
 
-Result<pid_t> start_check_command(std::vector<std::string>& words, bool quiet) {
-  std::vector<char*> arguments;
-  arguments.reserve(words.size() + 1);
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  for (int file = 0; file < (quiet ? 3 : 1); ++file)
-    posix_spawn_file_actions_addopen(&files, file, "/dev/null", O_RDWR, 0);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigfillset(&signals);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes,
-                           POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-  pid_t pid = 0;
-  const int failure =
-      posix_spawnp(&pid, arguments[0], &files, &attributes, arguments.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&files);
-  if (failure == 0) return pid;
-  return fail(Fault::io, fmt::format("cannot run '{}': {}", readable(words[0]),
-                                     std::generic_category().message(failure)));
-}
-
 Result<void> check_by_command(std::vector<std::string> words, const client::Limit& limit,
                               bool is_check) {
-  const Instant deadline = client::now() + time_for_check(limit);
-  COTERIE_TRY(pid, start_check_command(words, is_check));
-  // The process is reaped only after the signal, so that its number cannot belong to another one.
-  siginfo_t ended{};
-  while (waitid(P_PID, static_cast<id_t>(pid), &ended, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-         ended.si_pid == 0 && client::now() < deadline && !limit.stop.stop_requested())
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  if (is_check || ended.si_pid == 0) kill(-pid, SIGKILL);
-  system_call([&] { return waitpid(pid, nullptr, 0); });
+  using enum os::ChildOutcome::Kind;
   const std::string name = readable(words[0]);
-  if (ended.si_pid == 0) return fail(Fault::timed_out, "'" + name + "' has not ended in time");
-  if (ended.si_code == CLD_EXITED && ended.si_status == 0) return {};
-  return fail(Fault::refused,
-              fmt::format("'{}' {} {}", name,
-                          ended.si_code == CLD_EXITED ? "has exited with" : "was killed by signal",
-                          ended.si_status));
+  const pid_t child = os::start_child({.command = std::move(words),
+                                       .output = is_check ? -1 : STDOUT_FILENO,
+                                       .errors = is_check ? -1 : STDERR_FILENO});
+  if (child < 0)
+    return fail(Fault::io,
+                fmt::format("cannot run '{}': {}", name, std::generic_category().message(-child)));
+  const os::ChildOutcome end =
+      os::watch_child(child, {.patience = time_for_check(limit), .stop = limit.stop});
+  const bool has_ended = end.kind == exited || end.kind == killed;
+  if (is_check || !has_ended) kill(-child, SIGKILL);
+  os::reap(child);
+  if (!has_ended) return fail(Fault::timed_out, "'" + name + "' has not ended in time");
+  if (end.succeeded()) return {};
+  return fail(
+      Fault::refused,
+      fmt::format("'{}' {} {}", name,
+                  end.kind == exited ? "has exited with" : "was killed by signal", end.code));
 }
 
 }  // namespace

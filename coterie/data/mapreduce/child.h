@@ -2,27 +2,17 @@
 #pragma once
 
 #include <optional>
-#include <string>
-#include <vector>
 
 #include <sys/types.h>
 
 #include "coterie/base/time.h"
 #include "coterie/data/mapreduce/file.h"
+#include "coterie/os/child.h"
 
 namespace coterie::map_reduce {
 
-struct ChildPlan {
-  std::vector<std::string> command;                          // its first word is looked up in PATH
-  std::string name = {};                                     // as it sees itself; empty: that word
-  std::optional<std::vector<std::string>> environment = {};  // none: that of this process
-  int input = -1, output = -1, errors = -1;                  // -1: /dev/null
-  pid_t group = 0;       // that it joins; 0: it begins a session of its own
-  int death_signal = 0;  // that it gets when the thread that has started it ends
-};
-
-// The child has the default action for all signals. Fault::not_found or Fault::io: it cannot be executed.
-Result<pid_t> start_child(const ChildPlan& plan);
+// Fault::not_found or Fault::io: it cannot be executed.
+Result<pid_t> start_process(const os::ChildPlan& plan);
 
 // Its status as from waitpid, or none if it still runs after `patience`.
 std::optional<int> wait_for_child(pid_t child, Duration patience);

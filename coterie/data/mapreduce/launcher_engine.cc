@@ -107,13 +107,14 @@ Result<std::unique_ptr<Engine>> launcher_engine(const EngineOptions& options,
   // With -c, Python would prefer a user's queue.py in this folder to its own.
   const std::string source =
       std::string("import sys; sys.path = [p for p in sys.path if p]\n") + launcher_source();
-  ChildPlan plan{.command = {options.python, "-c", source, options.name, options.address,
-                             std::to_string(options.workers), options.program, run_folder},
-                 .input = theirs.fd(),
-                 .output = output.write_end.fd(),
-                 .errors = output.write_end.fd()};
+  os::ChildPlan plan{.command = {options.python, "-c", source, options.name, options.address,
+                                 std::to_string(options.workers), options.program, run_folder},
+                     .input = theirs.fd(),
+                     .output = output.write_end.fd(),
+                     .errors = output.write_end.fd(),
+                     .group = os::ChildPlan::new_session};
   plan.command.insert(plan.command.end(), options.options.begin(), options.options.end());
-  const Result<pid_t> launcher = start_child(plan);
+  const Result<pid_t> launcher = start_process(plan);
   if (!launcher) return fail(Fault::timed_out, launcher.error().message + ": see --python");
   return std::unique_ptr<Engine>(std::make_unique<LauncherEngine>(
       options.name, *launcher, std::move(ours), std::move(output.read_end)));

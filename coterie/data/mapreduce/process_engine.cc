@@ -60,13 +60,14 @@ class ProcessEngine : public Engine {
 
   Result<void> start(uint32_t attempt, const std::string& folder) override {
     COTERIE_TRY(output, create_pipe());
-    ChildPlan plan{.command = command_,
-                   .name = is_slurm_ ? "" : "coterie",
-                   .output = output.write_end.fd(),
-                   .errors = output.write_end.fd(),
-                   .death_signal = stop_signal()};
+    os::ChildPlan plan{.command = command_,
+                       .name = is_slurm_ ? "" : "coterie",
+                       .output = output.write_end.fd(),
+                       .errors = output.write_end.fd(),
+                       .group = os::ChildPlan::new_session,
+                       .death_signal = stop_signal()};
     plan.command.push_back(folder);
-    const Result<pid_t> pid = start_child(plan);
+    const Result<pid_t> pid = start_process(plan);
     if (!pid) {
       const bool lacks_slurm = is_slurm_ && pid.error().fault == Fault::not_found;
       return fail(Fault::timed_out,

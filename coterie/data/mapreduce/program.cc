@@ -29,11 +29,11 @@ std::string shell_script(const std::string& command) {
 }
 
 // Debian's sh has no pipefail. Bash behaves as sh when it is started under that name.
-Result<pid_t> start_shell(ChildPlan plan, const std::string& command) {
+Result<pid_t> start_shell(os::ChildPlan plan, const std::string& command) {
   plan.name = "sh";
   plan.command = {"/bin/bash", "-o", "pipefail", "-c", shell_script(command)};
   if (!file_exists(plan.command.front())) plan.command = {"sh", "-o", "pipefail", "-c", command};
-  return start_child(plan);
+  return start_process(plan);
 }
 
 std::string advice_for(const Program& program, int status) {
