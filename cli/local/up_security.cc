@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/client/stream.h"
+#include "coterie/client/http/http_connection.h"
 #include "coterie/operate/certs/folder.h"
 #include "coterie/operate/certs/layout.h"
 #include "coterie/os/shell_word.h"
@@ -64,21 +64,14 @@ ClusterAccess access_to(const ClusterFolder& folder, bool own_certificates,
 
 Result<void> check_ready(const std::string& address, const ClusterAccess& access) {
   COTERIE_TRY(url, client::parse_redis_url(address));
-  COTERIE_TRY(stream, client::Stream::connect(access.tls_settings().at(url), readiness_patience));
+  client::HttpConnection connection(access.tls_settings().at(url));
+  COTERIE_CHECK(connection.connect(readiness_patience));
   const Instant deadline = client::Stream::now() + readiness_patience;
-  COTERIE_CHECK(stream.send(
-      fmt::format("GET /readyz HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", address),
-      deadline));
-  char buffer[client::Stream::buffer_bytes_min];
-  std::string answer;
-  Result<std::string_view> part = stream.receive(buffer, deadline);
-  for (; part && answer.size() < sizeof buffer; part = stream.receive(buffer, deadline)) {
-    answer += *part;
-    if (answer.starts_with("HTTP/1.1 200 ")) return {};
-  }
-  if (answer.empty()) return tl::unexpected(part.error());
-  if (const size_t blank = answer.find("\r\n\r\n"); blank != std::string::npos)
-    answer.erase(0, blank + 4);
+  COTERIE_CHECK(connection.send({.path = "/readyz", .headers = "Connection: close\r\n"}, deadline));
+  COTERIE_TRY(status, connection.receive_status(deadline));
+  if (status.code == 200) return {};
+  const Result<client::HttpAnswer> whole = connection.receive(deadline);
+  std::string answer = whole ? whole->body : status.line;
   if (constexpr std::string_view prefix = "not ready: "; answer.starts_with(prefix))
     answer.erase(0, prefix.size());
   return fail(Fault::refused, readable(answer.substr(0, answer.find_first_of("\r\n"))));

@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace coterie::torture {
+namespace coterie::os {
 
 inline constexpr int patience_ms = 30'000;
 
@@ -114,4 +114,4 @@ class TestSocket {
   int socket_;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::os

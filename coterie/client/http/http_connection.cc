@@ -1,41 +1,20 @@
-// See http_post.h. RFC 9112.
-#include "coterie/tools/torture/http_post.h"
+// See http_connection.h. RFC 9112.
+#include "coterie/client/http/http_connection.h"
 
 #include <algorithm>
 #include <cctype>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <utility>
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include "coterie/os/process.h"
-
-namespace coterie::torture {
+namespace coterie::client {
 
 namespace {
-
-using os::monotonic_now;
 
 constexpr Duration http_connect_patience = seconds(1);
 constexpr Duration http_look_interval = milliseconds(100);  // how soon it is noticed that we stop
 constexpr std::string_view line_end = "\r\n";
-
-bool wait_for(int socket, int16_t events, Duration patience) {
-  const Instant deadline = monotonic_now() + patience;
-  while (true) {
-    pollfd one{.fd = socket, .events = events, .revents = 0};
-    const int64_t left_ms = std::max<int64_t>(0, (deadline - monotonic_now()).ms() + 1);
-    const int count = poll(&one, 1, static_cast<int>(left_ms));
-    if (count >= 0 || errno != EINTR) return count > 0;
-  }
-}
 
 std::string lower(std::string_view text) {
   std::string result(text);
@@ -129,88 +108,71 @@ Result<bool> HttpAnswerParser::read_chunks() {
   }
 }
 
-void HttpConnection::close() {
-  if (socket_ >= 0) ::close(std::exchange(socket_, -1));
-}
-
-Result<void> HttpConnection::connect(Instant deadline) {
-  if (socket_ >= 0) return {};
-  const auto failed = [this] {
-    const std::string why = std::strerror(errno);
-    close();
-    return fail(Fault::io, fmt::format("127.0.0.1:{}: {}", port_, why));
-  };
-  socket_ = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (socket_ < 0) return failed();
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port_);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (::connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) return {};
-  if (errno != EINPROGRESS) return failed();
-  const Duration patience = std::min(http_connect_patience, deadline - monotonic_now());
-  socklen_t size = sizeof errno;
-  if (!wait_for(socket_, POLLOUT, patience)) {
-    errno = ETIMEDOUT;
-    return failed();
-  }
-  int error = 0;
-  getsockopt(socket_, SOL_SOCKET, SO_ERROR, &error, &size);
-  errno = error;
-  if (error != 0) return failed();
-  const int on = 1;
-  setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+Result<void> HttpConnection::connect(Duration patience) {
+  if (stream_) return {};
+  COTERIE_TRY(stream, Stream::connect(server_, patience));
+  stream_ = std::move(stream);
   return {};
 }
 
-Result<void> HttpConnection::send(std::string_view bytes, Instant deadline) {
-  while (!bytes.empty()) {
-    const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent >= 0) {
-      bytes.remove_prefix(static_cast<size_t>(sent));
-    } else if (errno != EAGAIN && errno != EINTR) {
-      return fail(Fault::outcome_unknown, std::strerror(errno));
-    } else if (!wait_for(socket_, POLLOUT, deadline - monotonic_now())) {
-      return fail(Fault::outcome_unknown, "the server takes no more bytes");
-    }
-  }
+Result<void> HttpConnection::send(const HttpRequest& request, Instant deadline) {
+  const std::string host = request.host.empty() ? server_.address() : std::string(request.host);
+  std::string bytes = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n{}", request.method, request.path,
+                                  host, request.headers);
+  if (!request.body.empty()) bytes += fmt::format("Content-Length: {}\r\n", request.body.size());
+  return stream_->send(bytes.append(line_end).append(request.body), deadline);
+}
+
+Result<void> HttpConnection::read_more(Instant deadline) {
+  std::string buffer(Stream::buffer_bytes_min, '\0');
+  COTERIE_TRY(bytes, stream_->receive(buffer, deadline));
+  unparsed_ += bytes;
   return {};
 }
 
-Result<HttpAnswer> HttpConnection::receive(Instant deadline,
-                                           const std::function<bool()>& stopping) {
+Result<HttpStatus> HttpConnection::receive_status(Instant deadline) {
+  while (unparsed_.size() < std::string_view("HTTP/1.1 200").size()) {
+    COTERIE_CHECK(read_more(deadline));
+  }
+  size_t code = 0;
+  const bool is_http =
+      unparsed_.starts_with("HTTP/1.") && parse_size(unparsed_.substr(9, 3), 10, code);
+  return HttpStatus{is_http ? static_cast<int>(code) : 0,
+                    unparsed_.substr(0, unparsed_.find_first_of(line_end))};
+}
+
+Result<HttpAnswer> HttpConnection::receive(Instant deadline, const Stopping& stopping) {
   HttpAnswerParser parser;
-  char bytes[16 << 10];
-  while (!stopping()) {
-    const Duration left = deadline - monotonic_now();
-    if (left <= Duration{}) return fail(Fault::outcome_unknown, "no answer in time");
-    if (!wait_for(socket_, POLLIN, std::min(left, http_look_interval))) continue;
-    const ssize_t count = ::recv(socket_, bytes, sizeof bytes, 0);
-    if (count < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-    if (count <= 0) return fail(Fault::outcome_unknown, "the server closed the connection");
-    parser.feed({bytes, static_cast<size_t>(count)});
-    const Result<bool> complete = parser.complete();
-    if (!complete) return fail(Fault::outcome_unknown, complete.error().message);
-    if (!*complete) continue;
-    if (!parser.keeps_alive()) close();
-    return parser.answer();
+  while (true) {
+    parser.feed(std::exchange(unparsed_, {}));
+    COTERIE_TRY(complete, parser.complete());
+    if (complete) break;
+    if (stopping && stopping()) return fail(Fault::timed_out, "stopped");
+    if (Stream::now() >= deadline) return fail(Fault::timed_out, "no answer in time");
+    const Result<void> read = read_more(std::min(deadline, Stream::now() + http_look_interval));
+    if (!read && read.error().fault != Fault::timed_out) return tl::unexpected(read.error());
   }
-  return fail(Fault::outcome_unknown, "stopped");
+  if (!parser.keeps_alive()) stream_.reset();
+  return parser.answer();
 }
 
-Result<HttpAnswer> HttpConnection::post(std::string_view path, std::string_view json,
-                                        Duration patience, const std::function<bool()>& stopping) {
-  const Instant deadline = monotonic_now() + patience;
-  COTERIE_CHECK(connect(deadline));
-  const std::string request = fmt::format(
-      "POST {} HTTP/1.1\r\nHost: 127.0.0.1:{}\r\nContent-Type: application/json\r\n"
-      "Content-Length: {}\r\n\r\n{}",
-      path, port_, json.size(), json);
+void HttpConnection::drain(Instant deadline) {
+  do {
+    unparsed_.clear();
+  } while (Stream::now() < deadline && read_more(deadline));
+  stream_.reset();
+}
+
+Result<HttpAnswer> HttpConnection::exchange(const HttpRequest& request, Duration patience,
+                                            const Stopping& stopping) {
+  const Instant deadline = Stream::now() + patience;
+  if (const Result<void> connected = connect(std::min(http_connect_patience, patience)); !connected)
+    return fail(Fault::io, fmt::format("{}: {}", server_.address(), connected.error().message));
   const Result<void> sent = send(request, deadline);
-  Result<HttpAnswer> answer =
-      sent ? receive(deadline, stopping) : Result<HttpAnswer>(tl::unexpected(sent.error()));
-  if (!answer) close();
-  return answer;
+  Result<HttpAnswer> answer = sent ? receive(deadline, stopping) : tl::unexpected(sent.error());
+  if (answer) return answer;
+  stream_.reset();
+  return fail(Fault::outcome_unknown, answer.error().message);
 }
 
-}  // namespace coterie::torture
+}  // namespace coterie::client

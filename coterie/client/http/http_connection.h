@@ -1,16 +1,32 @@
-// Posts small documents to an HTTP/1.1 server, one after the other on one connection: as much of
-// HTTP as a driver needs, and no more. What the answer may look like is bounded.
+// Small HTTP/1.1 requests, one after the other on one blocking connection: as much of HTTP as health
+// checks and test drivers need. Unlike libcurl, it adds no shared library to the programs that use it.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/client/stream.h"
 
-namespace coterie::torture {
+namespace coterie::client {
+
+struct HttpRequest {
+  std::string_view method = "GET";
+  std::string_view path = "/";
+  std::string_view host = {};     // empty: the address of the server
+  std::string_view headers = {};  // further ones, each ending with CR LF
+  std::string_view body = {};
+};
+
+struct HttpStatus {
+  int code = 0;      // 0: the server does not speak HTTP/1
+  std::string line;  // as far as it has come
+};
 
 struct HttpAnswer {
   int status = 0;
@@ -39,26 +55,35 @@ class HttpAnswerParser {
   size_t length_ = 0;
 };
 
+// Deadlines are on the clock of Stream::now(). Errors are those of a Stream, unless stated otherwise.
 class HttpConnection {
  public:
-  explicit HttpConnection(uint16_t port) : port_(port) {}  // of this machine
-  ~HttpConnection() { close(); }
-  HttpConnection(const HttpConnection&) = delete;
-  HttpConnection& operator=(const HttpConnection&) = delete;
+  using Stopping = std::function<bool()>;
+
+  // Only its host, port and TLS settings are used.
+  explicit HttpConnection(RedisUrl server) : server_(std::move(server)) {}
 
   // Fault::io: not connected, nothing was sent. Fault::outcome_unknown: sent, and no whole answer
   // came within `patience`, or before `stopping` said true. The connection is closed then.
-  Result<HttpAnswer> post(std::string_view path, std::string_view json, Duration patience,
-                          const std::function<bool()>& stopping);
+  Result<HttpAnswer> exchange(const HttpRequest& request, Duration patience,
+                              const Stopping& stopping);
+
+  // The same in steps. The others require that this one has succeeded.
+  Result<void> connect(Duration patience);
+  Result<void> send(const HttpRequest& request, Instant deadline);
+  // Waits only for the code, so it works with any server. receive() or drain() may follow.
+  Result<HttpStatus> receive_status(Instant deadline);
+  // Fault::corrupt as from the parser. Call connect() again before the next request.
+  Result<HttpAnswer> receive(Instant deadline, const Stopping& stopping = {});
+  // Reads until the server closes the connection, which spares it a reset in its log.
+  void drain(Instant deadline);
 
  private:
-  Result<void> connect(Instant deadline);
-  Result<void> send(std::string_view bytes, Instant deadline);
-  Result<HttpAnswer> receive(Instant deadline, const std::function<bool()>& stopping);
-  void close();
+  Result<void> read_more(Instant deadline);
 
-  uint16_t port_;
-  int socket_ = -1;
+  RedisUrl server_;
+  std::optional<Stream> stream_;
+  std::string unparsed_;
 };
 
-}  // namespace coterie::torture
+}  // namespace coterie::client

@@ -1,4 +1,4 @@
-#include "coterie/tools/torture/http_post.h"
+#include "coterie/client/http/http_connection.h"
 
 #include <functional>
 #include <thread>
@@ -6,9 +6,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
-namespace coterie::torture {
+namespace coterie::client {
 namespace {
 
 using testing::HasSubstr;
@@ -63,33 +63,40 @@ TEST(HttpAnswerParser, RefusesWhatIsNoAnswerOrHasNoBound) {
     EXPECT_EQ(parse(bytes, 512).error().fault, Fault::corrupt) << bytes.substr(0, 60);
 }
 
+HttpRequest post(std::string_view path, std::string_view body) {
+  return {.method = "POST", .path = path, .body = body};
+}
+
 // A server of one connection.
 class HttpConnectionTest : public testing::Test {
  protected:
-  void serve(std::function<void(const TestSocket&)> work) {
+  void serve(std::function<void(const os::TestSocket&)> work) {
     server_ = std::thread([this, work = std::move(work)] { work(listener_.accept()); });
   }
   ~HttpConnectionTest() override {
     if (server_.joinable()) server_.join();
   }
 
-  TestSocket listener_ = TestSocket::listen();
+  os::TestSocket listener_ = os::TestSocket::listen();
+  const RedisUrl url_{.port = listener_.port(), .password = {}};
   std::thread server_;
 };
 
 TEST_F(HttpConnectionTest, PostsOneAfterTheOther) {
   std::string first, second;
-  serve([&](const TestSocket& client) {
+  serve([&](const os::TestSocket& client) {
     first = client.receive_through("{\"key\":1}");
     client.send("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}");
     second = client.receive_through("{\"key\":2}");
     client.send("HTTP/1.1 400 Bad\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno");
   });
-  HttpConnection connection(listener_.port());
-  const Result<HttpAnswer> one = connection.post("/v3/kv/range", "{\"key\":1}", seconds(30), never);
+  HttpConnection connection(url_);
+  const Result<HttpAnswer> one =
+      connection.exchange(post("/v3/kv/range", "{\"key\":1}"), seconds(30), never);
   ASSERT_TRUE(one) << one.error().message;
   EXPECT_EQ(one->body, "{}");
-  const Result<HttpAnswer> two = connection.post("/v3/kv/put", "{\"key\":2}", seconds(30), never);
+  const Result<HttpAnswer> two =
+      connection.exchange(post("/v3/kv/put", "{\"key\":2}"), seconds(30), never);
   ASSERT_TRUE(two) << two.error().message;
   EXPECT_EQ(two->status, 400);
   server_.join();
@@ -99,30 +106,61 @@ TEST_F(HttpConnectionTest, PostsOneAfterTheOther) {
 }
 
 TEST_F(HttpConnectionTest, TellsWhatDidNotHappenFromWhatMayHave) {
-  serve([](const TestSocket& client) { client.receive(1); });
+  serve([](const os::TestSocket& client) { client.receive(1); });
   {
-    HttpConnection connection(listener_.port());
-    const Result<HttpAnswer> lost = connection.post("/", "{}", seconds(30), never);
+    HttpConnection connection(url_);
+    const Result<HttpAnswer> lost = connection.exchange(post("/", "{}"), seconds(30), never);
     EXPECT_EQ(lost.error().fault, Fault::outcome_unknown);
     server_.join();
   }
-  const uint16_t port = listener_.port();
   listener_.close();
-  HttpConnection connection(port);
-  EXPECT_EQ(connection.post("/", "{}", seconds(30), never).error().fault, Fault::io);
+  HttpConnection connection(url_);
+  EXPECT_EQ(connection.exchange(post("/", "{}"), seconds(30), never).error().fault, Fault::io);
 }
 
 TEST_F(HttpConnectionTest, WaitsNoLongerThanItsPatienceOrUntilItIsStopped) {
-  serve([](const TestSocket& client) { client.ending(); });
-  HttpConnection connection(listener_.port());
-  EXPECT_EQ(connection.post("/", "{}", milliseconds(20), never).error().fault,
+  serve([](const os::TestSocket& client) { client.ending(); });
+  HttpConnection connection(url_);
+  EXPECT_EQ(connection.exchange(post("/", "{}"), milliseconds(20), never).error().fault,
             Fault::outcome_unknown);
   server_.join();
-  serve([](const TestSocket& client) { client.ending(); });
+  serve([](const os::TestSocket& client) { client.ending(); });
   const Result<HttpAnswer> stopped =
-      connection.post("/", "{}", seconds(3'600), [] { return true; });
+      connection.exchange(post("/", "{}"), seconds(3'600), [] { return true; });
   EXPECT_EQ(stopped.error().message, "stopped");
 }
 
+TEST_F(HttpConnectionTest, ReadsTheStatusOfAnyServer) {
+  for (const HttpStatus& sent :
+       {HttpStatus{302, "HTTP/1.0 302 Found"}, {0, "-ERR unknown command"}}) {
+    serve([&](const os::TestSocket& client) {
+      EXPECT_EQ(client.receive_through("\r\n\r\n"), "GET /up HTTP/1.1\r\nHost: a\r\nB: c\r\n\r\n");
+      client.send(sent.line + "\n\na body of unknown length");
+    });
+    HttpConnection connection(url_);
+    const Instant deadline = Stream::now() + seconds(30);
+    ASSERT_TRUE(connection.connect(seconds(30)));
+    ASSERT_TRUE(connection.send({.path = "/up", .host = "a", .headers = "B: c\r\n"}, deadline));
+    const HttpStatus status = connection.receive_status(deadline).value();
+    EXPECT_EQ(status.code, sent.code);
+    EXPECT_EQ(status.line, sent.line);
+    connection.drain(deadline);
+    server_.join();
+  }
+}
+
+TEST_F(HttpConnectionTest, ReadsTheBodyAfterTheStatus) {
+  serve([](const os::TestSocket& client) {
+    client.receive_through("\r\n\r\n");
+    client.send("HTTP/1.1 503 Unavailable\r\nContent-Length: 5\r\n\r\nlater");
+  });
+  HttpConnection connection(url_);
+  const Instant deadline = Stream::now() + seconds(30);
+  ASSERT_TRUE(connection.connect(seconds(30)));
+  ASSERT_TRUE(connection.send({}, deadline));
+  EXPECT_EQ(connection.receive_status(deadline).value().code, 503);
+  EXPECT_EQ(connection.receive(deadline).value().body, "later");
+}
+
 }  // namespace
-}  // namespace coterie::torture
+}  // namespace coterie::client

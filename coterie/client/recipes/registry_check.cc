@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/client/http/http_connection.h"
 #include "coterie/client/stream.h"
 #include "coterie/os/child.h"
 
@@ -28,25 +29,18 @@ Result<client::RedisUrl> checked_endpoint(std::string_view address) {
                                           readable(address)));
 }
 
-Result<void> check_by_http(const client::RedisUrl& endpoint, const std::string& request,
+Result<void> check_by_http(const client::RedisUrl& endpoint, const client::HttpRequest& request,
                            const client::Limit& limit) {
   const Instant deadline = client::Stream::now() + time_for_check(limit);
-  COTERIE_TRY(stream, client::Stream::connect(endpoint, time_for_check(limit)));
-  COTERIE_CHECK(stream.send(request, deadline));
-  std::string buffer(client::Stream::buffer_bytes_min, '\0');
-  std::string response;
-  while (response.size() < std::string_view("HTTP/1.1 200").size()) {
-    const Result<std::string_view> bytes = stream.receive(buffer, deadline);
-    if (!bytes) return fail(bytes.error().fault, endpoint.address() + " has sent no HTTP response");
-    response += *bytes;
-  }
-  // Reading the rest spares the server a connection reset in its log.
-  const Instant patience = std::min(deadline, client::Stream::now() + time_for_check(limit) / 2);
-  while (client::Stream::now() < patience && stream.receive(buffer, patience)) continue;
-  if (response.starts_with("HTTP/1.") && (response[9] == '2' || response[9] == '3')) return {};
+  client::HttpConnection connection(endpoint);
+  COTERIE_CHECK(connection.connect(time_for_check(limit)));
+  COTERIE_CHECK(connection.send(request, deadline));
+  const Result<client::HttpStatus> status = connection.receive_status(deadline);
+  if (!status) return fail(status.error().fault, endpoint.address() + " has sent no HTTP response");
+  connection.drain(std::min(deadline, client::Stream::now() + time_for_check(limit) / 2));
+  if (status->code >= 200 && status->code < 400) return {};
   return fail(Fault::refused,
-              fmt::format("{} has answered '{}'", endpoint.address(),
-                          readable(response.substr(0, response.find_first_of("\r\n")), 60)));
+              fmt::format("{} has answered '{}'", endpoint.address(), readable(status->line, 60)));
 }
 
 Result<void> check_by_command(std::vector<std::string> words, const client::Limit& limit,
@@ -92,14 +86,12 @@ Result<HealthCheck> http_check(std::string_view url) {
                             readable(url)));
   url.remove_prefix(scheme.size());
   const std::string host(url.substr(0, url.find('/')));
-  const std::string_view path = host.size() < url.size() ? url.substr(host.size()) : "/";
+  const std::string path(host.size() < url.size() ? url.substr(host.size()) : "/");
   const bool has_port = host.find(':') != std::string::npos && !host.ends_with(']');
   COTERIE_TRY(endpoint, checked_endpoint(has_port ? host : host + ":80"));
-  const std::string request =
-      fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: coterie\r\nConnection: close\r\n\r\n",
-                  path, host);
-  return HealthCheck([endpoint, request](const client::Limit& limit) {
-    return check_by_http(endpoint, request, limit);
+  return HealthCheck([endpoint, host, path](const client::Limit& limit) {
+    constexpr std::string_view headers = "User-Agent: coterie\r\nConnection: close\r\n";
+    return check_by_http(endpoint, {.path = path, .host = host, .headers = headers}, limit);
   });
 }
 

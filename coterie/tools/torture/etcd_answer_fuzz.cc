@@ -4,14 +4,14 @@
 #include <vector>
 
 #include "coterie/base/assert.h"
+#include "coterie/client/http/http_connection.h"
 #include "coterie/tools/torture/etcd_driver.h"
-#include "coterie/tools/torture/http_post.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
   using namespace coterie::torture;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  HttpAnswerParser whole, parts;
+  client::HttpAnswerParser whole, parts;
   whole.feed(bytes);
   const Result<bool> complete = whole.complete();
   Result<bool> in_parts = false;
@@ -21,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   if (complete && *complete) {
     COTERIE_ASSERT(in_parts && *in_parts && parts.answer().body == whole.answer().body);
-    COTERIE_ASSERT(whole.answer().body.size() <= HttpAnswerParser::body_bytes_max);
+    COTERIE_ASSERT(whole.answer().body.size() <= client::HttpAnswerParser::body_bytes_max);
   }
   for (const int status : {200, 400, 503}) {
     for (const std::vector<std::string>& words :

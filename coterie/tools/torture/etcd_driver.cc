@@ -126,7 +126,8 @@ EtcdRequest etcd_request(const std::vector<std::string>& words) {
   return {"/v3/kv/txn", json::serialize(transaction_of(command))};
 }
 
-std::optional<Value> etcd_reply(const std::vector<std::string>& words, const HttpAnswer& answer) {
+std::optional<Value> etcd_reply(const std::vector<std::string>& words,
+                                const client::HttpAnswer& answer) {
   if (answer.status != 200 && is_known_not_done(answer)) {
     Value error;
     error.kind = Value::Kind::error;
@@ -160,12 +161,17 @@ workload::Answer EtcdDriver::perform(const workload::Step& step) {
   workload::Answer answer{.value = {}, .sent = false, .connection = connections_, .pushed = {}};
   if (stopping() || (step.same_connection && !connection_)) return answer;
   if (!connection_) {
-    connection_.emplace(ports_[random_.below(ports_.size())]);
+    connection_.emplace(
+        client::RedisUrl{.port = ports_[random_.below(ports_.size())], .password = {}});
     answer.connection = ++connections_;
   }
   const EtcdRequest request = etcd_request(step.words);
-  const Result<HttpAnswer> got =
-      connection_->post(request.path, request.json, step.patience, [this] { return stopping(); });
+  const client::HttpRequest post{.method = "POST",
+                                 .path = request.path,
+                                 .headers = "Content-Type: application/json\r\n",
+                                 .body = request.json};
+  const Result<client::HttpAnswer> got =
+      connection_->exchange(post, step.patience, [this] { return stopping(); });
   answer.sent = got || got.error().fault == Fault::outcome_unknown;
   if (got) answer.value = etcd_reply(step.words, *got);
   if (!answer.value) connection_.reset();
@@ -201,7 +207,7 @@ constexpr GrpcCode codes[] = {
 
 std::span<const GrpcCode> grpc_codes() { return codes; }
 
-bool is_known_not_done(const HttpAnswer& answer) {
+bool is_known_not_done(const client::HttpAnswer& answer) {
   boost::system::error_code error;
   const boost::json::value body = boost::json::parse(answer.body, error);
   const boost::json::value* code =

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "coterie/base/random.h"
+#include "coterie/client/http/http_connection.h"
 #include "coterie/tools/torture/driver.h"
-#include "coterie/tools/torture/http_post.h"
 
 namespace coterie::torture {
 
@@ -25,7 +25,7 @@ EtcdRequest etcd_request(const std::vector<std::string>& words);
 // What its answer means in Redis' words. None: the outcome is not known. An error reply: it was not
 // done.
 std::optional<resp::Value> etcd_reply(const std::vector<std::string>& words,
-                                      const HttpAnswer& answer);
+                                      const client::HttpAnswer& answer);
 
 std::string to_base64(std::string_view bytes);
 // None: it is no base64.
@@ -42,7 +42,7 @@ class EtcdDriver : public Driver {
  private:
   std::vector<uint16_t> ports_;
   Random random_;
-  std::optional<HttpConnection> connection_;
+  std::optional<client::HttpConnection> connection_;
   uint64_t connections_ = 0;
 };
 
@@ -65,6 +65,6 @@ std::span<const GrpcCode> grpc_codes();
 // By the gRPC code in the answer's body. Its HTTP status alone does not tell: versions of the
 // gateway map codes differently, and 403 or 408 stand for several. Without a code the request has
 // not come further than the gateway, or something else has answered.
-bool is_known_not_done(const HttpAnswer& answer);
+bool is_known_not_done(const client::HttpAnswer& answer);
 
 }  // namespace coterie::torture

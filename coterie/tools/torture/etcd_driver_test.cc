@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
@@ -120,11 +120,11 @@ TEST(EtcdOutcome, WithoutACodeOnlyTheGatewayItselfIsSureOfIt) {
 
 // A time that is over and a connection that breaks: it was sent, and nobody knows what came of it.
 TEST(EtcdDriver, WithoutAnAnswerTheOutcomeIsUnknown) {
-  const TestSocket server = TestSocket::listen();
+  const os::TestSocket server = os::TestSocket::listen();
   for (const bool breaks : {false, true}) {
     EtcdDriver driver({server.port()}, 1);
     std::thread other([&] {
-      TestSocket client = server.accept();
+      os::TestSocket client = server.accept();
       client.receive_through("}");
       if (breaks) return;
       client.ending();  // the driver gives up

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/os/process.h"
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
@@ -19,7 +19,7 @@ using os::monotonic_now;
 class ProxyTest : public testing::Test {
  protected:
   struct Both {
-    TestSocket dialler, target;
+    os::TestSocket dialler, target;
   };
 
   void SetUp() override {
@@ -31,13 +31,14 @@ class ProxyTest : public testing::Test {
 
   Both connect() const {
     Both both;
-    both.dialler = TestSocket::connect(port_);
+    both.dialler = os::TestSocket::connect(port_);
     both.target = listener_.accept();
     return both;
   }
 
   // From sending at one side to its arrival at the other.
-  static Duration travel(const TestSocket& from, const TestSocket& to, const std::string& bytes) {
+  static Duration travel(const os::TestSocket& from, const os::TestSocket& to,
+                         const std::string& bytes) {
     const Instant sent = monotonic_now();
     EXPECT_TRUE(from.send(bytes));
     EXPECT_EQ(to.receive(bytes.size()), bytes);
@@ -45,7 +46,7 @@ class ProxyTest : public testing::Test {
   }
 
   Ports ports_{static_cast<uint64_t>(monotonic_now().ns)};
-  TestSocket listener_ = TestSocket::listen();
+  os::TestSocket listener_ = os::TestSocket::listen();
   std::unique_ptr<Proxy> proxy_;
   uint16_t port_ = 0;
 };
@@ -128,7 +129,7 @@ TEST_F(ProxyTest, KillsTheConnectionsOfALink) {
   travel(one.dialler, one.target, "alive");
   travel(two.dialler, two.target, "alive");
   proxy_->kill_connections(port_);
-  for (const TestSocket* side : {&one.dialler, &one.target, &two.dialler, &two.target})
+  for (const os::TestSocket* side : {&one.dialler, &one.target, &two.dialler, &two.target})
     EXPECT_EQ(side->ending(), "reset");
   EXPECT_EQ(proxy_->counts(port_).open, 0u);
   const Both again = connect();
@@ -139,7 +140,7 @@ TEST_F(ProxyTest, RefusesNewConnectionsAndKeepsThePort) {
   const Both both = connect();
   proxy_->set(port_, {.refuse = true});
   int error = 0;
-  TestSocket::connect(port_, &error);
+  os::TestSocket::connect(port_, &error);
   EXPECT_EQ(error, ECONNREFUSED);
   travel(both.dialler, both.target, "those that are there stay");
   proxy_->set(port_, {});
@@ -149,19 +150,19 @@ TEST_F(ProxyTest, RefusesNewConnectionsAndKeepsThePort) {
 
 TEST_F(ProxyTest, ResetsWhoDialsATargetThatIsNotThere) {
   listener_.close();
-  const TestSocket dialler = TestSocket::connect(port_);
+  const os::TestSocket dialler = os::TestSocket::connect(port_);
   EXPECT_EQ(dialler.ending(), "reset");
 }
 
 TEST_F(ProxyTest, TakesSoManyConnectionsAndNoMore) {
-  std::vector<TestSocket> diallers, targets;
+  std::vector<os::TestSocket> diallers, targets;
   for (size_t i = 0; i < Proxy::connections_max; ++i) {
     Both both = connect();
     travel(both.dialler, both.target, "in");
     diallers.push_back(std::move(both.dialler));
     targets.push_back(std::move(both.target));
   }
-  const TestSocket more = TestSocket::connect(port_);
+  const os::TestSocket more = os::TestSocket::connect(port_);
   EXPECT_EQ(more.ending(), "closed");
   EXPECT_EQ(proxy_->counts(port_).open, Proxy::connections_max);
 }

@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
@@ -22,7 +22,7 @@ workload::Step step(std::vector<std::string> words, Duration patience = seconds(
 class RedisDriverTest : public testing::Test {
  protected:
   // Accepts connections, one after the other, until `work` says that it is done.
-  void serve(std::function<bool(const TestSocket&)> work) {
+  void serve(std::function<bool(const os::TestSocket&)> work) {
     server_ = std::thread([this, work = std::move(work)] {
       while (work(listener_.accept())) {
       }
@@ -37,12 +37,12 @@ class RedisDriverTest : public testing::Test {
     return url;
   }
 
-  TestSocket listener_ = TestSocket::listen();
+  os::TestSocket listener_ = os::TestSocket::listen();
   std::thread server_;
 };
 
 TEST_F(RedisDriverTest, HandsOverTheAnswersOfAPipelineAsFarAsTheyCame) {
-  serve([](const TestSocket& client) {
+  serve([](const os::TestSocket& client) {
     client.receive_through("THIRD\r\n");
     client.send(":1\r\n:2\r\n:3\r\n");
     client.receive_through("THIRD\r\n");
@@ -64,7 +64,7 @@ TEST_F(RedisDriverTest, HandsOverTheAnswersOfAPipelineAsFarAsTheyCame) {
 }
 
 TEST_F(RedisDriverTest, KeepsItsConnectionAndHandsOverWhatWasPushed) {
-  serve([](const TestSocket& client) {
+  serve([](const os::TestSocket& client) {
     client.receive_through("PING\r\n");
     client.send(
         ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$3\r\none\r\n"
@@ -90,7 +90,7 @@ TEST_F(RedisDriverTest, KeepsItsConnectionAndHandsOverWhatWasPushed) {
 }
 
 TEST_F(RedisDriverTest, ALostAnswerIsNotAnUnsentCommand) {
-  serve([connection = 0](const TestSocket& client) mutable {
+  serve([connection = 0](const os::TestSocket& client) mutable {
     client.receive_through("\r\nk\r\n");
     if (++connection == 2) client.send(":1\r\n");
     return connection < 2;
@@ -111,7 +111,7 @@ TEST_F(RedisDriverTest, ALostAnswerIsNotAnUnsentCommand) {
 
 TEST_F(RedisDriverTest, ClosesTheConnectionWhenItsPatienceIsOver) {
   std::string ending;
-  serve([&](const TestSocket& client) {
+  serve([&](const os::TestSocket& client) {
     client.receive_through("PING\r\n");
     ending = client.ending();
     return false;
@@ -125,7 +125,7 @@ TEST_F(RedisDriverTest, ClosesTheConnectionWhenItsPatienceIsOver) {
 }
 
 TEST_F(RedisDriverTest, StopsWaiting) {
-  serve([](const TestSocket& client) {
+  serve([](const os::TestSocket& client) {
     client.ending();
     return false;
   });
@@ -136,14 +136,14 @@ TEST_F(RedisDriverTest, StopsWaiting) {
   EXPECT_FALSE(driver->perform(step({"PING"})).sent) << "and does not begin again";
   driver.reset();
   // The server has seen a connection, or sees this one.
-  TestSocket::connect(listener_.port());
+  os::TestSocket::connect(listener_.port());
 }
 
 TEST_F(RedisDriverTest, GoesToAnotherNode) {
-  const uint16_t nobody = TestSocket::listen().port();
+  const uint16_t nobody = os::TestSocket::listen().port();
   client::RedisUrl dead;
   dead.port = nobody;
-  serve([](const TestSocket& client) {
+  serve([](const os::TestSocket& client) {
     client.receive_through("PING\r\n");
     client.send("+PONG\r\n");
     client.ending();

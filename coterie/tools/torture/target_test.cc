@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
@@ -48,7 +48,7 @@ TEST(Target, OtherAddressesAreRefused) {
 
 TEST(Target, MustAnswer) {
   uint16_t port = 0;
-  { port = TestSocket::listen().port(); }
+  { port = os::TestSocket::listen().port(); }
   for (const char* scheme : {"redis", "etcd"}) {
     const Target target =
         parse_target(std::string(scheme) + "://127.0.0.1:" + std::to_string(port)).value();

@@ -11,7 +11,7 @@
 #include <poll.h>
 
 #include "coterie/os/process.h"
-#include "coterie/tools/torture/socket_for_test.h"
+#include "coterie/os/socket_for_test.h"
 
 namespace coterie::torture {
 namespace {
@@ -44,7 +44,7 @@ class Parrot {
  private:
   void accept_all() {
     while (true) {
-      TestSocket client = listener_.accept();
+      os::TestSocket client = listener_.accept();
       if (!client.open()) return;
       servers_.emplace_back([this, client = std::move(client)] {
         char bytes[4'096];
@@ -57,7 +57,7 @@ class Parrot {
   }
 
   std::string answer_;
-  TestSocket listener_ = TestSocket::listen();
+  os::TestSocket listener_ = os::TestSocket::listen();
   std::atomic<uint64_t> asked_{0};
   std::thread acceptor_;
   std::list<std::thread> servers_;
