@@ -1,0 +1,148 @@
+// See feed.h.
+#include "coterie/operate/backup/feed.h"
+
+#include <fmt/format.h>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/readable.h"
+#include "coterie/client/command.h"
+#include "coterie/operate/backup/part.h"
+
+namespace coterie::backup {
+
+namespace {
+
+// Longer than a node waits for a majority, so that it can say that it has none.
+constexpr Duration piece_patience = seconds(30);
+constexpr Duration status_patience = seconds(10);
+
+// Any error in reply to AUTH counts as a refusal, also that of a node that is loading or full.
+bool may_connect_later(const Error& error, const client::RedisUrl& node) {
+  if (error.fault == Fault::io || error.fault == Fault::outcome_unknown) return true;
+  const std::string named = node.address() + ": ";
+  if (!error.message.starts_with(named)) return false;
+  const resp::Value reply{resp::Value::Kind::error, 0, error.message.substr(named.size()), {}};
+  return client::outcome_of(reply) == guard::Outcome::failed;
+}
+
+}  // namespace
+
+Result<Feed> Feed::connect(Source& source, const client::RedisUrl& node) {
+  auto link = source.connect(node);
+  if (link) return Feed(*std::move(link), node.address());
+  return fail(may_connect_later(link.error(), node) ? Fault::timed_out : link.error().fault,
+              link.error().message);
+}
+
+tl::unexpected<Error> Feed::failure(Fault fault, std::string_view why) {
+  failed_ = failed_ || fault == Fault::timed_out;
+  return fail(fault, fmt::format("{}: {}", address_, why));
+}
+
+Result<void> Feed::send(std::initializer_list<std::string_view> words) {
+  const Result<void> sent = link_->send(std::span(words.begin(), words.size()));
+  if (!sent) return failure(Fault::timed_out, sent.error().message);
+  return {};
+}
+
+Result<resp::Value> Feed::any_reply(Duration patience) {
+  Result<resp::Value> value = link_->receive(patience);
+  if (!value) {
+    failed_ = true;
+    if (value.error().fault == Fault::corrupt) {
+      return failure(
+          Fault::refused,
+          fmt::format(
+              "it does not speak the protocol of Redis ({}): --url must name the port for clients",
+              value.error().message));
+    }
+    // TLS refuses a client's certificate only after the handshake.
+    const bool is_refused = value.error().fault == Fault::refused;
+    return failure(is_refused ? Fault::refused : Fault::timed_out, value.error().message);
+  }
+  return value;
+}
+
+Result<resp::Value> Feed::reply() {
+  COTERIE_TRY(value, any_reply(piece_patience));
+  return unless_error(std::move(value));
+}
+
+Result<resp::Value> Feed::unless_error(resp::Value value) {
+  if (!value.is_error()) return value;
+  const std::string text = readable(value.text);
+  if (text.starts_with(node::no_log_error))
+    return failure(Fault::not_found, text.substr(text.find(' ') + 1));
+  if (text.starts_with("ERR unknown"))
+    return failure(Fault::refused,
+                   "this server cannot be backed up: it must run Coterie, in a version that has "
+                   "`coterie backup`");
+  const bool refused = text.starts_with("NOPERM") || text.starts_with("NOAUTH") ||
+                       text.starts_with("DENIED") || text.find("feature level") != text.npos;
+  return failure(refused ? Fault::refused : Fault::timed_out, text);
+}
+
+Result<client::NodeView> Feed::status() {
+  COTERIE_CHECK(send({"COTERIE", "STATUS"}));
+  COTERIE_TRY(any, any_reply(status_patience));
+  // A node closes the connection after it has said that it takes no client from there.
+  failed_ = failed_ || client::is_error_with(any, "DENIED");
+  COTERIE_TRY(value, unless_error(std::move(any)));
+  return client::parse_view(value.text);
+}
+
+Result<void> Feed::announce_continuous() {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "CONTINUOUS"}));
+  COTERIE_CHECK(any_reply(piece_patience));
+  return {};
+}
+
+Result<void> Feed::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
+
+Result<Piece> Feed::receive() {
+  COTERIE_TRY(value, reply());
+  if (value.elements.size() == 2 && value.elements[1].text.size() <= frame_bytes_max) {
+    if (auto about = from_wire<node::BackupPiece>(Payload::copy_of(value.elements[0].text)))
+      return Piece{*std::move(about), std::move(value.elements[1].text)};
+  }
+  return failure(Fault::timed_out, "its reply is no piece of a backup");
+}
+
+Result<Piece> Feed::snapshot() {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "SNAPSHOT"}));
+  return receive();
+}
+
+Result<Piece> Feed::log(Index first) {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "LOG", std::to_string(first.value)}));
+  return receive();
+}
+
+Result<Piece> Feed::next() {
+  COTERIE_CHECK(ask_next());
+  return receive();
+}
+
+Result<void> Feed::record(bool verified, int64_t until_ms) {
+  COTERIE_CHECK(send(
+      {"COTERIE", "BACKUP", "RECORD", verified ? "VERIFIED" : "TAKEN", std::to_string(until_ms)}));
+  COTERIE_CHECK(reply());
+  return {};
+}
+
+bool is_below_feature_level(const Error& error) {
+  return error.fault == Fault::refused && error.message.find("feature level") != std::string::npos;
+}
+
+Result<void> each_entry(std::string_view bytes,
+                        const std::function<Result<bool>(const Entry&)>& visit) {
+  for (Payload rest = Payload::copy_of(bytes); !rest.empty();) {
+    COTERIE_TRY(entry, Entry::from_bytes(rest));
+    rest = rest.slice(entry.bytes.size(), rest.size() - entry.bytes.size());
+    COTERIE_TRY(more, visit(entry));
+    if (!more) break;
+  }
+  return {};
+}
+
+}  // namespace coterie::backup

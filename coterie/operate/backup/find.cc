@@ -1,0 +1,139 @@
+// See find.h.
+#include "coterie/operate/backup/find.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "coterie/base/readable.h"
+#include "coterie/base/written_text.h"
+#include "coterie/operate/backup/logged_commands.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/user_changes.h"
+
+namespace coterie::backup {
+
+namespace {
+
+constexpr size_t shown_words_max = 4;
+constexpr size_t shown_word_bytes_max = 40;
+
+// The log has these as internal commands.
+constexpr std::string_view administrative_commands[] = {"acl", "config"};
+
+// Turns the arguments of a change of users into those of ACL. It leaves out the rules, which hold the
+// hashes of passwords.
+void as_arguments_of_acl(std::vector<std::string_view>& args) {
+  if (args.empty()) return;
+  if (args[0] == state::user_change::remove) {
+    args[0] = "DELUSER";
+  } else if (args[0] == state::user_change::set && args.size() > 1) {
+    args = {"SETUSER", args[1]};
+  } else {
+    args = {args[0] == state::user_change::reset ? "--reset-default-user" : "LOAD"};
+  }
+}
+
+// Retention removes the manifest first, and only if a whole chain follows.
+bool is_being_removed(const Chain& oldest, const std::vector<Chain>& chains) {
+  const auto supersedes = [&](const Chain& later) {
+    return later.name > oldest.name && later.problems.empty();
+  };
+  return !oldest.manifest &&
+         std::ranges::count(oldest.objects, part_name(oldest.name, PartKind::manifest)) == 0 &&
+         std::ranges::any_of(chains, supersedes);
+}
+
+class CommandSearch {
+ public:
+  CommandSearch(std::string_view name, const std::vector<std::string>& words)
+      : name_(name), wanted_(words.begin() + 1, words.end()) {}
+
+  // The first such command of the entry.
+  std::optional<std::string> in(const Entry& entry) {
+    found_.reset();
+    each_logged_command(entry, [this](const state::CommandView& request) { look_at(request); });
+    return found_;
+  }
+
+ private:
+  void look_at(const state::CommandView& request) {
+    const state::CommandDefinition* command = state::command_by_number(request.command());
+    if (command == nullptr || found_) return;
+    request.args(args_);
+    std::string_view name = command->name;
+    if (command->number == state::number::change_users) {
+      as_arguments_of_acl(args_);
+      name = "acl";
+    } else if (command->number == state::number::configure) {
+      args_.insert(args_.begin(), "SET");
+      name = "config";
+    } else if (const size_t bar = name.find('|'); bar != std::string_view::npos) {
+      args_.insert(args_.begin(), name.substr(bar + 1));
+      name = name.substr(0, bar);
+    }
+    const bool has_subcommand = name != command->name && !args_.empty();
+    std::span<const std::string_view> args = args_;
+    while ((state::same_word(name, "once") || state::same_word(name, "fence")) &&
+           args.size() > state::arguments_before_nested) {
+      name = args[state::arguments_before_nested];
+      args = args.subspan(state::arguments_before_nested + 1);
+    }
+    const auto is_there = [&](const std::string& word) {
+      return std::ranges::find(args, word) != args.end() ||
+             (has_subcommand && in_lower_case(word) == in_lower_case(args[0]));
+    };
+    if (!state::same_word(name, name_) || !std::ranges::all_of(wanted_, is_there)) return;
+    found_ = std::string(name_);
+    for (char& c : *found_) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    for (const std::string_view arg : args.first(std::min(args.size(), shown_words_max)))
+      *found_ += " " + readable(arg, shown_word_bytes_max);
+    if (args.size() > shown_words_max) *found_ += " ...";
+  }
+
+  std::string_view name_;
+  std::vector<std::string> wanted_;
+  std::vector<std::string_view> args_;
+  std::optional<std::string> found_;
+};
+
+}  // namespace
+
+Result<Findings> find_command(object_store::ObjectStore& store, const std::vector<Chain>& chains,
+                              const std::vector<std::string>& words, const Reading& reading) {
+  const std::string name = words.empty() ? "" : in_lower_case(words[0]);
+  if (state::find_command(name) == nullptr &&
+      std::ranges::count(administrative_commands, name) == 0) {
+    return fail(Fault::invalid, fmt::format("\"{}\" is no command that changes data",
+                                            readable(words.empty() ? "" : words[0])));
+  }
+  CommandSearch search(name, words);
+  Findings findings;
+  std::map<ClusterId, LogPosition> searched;  // neighbouring chains overlap
+  for (const Chain& chain : chains) {
+    if (!chain.manifest && chain.segments.empty()) continue;  // an interrupted snapshot
+    if (searched.empty() && is_being_removed(chain, chains)) continue;
+    findings.problems.insert(findings.problems.end(), chain.problems.begin(), chain.problems.end());
+    if (!chain.manifest) continue;
+    LogPosition& before = searched[chain.manifest->cluster];
+    const auto look = [&](const Entry& entry, const node::StateDigest*) {
+      if (entry.index <= before.index && entry.stamp_ms <= before.stamp_ms) return true;
+      if (auto text = search.in(entry)) {
+        ++findings.count;
+        findings.newest.push_back({chain.name, LogPosition::of(entry), *std::move(text)});
+        if (findings.newest.size() > Findings::kept_max) findings.newest.pop_front();
+      }
+      return true;
+    };
+    COTERIE_TRY(walk, walk_log(store, chain, reading, look));
+    if (walk.last.stamp_ms >= before.stamp_ms) before = walk.last;
+    findings.problems.insert(findings.problems.end(), walk.damage.begin(), walk.damage.end());
+  }
+  return findings;
+}
+
+}  // namespace coterie::backup
