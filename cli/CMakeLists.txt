@@ -59,9 +59,9 @@ add_dependencies(coterie-transfer coterie)
 add_executable(coterie-tools tools/main.cc)
 target_link_libraries(coterie-tools PRIVATE coterie_cli_tools)
 add_dependencies(coterie-tools coterie coterie-transfer disk_shim)  # the shim is for `coterie torture`
-coterie_link_optimized_first(coterie base resp raft log net state node shard connection turn serve load)
+coterie_link_optimized_first(coterie base resp raft log net state group node shard connection turn serve load)
 coterie_link_optimized_first(coterie-transfer base resp client log state backup import pipe map_reduce)
-coterie_link_optimized_first(coterie-tools base resp raft log state node shard connection turn sim checker workload trial)
+coterie_link_optimized_first(coterie-tools base resp raft log state group node shard connection turn sim checker workload trial)
 # The allocator: see coterie/server/serve/process_memory.h. Sanitizers bring their own.
 if(NOT COTERIE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)

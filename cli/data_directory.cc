@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "coterie/server/log/recovery.h"
-#include "coterie/server/node/force_new_cluster.h"
-#include "coterie/server/node/history_format.h"
-#include "coterie/server/node/roster_file.h"
+#include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/node/group/history_format.h"
+#include "coterie/server/node/group/roster_file.h"
 
 namespace coterie::cli {
 

@@ -3,6 +3,7 @@
 #   what ends in _test.cc is built and run. Each DIR/*_fuzz.cc is a fuzzer of its own, in the preset `fuzz`. With RARE_PATHS
 #   its tests, taken together, must reach every path that is marked in the module. With PUBLIC_AS name it is also a library for
 #   other projects, coterie::name; see install.cmake. With WITH_SUBFOLDERS the modules below DIR are part of the same library.
+#   With SUBFOLDERS_AS name they form a second one, so that other libraries can stand between the two.
 #   With UNITY it is compiled as a unity build (coterie_unite). An INTERNAL library is installed without its headers, because a public
 #   one links it.
 # coterie_test(name SOURCES ... USES ... [LABELS slow] [TIMEOUT seconds])  a test program that spans modules. The label
@@ -71,19 +72,9 @@ function(coterie_plant_bugs variable)
   set(${variable} ${result} PARENT_SCOPE)
 endfunction()
 
-function(coterie_module name)
-  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL" "DIR;PUBLIC_AS" "USES;TEST_USES" ${ARGN})
-  set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
-  set(glob GLOB)
-  if(MODULE_WITH_SUBFOLDERS)
-    set(glob GLOB_RECURSE)
-  endif()
-  file(${glob} sources CONFIGURE_DEPENDS ${dir}/*.cc)
-  file(${glob} tests CONFIGURE_DEPENDS ${dir}/*_test.cc)
-  file(${glob} fuzzers CONFIGURE_DEPENDS ${dir}/*_fuzz.cc)
-  if(tests OR fuzzers)
-    list(REMOVE_ITEM sources ${tests} ${fuzzers})
-  endif()
+# coterie_module_library(name source...)   for coterie_module, whose arguments it reads.
+function(coterie_module_library name)
+  set(sources ${ARGN})
   if(COTERIE_MUTANTS)
     coterie_plant_bugs(sources ${sources})
   endif()
@@ -101,6 +92,30 @@ function(coterie_module name)
     add_library(coterie_${name} INTERFACE)
     target_link_libraries(coterie_${name} INTERFACE ${MODULE_USES})
   endif()
+endfunction()
+
+function(coterie_module name)
+  cmake_parse_arguments(MODULE "RARE_PATHS;WITH_SUBFOLDERS;UNITY;INTERNAL" "DIR;PUBLIC_AS;SUBFOLDERS_AS" "USES;TEST_USES" ${ARGN})
+  set(dir ${PROJECT_SOURCE_DIR}/coterie/${MODULE_DIR})
+  set(glob GLOB)
+  if(MODULE_WITH_SUBFOLDERS)
+    set(glob GLOB_RECURSE)
+  endif()
+  file(${glob} sources CONFIGURE_DEPENDS ${dir}/*.cc)
+  file(${glob} tests CONFIGURE_DEPENDS ${dir}/*_test.cc)
+  file(${glob} fuzzers CONFIGURE_DEPENDS ${dir}/*_fuzz.cc)
+  if(tests OR fuzzers)
+    list(REMOVE_ITEM sources ${tests} ${fuzzers})
+  endif()
+  if(MODULE_SUBFOLDERS_AS)
+    set(below ${sources})
+    file(GLOB on_top ${dir}/*.cc)
+    list(REMOVE_ITEM below ${on_top})
+    list(REMOVE_ITEM sources ${below})
+    coterie_module_library(${MODULE_SUBFOLDERS_AS} ${below})
+    set(MODULE_USES coterie_${MODULE_SUBFOLDERS_AS})
+  endif()
+  coterie_module_library(${name} ${sources})
   if(MODULE_DIR MATCHES "^course/algorithms/")
     set_property(GLOBAL APPEND PROPERTY COTERIE_ALGORITHMS coterie_${name})  # the labs link them all
   endif()

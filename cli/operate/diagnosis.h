@@ -9,7 +9,7 @@
 
 #include "cli/operate/shard_facts.h"
 #include "coterie/base/time.h"
-#include "coterie/server/connection/clients/protection.h"
+#include "coterie/server/connection/access/protection.h"
 
 namespace coterie::cli {
 

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/operate/diagnosis.h"
+#include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/state/data/import_record.h"
 
@@ -305,15 +306,15 @@ class ClusterJudge {
       level = std::max(level, node->level_in_force);
     }
     if (ahead <= milliseconds(node::log_time_ahead_ms_tolerated)) return;
-    alarm(0,
-          fmt::format("log time is {} ahead of the clocks, so keys with EXAT expire early, and "
-                      "those with EX late",
-                      time_in_words(ahead)),
-          fmt::format("{}end COTERIE RESETTIME to any node{}",
-                      clocks_agree ? "S" : "Set the clocks right first. If it lasts, s",
-                      level < state::feature_level_of_time_resets
-                          ? ", when feature level 10 is in force"
-                          : ""));
+    alarm(
+        0,
+        fmt::format("log time is {} ahead of the clocks, so keys with EXAT expire early, and "
+                    "those with EX late",
+                    time_in_words(ahead)),
+        fmt::format(
+            "{}end COTERIE RESETTIME to any node{}",
+            clocks_agree ? "S" : "Set the clocks right first. If it lasts, s",
+            !level_has(level, Feature::time_resets) ? ", when feature level 10 is in force" : ""));
   }
 
   std::string imports() {

@@ -14,7 +14,7 @@
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/compression/zstd_codec.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/node/force_new_cluster.h"
+#include "coterie/server/node/group/force_new_cluster.h"
 
 namespace coterie::cli {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/connection/context/settings.h"
 
 namespace coterie::cli {
 

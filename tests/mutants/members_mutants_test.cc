@@ -1,9 +1,9 @@
 // The planted bugs in a node's rules for members, each with the schedule that shows it. Without the
-// bugs the same schedules pass in server/node/members_test.cc.
+// bugs the same schedules pass in server/node/group/members_test.cc.
 #include <gtest/gtest.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/members_test_util.h"
+#include "coterie/server/node/testing/members_test_util.h"
 
 namespace coterie::node::testing {
 namespace {

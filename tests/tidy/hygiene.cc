@@ -106,9 +106,7 @@ std::vector<Finding> check_built(const std::vector<SourceFile>& tree,
     if (!file.path.ends_with(".cc") || file.path.ends_with("_fuzz.cc")) continue;
     if (file.path.starts_with("coterie/course/labs/browser/")) continue;  // a project of its own
     // Left out while coterie-tools is built without the course.
-    if (file.path.starts_with("cli/lab") || file.path.starts_with("cli/exercise") ||
-        file.path.starts_with("cli/algorithm"))
-      continue;
+    if (file.path.starts_with("cli/course/")) continue;
     if (compile_commands.find("/" + file.path + "\"") != std::string_view::npos) continue;
     findings.push_back(
         {file.path, 0, "no target builds it: name it in a CMakeLists.txt, or remove it"});

@@ -57,7 +57,8 @@ std::set<std::string> named_by(const std::string& word, const Layers& layers) {
 
 // The place of a module's first folder among the parts; past the end for all other folders.
 ptrdiff_t part_of(std::string_view module) {
-  constexpr std::string_view parts[] = {"base", "server", "client", "tools", "course"};
+  constexpr std::string_view parts[] = {"base",    "os",   "server", "client",
+                                        "operate", "data", "tools",  "course"};
   return std::ranges::find(parts, module.substr(0, module.find('/'))) - parts;
 }
 

@@ -33,7 +33,7 @@ struct Layers {
 };
 
 // Refuses a module that is listed twice or uses an unlisted one, dependencies that form a circle,
-// and a dependency on a later part of the project (base, server, client, tools, course).
+// and a dependency on a later part of the project, in the order that coterie/LAYERS gives.
 Result<Layers> parse_layers(std::string_view content);
 
 // Includes that go against the dependencies, and sources below coterie/ that lie in no module.

@@ -13,13 +13,11 @@ namespace coterie::tidy {
 namespace {
 
 bool may_be_united(const std::string& path) {
-  constexpr std::string_view united[] = {"coterie/base/",
-                                         "coterie/server/",
-                                         "coterie/client/",
-                                         "coterie/tools/",
-                                         "coterie/course/algorithms/",
-                                         "coterie/course/labs/",
-                                         "cli/"};
+  constexpr std::string_view united[] = {"coterie/base/",        "coterie/server/",
+                                         "coterie/client/",      "coterie/os/",
+                                         "coterie/operate/",     "coterie/data/",
+                                         "coterie/tools/",       "coterie/course/algorithms/",
+                                         "coterie/course/labs/", "cli/"};
   constexpr std::string_view apart[] = {"coterie/tools/picture/plot/",
                                         "coterie/course/labs/01-",
                                         "coterie/course/labs/06-",
@@ -27,12 +25,8 @@ bool may_be_united(const std::string& path) {
                                         "coterie/course/labs/14-",
                                         "coterie/course/labs/19-",
                                         "coterie/course/labs/34-",
-                                        "cli/algorithm",
-                                        "cli/check",
-                                        "cli/sim",
-                                        "cli/torture",
-                                        "cli/lab",
-                                        "cli/exercise"};
+                                        "cli/tools/",
+                                        "cli/course/"};
   const auto holds_it = [&](std::string_view folder) { return path.starts_with(folder); };
   return path.ends_with(".cc") && !path.ends_with("_test.cc") && !path.ends_with("_fuzz.cc") &&
          std::ranges::any_of(united, holds_it) && std::ranges::none_of(apart, holds_it);
@@ -41,7 +35,8 @@ bool may_be_united(const std::string& path) {
 // The folder whose sources can share a unit with this one.
 std::string library_folder(const std::string& path) {
   static const std::regex with_subfolders(
-      "^(coterie/server/[a-z_]+|coterie/tools/(checker|pipe|trial)|cli/transfer|cli)/");
+      "^(coterie/server/[a-z_]+|coterie/data/pipe|coterie/tools/(checker|trial)|cli/"
+      "transfer|cli)/");
   std::smatch match;
   return std::regex_search(path, match, with_subfolders) ? match.str()
                                                          : path.substr(0, path.rfind('/') + 1);

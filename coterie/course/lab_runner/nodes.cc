@@ -114,7 +114,7 @@ void Nodes::ask(NodeId node, std::vector<std::string> words, Heard heard, bool o
 }
 
 std::string Nodes::held(NodeId id, std::string_view key) {
-  const node::Node* node = trial::node_of(world_, id);
+  const node::ControlGroup* node = trial::node_of(world_, id);
   if (node == nullptr || node->replica() == nullptr) return "";
   const std::string_view args[] = {key};
   const auto reply = node->replica()->state().read(*state::find_command("GET"), 0, args);
@@ -125,7 +125,7 @@ bool Nodes::alike() {
   std::optional<uint64_t> digest;
   Index applied;
   for (const NodeId id : world_.nodes()) {
-    const node::Node* node = trial::node_of(world_, id);
+    const node::ControlGroup* node = trial::node_of(world_, id);
     if (node == nullptr || node->replica() == nullptr) return false;
     const state::State& state = node->replica()->state();
     if (digest && (state.applied() != applied || state.digest() != *digest)) return false;

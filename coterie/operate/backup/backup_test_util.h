@@ -17,7 +17,7 @@
 #include "coterie/operate/backup/retention.h"
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/server/encryption/cryptography.h"
-#include "coterie/server/node/restore_test_util.h"
+#include "coterie/server/node/testing/restore_test_util.h"
 #include "coterie/server/state/backup_times.h"
 
 namespace coterie::backup::testing {
@@ -68,7 +68,7 @@ class SimulatedLink final : public Link {
   }
 
  private:
-  static node::Ticket submit(node::Node& node, uint64_t reader,
+  static node::Ticket submit(node::ControlGroup& node, uint64_t reader,
                              const std::vector<std::string>& words) {
     using Kind = node::BackupRequest::Kind;
     if (words[0] == "LOG")

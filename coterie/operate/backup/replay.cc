@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/operate/backup/merged_groups.h"
 #include "coterie/server/node/replica/state_checks.h"
@@ -69,7 +70,7 @@ class TimeLimit {
     // The rest of the log is read only if log time has leapt.
     const bool has_leapt = !before.settings().time_resets.leaps.empty() ||
                            entry.stamp_ms - before.now_ms() > state::TimeLeap::span_ms_least;
-    if (!last_reset_ && has_leapt && entry.feature_level >= state::feature_level_of_time_resets)
+    if (!last_reset_ && has_leapt && level_has(entry.feature_level, Feature::time_resets))
       find_last_reset();
     return entry.index > last_reset_.value_or(Index());
   }

@@ -54,7 +54,7 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       if (words.empty() || words[0] == "CONTINUOUS")
         return resp::Value{resp::Value::Kind::error, 0, "NOPERM", {}};
       resp::ReplyParser parser;
-      parser.feed(source_.await([&](shard::ShardedNode& node) {
+      parser.feed(source_.await([&](node::Node& node) {
         if (words[0] == "LOG")
           return node.read_backup(reader_, {log, Index(std::stoull(words[1]))});
         if (words[0] != "RECORD")

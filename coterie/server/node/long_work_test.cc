@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/state/all_commands.h"
 
@@ -147,7 +148,7 @@ TEST_F(BusyNodes, ALeaderInAnEndlessLoopIsReplacedAfterTheLimit) {
 }
 
 TEST_F(BusyNodes, SendNoSignsAtAnOlderFeatureLevel) {
-  cluster.options.replica.feature_level = feature_level_of_busy - 1;
+  cluster.options.replica.feature_level = first_level_of(Feature::busy_messages) - 1;
   start();
   work(leader, seconds(60));
   EXPECT_TRUE(cluster.run_until([&] { return elected(); }, seconds(1)));

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/features.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
 #include "coterie/server/state/sharding/operations.h"
@@ -98,7 +99,8 @@ uint64_t Node::pending_bytes() const {
 
 size_t Node::arguments_max() const {
   const Replica* replica = control_.replica();
-  const bool raised = replica != nullptr && replica->level_of_next_write() > 1;
+  const bool raised =
+      replica != nullptr && level_has(replica->level_of_next_write(), Feature::many_arguments);
   return raised ? state::batch_arguments_max : state::batch_arguments_max_level_1;
 }
 

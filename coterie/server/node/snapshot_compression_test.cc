@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/features.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/tools/sim/run_length_codec.h"
@@ -96,7 +97,7 @@ class CompressingCluster : public ::testing::Test {
 };
 
 TEST_F(CompressingCluster, DoesNotCompressBelowItsLevel) {
-  start(feature_level_of_compressed_snapshots - 1);
+  start(first_level_of(Feature::compressed_snapshots) - 1);
   EXPECT_GT(saved_bytes(1), 2u << 20);
 }
 

@@ -1,10 +1,10 @@
 // See http_logins.h.
 #include "coterie/server/serve/http_logins.h"
 
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/commands/all_commands.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/serve/node_tokens.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/users.h"
@@ -139,7 +139,7 @@ HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& reque
   // A password that this node would accept may have been replaced, --requirepass above all. Without
   // a leader, a node that has users decides by them, so that an outage can be diagnosed.
   const bool catching_up =
-      logins.starting() && (!logins.has_users() || static_cast<bool>(services_.gateway().leader()));
+      logins.starting() && (!logins.has_users() || static_cast<bool>(services_.view().leader()));
   if (logins.users_pending() || (always_ && catching_up))
     return {try_again("this node does not know the users yet")};
   Tenants& tenants = services_.tenants();

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "coterie/base/result.h"
-#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/connection/context/settings.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/serve/crash_record.h"

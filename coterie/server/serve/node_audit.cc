@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
@@ -266,7 +266,7 @@ void NodeAudit::executed_in_script(const Client* client, uint32_t user,
   if (!is_audited(call.command, call.args)) return;
   Actor actor = client != nullptr ? actor_of(*client) : Actor{};
   // The connection may have logged in as somebody else since. The state also knows the newest users.
-  const state::State* state = services_->gateway().local_state();
+  const state::State* state = services_->view().local_state();
   const bool has_users = state != nullptr && state->users() != nullptr;
   const state::Users& users = has_users ? *state->users() : state::Users::initial();
   if (const state::Account* account = users.find(user)) actor.user = account->name;

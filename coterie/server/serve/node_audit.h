@@ -10,7 +10,7 @@
 
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/connection/clients/audit.h"
-#include "coterie/server/connection/clients/subscriptions.h"
+#include "coterie/server/connection/clients/client_info.h"
 #include "coterie/server/net/net_world.h"
 
 namespace coterie::node {

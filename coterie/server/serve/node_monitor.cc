@@ -6,8 +6,8 @@
 
 #include <sys/statvfs.h>
 
-#include "coterie/server/connection/clients/recorder.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/services/recorder.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/monitor/console.h"
 #include "coterie/server/monitor/metrics.h"
 #include "coterie/server/net/credentials_watch.h"
@@ -62,7 +62,7 @@ monitor::Reading NodeMonitor::read() {
   reading.now = world_.now();
   reading.started = started_;
   reading.version = services_.settings().version;
-  reading.status = services_.gateway().status();
+  reading.status = services_.view().status();
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
   if (node_.replica() != nullptr) reading.leased_read_batches = node_.replica()->leased_rounds();
@@ -72,7 +72,8 @@ monitor::Reading NodeMonitor::read() {
     reading.memory_level = state::memory_level(local->data());
     reading.views = state::view_figures(local->data());
   }
-  if (const node::Shards* shards = services_.gateway().shards()) reading.shards = shards->health();
+  if (const node::Shards* shards = services_.administration().shards())
+    reading.shards = shards->health();
   if (reading.shards != nullptr) {
     reading.counted_bytes = reading.status.data_bytes;
     reading.data_limit_bytes = reading.shards->limit_bytes();
@@ -100,7 +101,7 @@ monitor::Reading NodeMonitor::read() {
 void NodeMonitor::sample() {
   monitor::Reading reading = read();
   timer_ = world_.call_at(reading.now.monotonic + monitor::History::interval, [this] { sample(); });
-  ResponseTimes& times = services_.recorder().response_times;
+  ResponseTimes& times = services_.measurements().response_times;
   history_.add(reading, times.take_recent(RequestKind::read),
                times.take_recent(RequestKind::write));
   events_.compare(std::move(reading));
@@ -161,10 +162,10 @@ http::HttpReply NodeMonitor::metrics(const http::HttpRequest& request) {
   if (!visitor.may_see_key_names) figures.longest.clear();
   monitor::Reading reading = read();
   reading.counters.output_bytes = services_.traffic().output_bytes();  // visits every client
-  const Recorder& recorder = services_.recorder();
+  const Measurements& measured = services_.measurements();
   const ProcessorTime used = services_.process().facts().all_threads;
-  return {.body = monitor::metrics_text({reading, history_, recorder.response_times.histograms(),
-                                         recorder.statistics, used.system + used.user,
+  return {.body = monitor::metrics_text({reading, history_, measured.response_times.histograms(),
+                                         measured.commands, used.system + used.user,
                                          disk_space_of(options_.data), std::move(figures)}),
           .content_type = monitor::metrics_content_type};
 }

@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
-#include "coterie/server/connection/clients/logins.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/access/logins.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/serve/node_audit.h"
 #include "coterie/server/state/text/glob.h"
 #include "coterie/server/state/users.h"

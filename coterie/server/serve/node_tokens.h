@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "coterie/base/token_bucket.h"
-#include "coterie/server/connection/clients/subscriptions.h"
-#include "coterie/server/connection/clients/token_logins.h"
+#include "coterie/server/connection/access/token_logins.h"
+#include "coterie/server/connection/clients/client_info.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/serve/token_options.h"
 #include "coterie/server/token/key_file.h"

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/clients/services.h"
-#include "coterie/server/connection/clients/tenants.h"
+#include "coterie/server/connection/access/tenants.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/serve/client_listener.h"
 

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "coterie/base/time.h"
-#include "coterie/server/connection/clients/host_process.h"
+#include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/node/messages/gateway.h"
 
 namespace coterie::server {

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/clients/logins.h"
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/net/tls_acceptor.h"
 #include "coterie/server/state/users.h"
 
@@ -52,7 +52,7 @@ Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const
 void ProtectionWatch::look() {
   const Instant now = world_.now().monotonic;
   timer_ = world_.call_at(now + protection_look_interval, [this] { look(); });
-  const node::NodeStatus status = services_.gateway().status();
+  const node::NodeStatus status = services_.view().status();
   std::vector<NodeId> reachable;
   for (const node::MemberStatus& member : status.members) {
     if (member.connected && !member.silent) reachable.push_back(member.node);
@@ -68,7 +68,7 @@ void ProtectionWatch::look() {
   if (now < ask_at_ || board_.awaits_answers()) return;
   ask_at_ = now + (board_.all().size() < reachable.size() ? ask_interval_if_unknown
                                                           : ask_interval_if_known);
-  board_.asked(services_.gateway().ask_others(board_.question(), protection_answer_timeout));
+  board_.asked(services_.administration().ask_others(board_.question(), protection_answer_timeout));
   world_.want_turn();
 }
 

@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "coterie/server/connection/clients/protection.h"
-#include "coterie/server/connection/clients/services.h"
+#include "coterie/server/connection/access/protection.h"
+#include "coterie/server/connection/services/services.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/serve/serve.h"
 

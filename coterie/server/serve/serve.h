@@ -11,7 +11,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
-#include "coterie/server/connection/clients/settings.h"
+#include "coterie/server/connection/context/settings.h"
 #include "coterie/server/log/log.h"
 #include "coterie/server/net/address.h"
 #include "coterie/server/serve/token_options.h"

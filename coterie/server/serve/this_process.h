@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "coterie/server/connection/clients/host_process.h"
+#include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/net/net_world.h"
 
 namespace coterie::server {

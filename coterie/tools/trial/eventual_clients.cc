@@ -73,7 +73,7 @@ std::optional<std::string> EventualClients::unfinished() const {
   if (std::ranges::any_of(writers_, [](const auto& one) { return one->connection.busy(); }))
     return "a client of EVENTUAL still waits";
   for (const NodeId id : members_.members()) {
-    const node::Node* node = node_of(simulation_, id);
+    const node::ControlGroup* node = node_of(simulation_, id);
     const node::EventualStatus backlog = node ? node->status().eventual : node::EventualStatus();
     if (backlog.commands == 0) continue;
     return fmt::format("node {} does not get its {} writes of EVENTUAL applied: {}", id,

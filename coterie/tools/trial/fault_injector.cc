@@ -8,7 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/state_format.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/trial/member_operator.h"
 
 namespace coterie::trial {

@@ -305,7 +305,7 @@ bool FaultInjector::stop(const PlannedFault& fault) {
   const NodeId node = fault.node;
   if (!may_crash(node)) return false;
   return simulation_.poke(node, [this, node, length = fault.length, generation = generation_] {
-    shard::ShardedNode* served = static_cast<ServedNode*>(simulation_.process(node))->sharded();
+    node::Node* served = static_cast<ServedNode*>(simulation_.process(node))->sharded();
     if (served == nullptr) return;
     stopping_[node] = simulation_.node(node).incarnation();
     served->shut_down([this, node, length, generation] {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/trial/fault_injector.h"
 
 namespace coterie::trial {

@@ -30,7 +30,7 @@ class FlowNode final : public world::Process {
     auto started = node::Node::start(world, options, hub_);
     COTERIE_ASSERT(started.has_value());
     node_ = *std::move(started);
-    hub_.attach(*node_);
+    hub_.attach(node_->interfaces());
   }
 
   // REQUIRES: within a turn of the node
@@ -40,7 +40,7 @@ class FlowNode final : public world::Process {
   }
   const server::Hub& hub() const { return hub_; }
   const raft::Raft* raft() const {
-    return node_->replica() == nullptr ? nullptr : &node_->replica()->raft();
+    return node_->control().replica() == nullptr ? nullptr : &node_->control().replica()->raft();
   }
 
   void on_frame(NodeId from, Payload frame) override { node_->on_frame(from, std::move(frame)); }

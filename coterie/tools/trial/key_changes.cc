@@ -172,13 +172,13 @@ void KeyChanges::change(NodeId node, std::optional<size_t> key) {
   keys.current = key;
   keys.checked_in.reset();
   simulation_.poke(node, [this, node] {
-    node::Node* served = static_cast<ServedNode*>(simulation_.process(node))->node();
+    node::ControlGroup* served = static_cast<ServedNode*>(simulation_.process(node))->node();
     if (served != nullptr && served->status().encryption) served->set_keys(keyring_of(node));
   });
 }
 
 bool KeyChanges::reports_up_to_date(NodeId node) const {
-  const node::Node* served = node_of(simulation_, node);
+  const node::ControlGroup* served = node_of(simulation_, node);
   if (served == nullptr || served->replica() == nullptr) return false;
   const auto& reencryption = served->replica()->reencryption();
   if (!reencryption) return false;
@@ -189,7 +189,7 @@ bool KeyChanges::reports_up_to_date(NodeId node) const {
 NodeId KeyChanges::behind(const std::vector<NodeId>& members) const {
   if (!plan_.encryption) return {};
   for (const NodeId node : members) {
-    const node::Node* served = node_of(simulation_, node);
+    const node::ControlGroup* served = node_of(simulation_, node);
     const bool without_setting =
         served != nullptr && served->replica() != nullptr && !served->replica()->reencryption();
     if (!without_setting && !reports_up_to_date(node)) return node;

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "coterie/base/random.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/plan/plan.h"
 #include "coterie/tools/trial/sim_client.h"

@@ -152,7 +152,7 @@ void MemberOperator::give_empty_disk(NodeId node) {
 
 void MemberOperator::tell_of_members(NodeId node) {
   simulation_.poke(node, [this, node] {
-    node::Node* joining = static_cast<ServedNode*>(simulation_.process(node))->node();
+    node::ControlGroup* joining = static_cast<ServedNode*>(simulation_.process(node))->node();
     if (joining == nullptr || joining->belongs_to()) return;
     std::map<NodeId, std::string> addresses;
     for (NodeId member : members()) addresses[member] = addresses_.of(member);

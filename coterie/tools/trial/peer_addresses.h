@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::trial {

@@ -2,8 +2,8 @@
 // connections, and of the checkers.
 #pragma once
 
-#include "coterie/server/connection/clients/settings.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/connection/context/settings.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/sim/options.h"
 #include "coterie/tools/trial/plan/plan.h"

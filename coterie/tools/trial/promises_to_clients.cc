@@ -26,7 +26,7 @@ void Promises::look_at_state(const raft::Raft& machine) {
 // A node that falls behind finds the replies in a snapshot of any other.
 void Promises::look_at_sessions(NodeId at, const state::State& state) {
   for (NodeId node : simulation_->nodes()) {
-    const node::Node* served = node_of(*simulation_, node);
+    const node::ControlGroup* served = node_of(*simulation_, node);
     if (served == nullptr || served->replica() == nullptr) continue;
     const node::Session& session = served->replica()->session();
     const auto view = state.session(session.id());

@@ -22,13 +22,13 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
                        const server::ConnectionLimits& limits, bool leases)
     : hub_(settings(world, limits, leases)) {
-  auto started = shard::ShardedNode::start(world, options, hub_);
+  auto started = node::Node::start(world, options, hub_);
   if (!started) {
     world.stop(started.error().message);
     return;
   }
   node_ = *std::move(started);
-  hub_.attach(*node_);
+  hub_.attach(node_->interfaces());
   turns_.emplace(world, hub_, *node_, options.node, state::SettingValues());
 }
 

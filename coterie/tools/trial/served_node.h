@@ -12,7 +12,6 @@
 
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/node/node.h"
-#include "coterie/server/shard/sharded_node.h"
 #include "coterie/server/turn/turn_runner.h"
 #include "coterie/server/world/world.h"
 
@@ -34,10 +33,10 @@ class ServedNode final : public world::Process {
   void disconnect(ConnectionNumber number);
 
   // That of the control group, which is the only one unless the cluster is sharded.
-  const node::Node* node() const { return node_ ? &node_->control() : nullptr; }
-  node::Node* node() { return node_ ? &node_->control() : nullptr; }
-  shard::ShardedNode* sharded() { return node_.get(); }
-  const shard::ShardedNode* sharded() const { return node_.get(); }
+  const node::ControlGroup* node() const { return node_ ? &node_->control() : nullptr; }
+  node::ControlGroup* node() { return node_ ? &node_->control() : nullptr; }
+  node::Node* sharded() { return node_.get(); }
+  const node::Node* sharded() const { return node_.get(); }
   server::Hub& hub() { return hub_; }
 
   void on_frame(NodeId from, Payload frame) override;
@@ -57,7 +56,7 @@ class ServedNode final : public world::Process {
   void hand_out();
 
   server::Hub hub_;
-  std::unique_ptr<shard::ShardedNode> node_;
+  std::unique_ptr<node::Node> node_;
   std::optional<server::TurnRunner> turns_;  // none: the node could not start
   std::map<ConnectionNumber, std::unique_ptr<Client>> clients_;
   ConnectionNumber last_ = 0;

@@ -90,7 +90,8 @@ void SimClient::connected(uint64_t connection) {
   if (make_tap_) tap_ = make_tap_(at_);
   sent_until_ = simulation_.now() + hop;
   const auto receive = [this, connection, node = at_](std::string bytes, bool closed) {
-    const node::Node* answering = static_cast<ServedNode*>(simulation_.process(node))->node();
+    const node::ControlGroup* answering =
+        static_cast<ServedNode*>(simulation_.process(node))->node();
     const node::Replica* replica = answering == nullptr ? nullptr : answering->replica();
     const Index applied = replica == nullptr ? Index() : replica->state().applied();
     simulation_.after(hop, [this, connection, bytes = std::move(bytes), closed, applied] {

@@ -93,7 +93,7 @@ class Maintenance {
     }
     const auto at_rest = [&] {
       const auto is_busy = [&](NodeId id) {
-        const node::Node* node = node_of(simulation_, id);
+        const node::ControlGroup* node = node_of(simulation_, id);
         return node->drain_grace() || node->replica()->raft().hands_over();
       };
       return leader() && std::ranges::none_of(nodes_, is_busy);

@@ -49,7 +49,7 @@ class ThreeZones : public ::testing::Test {
     simulation.run_for(milliseconds(500));
   }
   ServedNode& at(uint64_t id) { return *static_cast<ServedNode*>(simulation.process(NodeId(id))); }
-  node::Node& node_at(uint64_t id) { return *at(id).node(); }
+  node::ControlGroup& node_at(uint64_t id) { return *at(id).node(); }
   bool leads(uint64_t id) { return node_at(id).leader() == NodeId(id); }
   bool comes_to_lead(uint64_t id, Duration within = seconds(2)) {
     return simulation.run_until([&] { return leads(id); }, within);

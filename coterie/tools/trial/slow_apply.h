@@ -2,7 +2,7 @@
 // is still there when an election, a restart of the leader or a snapshot comes.
 #pragma once
 
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/plan/plan.h"
 

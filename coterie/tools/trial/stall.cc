@@ -7,13 +7,13 @@
 
 namespace coterie::trial {
 
-const node::Node* node_of(sim::Simulation& simulation, NodeId node) {
+const node::ControlGroup* node_of(sim::Simulation& simulation, NodeId node) {
   if (!simulation.running(node)) return nullptr;
   return static_cast<ServedNode*>(simulation.process(node))->node();
 }
 
 const raft::Raft* raft_of(sim::Simulation& simulation, NodeId node) {
-  const node::Node* served = node_of(simulation, node);
+  const node::ControlGroup* served = node_of(simulation, node);
   return served == nullptr || served->replica() == nullptr ? nullptr : &served->replica()->raft();
 }
 

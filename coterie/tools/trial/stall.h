@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "coterie/base/ids.h"
-#include "coterie/server/node/node.h"
+#include "coterie/server/node/control/control_group.h"
 #include "coterie/tools/sim/simulation.h"
 
 namespace coterie::trial {
 
 // The node that serves there, null when it is down or has not begun.
-const node::Node* node_of(sim::Simulation& simulation, NodeId node);
+const node::ControlGroup* node_of(sim::Simulation& simulation, NodeId node);
 // Its Raft machine, null when it has none.
 const raft::Raft* raft_of(sim::Simulation& simulation, NodeId node);
 

@@ -242,7 +242,7 @@ class Trial {
   // Until then WATCH does not notice what came and went.
   bool all_features_are_there() {
     return std::any_of(nodes_.begin(), nodes_.end(), [&](NodeId id) {
-      const node::Node* node = node_of(simulation_, id);
+      const node::ControlGroup* node = node_of(simulation_, id);
       return node != nullptr && node->replica() != nullptr &&
              node->replica()->state().feature_level() == feature_level_known;
     });

@@ -103,7 +103,7 @@ void change_node(Services& services, const Change& change) {
 // The node's own parameters follow when the cluster has taken the others.
 void change_cluster(LocalCall& call, const Change& change) {
   const state::State* state = call.services.view().local_state();
-  if (state != nullptr && state->feature_level() < state::feature_level_of_sites &&
+  if (state != nullptr && !state->has(Feature::zones) &&
       change.of_cluster.contains("prefer-zone")) {
     return call.reply.error(state::setting_error(
         "prefer-zone", "it needs feature level 7, and this node must have caught up"));

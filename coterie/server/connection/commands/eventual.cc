@@ -1,5 +1,5 @@
 // EVENTUAL, WAITEVENTUAL and COTERIE BACKLOG (docs/develop/eventual.md). Admission has checked the command
-// within EVENTUAL, and the user's permission for it. The rest is in server/node/eventual_writes.h.
+// within EVENTUAL, and the user's permission for it. The rest is in server/node/eventual/eventual_writes.h.
 #include "coterie/server/connection/commands/eventual.h"
 
 #include "coterie/server/connection/access/logins.h"

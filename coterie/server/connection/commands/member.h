@@ -1,5 +1,5 @@
 // COTERIE MEMBER: lists the nodes of the cluster, and asks the node to change them
-// (server/node/member_changes.h). See docs/operate/members.md.
+// (server/node/group/member_changes.h). See docs/operate/members.md.
 #pragma once
 
 #include "coterie/server/connection/clients/local_command.h"

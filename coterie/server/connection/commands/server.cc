@@ -12,6 +12,7 @@
 #include "coterie/server/connection/commands/migration.h"
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -350,6 +351,7 @@ constexpr CommandDefinition server_definitions[] = {
      .flags = flag_write,
      .kind = state::CommandClass::cluster,
      .keys = migrate_keys,
+     .parse_keys = state::key_grammar::migrate,
      .group = "generic",
      .categories = acl_keyspace | acl_dangerous,
      .tips = tip_nondeterministic_output,

@@ -40,7 +40,7 @@ std::string drain_change_error(const LocalCall& call) {
     return "ERR " + valid.error().message;
   const state::State* state = call.services.view().local_state();
   if (state == nullptr) return std::string(no_cluster_yet_error);
-  if (state->feature_level() >= state::feature_level_of_sites) return {};
+  if (state->has(Feature::zones)) return {};
   return "ERR nodes can be drained when the cluster has feature level 7, and this node has caught "
          "up";
 }

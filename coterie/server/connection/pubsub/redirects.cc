@@ -15,7 +15,6 @@ namespace coterie::server {
 
 namespace {
 
-constexpr uint16_t feature_level_of_redirects = 5;
 constexpr Duration redirect_timeout = seconds(1), redirect_retry_interval = milliseconds(500);
 constexpr std::string_view invalidate_all = "_\r\n";
 
@@ -59,7 +58,7 @@ void deliver_lists(Client& receiver, std::string_view lists) {
 
 void Redirects::look_up(Client& client, ClientId id, Found found) {
   const state::State* state = context_.view().local_state();
-  if (state == nullptr || state->feature_level() < feature_level_of_redirects) {
+  if (state == nullptr || !state->has(Feature::redirects)) {
     return client.pipeline().answer(reply_error(
         fmt::format("ERR client ID {} belongs to another node: REDIRECT reaches other nodes when "
                     "all run this version, and this one has caught up",

@@ -1,6 +1,6 @@
 // CLIENT TRACKING ... REDIRECT to a connection of another node, as it happens behind a proxy. The
 // node of the client that reads keeps track of its keys, and passes the invalidations on as
-// questions (server/node/questions.h), which the target's node confirms.
+// questions (server/node/control/questions.h), which the target's node confirms.
 //
 // No client keeps an outdated value unnoticed: what is not confirmed is replaced by an invalidation
 // of all keys, and if that cannot be delivered either, the connections that track are closed.

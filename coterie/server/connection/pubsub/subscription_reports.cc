@@ -28,7 +28,7 @@ node::Ticket write(const NodeContext& context, uint16_t command, Words args) {
 
 bool SubscriptionReports::in_use() const {
   const state::State* state = context_.view().local_state();
-  return state != nullptr && state->feature_level() >= state::feature_level_of_subscriber_counts;
+  return state != nullptr && state->has(Feature::subscriber_counts);
 }
 
 void SubscriptionReports::changed(Subscription kind, std::string_view name, Client* client) {

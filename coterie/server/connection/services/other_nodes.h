@@ -1,6 +1,6 @@
 // Commands whose reply is about the clients of the whole cluster: PUBSUB, CLIENT LIST, KILL and
 // UNBLOCK, and below feature level 5 the count of PUBLISH. Their functions answer for one node. The
-// same words go to the other nodes as a question (server/node/questions.h), each runs the same function, and
+// same words go to the other nodes as a question (server/node/control/questions.h), each runs the same function, and
 // the replies are merged: numbers are added, lists joined. A node that does not answer in time is
 // left out, except by PUBSUB, which then uses that node's replicated counts.
 #pragma once

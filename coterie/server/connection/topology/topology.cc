@@ -223,7 +223,7 @@ std::string cluster_port_error(const NodeContext& context, const Primaries& prim
   const state::Request request = state::innermost_request(context.commands(), {&command, words});
   if (request.command == nullptr) return {};
   // It would swap only the groups that are shown here.
-  if (request.command->name == "swapdb")
+  if (request.command->quota == state::QuotaUse::swapped_databases)
     return "ERR SWAPDB is not allowed in cluster mode: send it to the ordinary port";
   if (!can_be_redirected(client)) return {};
   const Words args = request.words.subspan(request.command->name_words);

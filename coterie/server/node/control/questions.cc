@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/base/features.h"
+
 namespace coterie::node {
 
 namespace {
@@ -55,7 +57,7 @@ void Questions::stop_waiting(NodeId peer, Open& open) {
 }
 
 void Questions::on_hello(const Hello& hello) {
-  if (hello.feature_level < feature_level_of_questions) {
+  if (!level_has(hello.feature_level, Feature::questions)) {
     round_trips_.erase(hello.node);
   } else if (round_trips_[hello.node] >= slow_round_trip) {
     probe(hello.node);

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/state/all_commands.h"
@@ -25,8 +26,8 @@ constexpr Duration eventual_save_interval = seconds(10);
 // one that is not committed, shows that all members have agreed to that level.
 bool has_level_of_eventual(const Replica& replica) {
   const Entry* last = replica.raft().entry_at(replica.raft().last_index());
-  return replica.state().feature_level() >= state::feature_level_of_eventual ||
-         (last != nullptr && last->feature_level >= state::feature_level_of_eventual);
+  return replica.state().has(Feature::eventual) ||
+         (last != nullptr && level_has(last->feature_level, Feature::eventual));
 }
 }  // namespace
 
@@ -89,8 +90,7 @@ void EventualWrites::end_turn(Replica* replica, bool awake) {
     backlog_.drop_up_to(
         state::eventual_applied(state.data(), file->header.node, file->header.stream));
     const bool may_send = awake && !stopping_ && request_ == 0 && now >= send_from_ &&
-                          replica->raft().leader() &&
-                          state.feature_level() >= state::feature_level_of_eventual;
+                          replica->raft().leader() && state.has(Feature::eventual);
     if (may_send && !file->writes.empty()) send(*replica, *file);
     if (awake && !stopping_) save_users(*replica, now);
   }

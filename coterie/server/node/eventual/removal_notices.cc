@@ -1,6 +1,7 @@
 // See removal_notices.h.
 #include "coterie/server/node/eventual/removal_notices.h"
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/eventual/eventual_writes.h"
 
@@ -14,7 +15,7 @@ constexpr int64_t notice_pause_length = 10;
 
 void RemovalNotices::on_hello(const Hello& hello) {
   understood_by_.erase(hello.node);
-  if (hello.feature_level >= feature_level_of_removal_notices) understood_by_.insert(hello.node);
+  if (level_has(hello.feature_level, Feature::removal_notices)) understood_by_.insert(hello.node);
 }
 
 void RemovalNotices::on_message(NodeId from, const RemovalNotice& message) {

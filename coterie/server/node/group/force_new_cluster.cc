@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/features.h"
 #include "coterie/server/node/group/skip_entry.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/snapshots.h"
@@ -150,7 +151,7 @@ void ForceNewCluster::write_identity() {
 void ForceNewCluster::write_membership() {
   Index last = recovery_.snapshot ? recovery_.snapshot->index : Index(0);
   Term term = recovery_.hard_state.term;
-  uint16_t feature_level = state::skip_revisions_level;
+  uint16_t feature_level = first_level_of(Feature::revision_skips);
   for (const Entry& entry : recovery_.entries) {
     feature_level = std::max(feature_level, entry.feature_level);
     last = std::max(last, entry.index);

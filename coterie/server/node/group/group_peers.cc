@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/features.h"
 #include "coterie/server/node/group/group.h"
 
 namespace coterie::node {
@@ -199,7 +200,7 @@ void Group::suggest_peers(std::map<NodeId, std::string> addresses) {
 bool Group::welcomes(NodeId from, const Hello& hello) {
   const auto peer = peers_.find(from);
   const uint64_t version = members_->committed().version;
-  if (hello.feature_level >= feature_level_of_rosters &&
+  if (level_has(hello.feature_level, Feature::rosters) &&
       (hello.roster_version < version || (hello.roster_version > version && peer == peers_.end())))
     send_notice(from);
   if (peer == peers_.end()) return false;

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
@@ -30,7 +31,7 @@ std::string members_need_upgrade(uint16_t level) {
   return fmt::format(
       "members can be changed from feature level {} on, and the cluster is "
       "at level {}: run this version on all nodes, without feature-level-max",
-      feature_level_of_rosters, level);
+      first_level_of(Feature::rosters), level);
 }
 
 RaftChange with_roster(RaftChange::Kind kind, NodeId node, const Roster& roster) {
@@ -75,7 +76,7 @@ bool MemberChanges::drive(Ticket ticket, Open& open, Instant now) {
   const NodeId leader = replica_.raft().leader();
   if (leader) open.leader_seen_at = now;
   const uint16_t level = replica_.state().feature_level();
-  if (level < feature_level_of_rosters && too_old_.contains(leader))
+  if (!level_has(level, Feature::rosters) && too_old_.contains(leader))
     return answer(reply_error("ERR " + members_need_upgrade(level)));
   const bool late = now - open.asked_at >= options_.request_timeout || members_.removed();
   if (now >= open.ask_at) {
@@ -179,9 +180,10 @@ MemberReply MemberChanges::decide(const MemberRequest& request) {
   // Once Raft would take a change, the roster in the log is the committed one.
   raft::ChangeVerdict verdict = raft.check_change({}, io_.now());
   if (verdict.outcome != RaftOutcome::unchanged) return reply(MemberOutcome::wait, verdict.reason);
-  if (const uint16_t level = replica_.state().feature_level(); level < feature_level_of_rosters) {
+  if (const uint16_t level = replica_.state().feature_level();
+      !level_has(level, Feature::rosters)) {
     if (replica_.state().applied_term() != raft.term() ||
-        replica_.level_of_next_write() >= feature_level_of_rosters)
+        level_has(replica_.level_of_next_write(), Feature::rosters))
       return reply(MemberOutcome::wait, "the leader has not applied its log yet");
     return reply(MemberOutcome::refused, members_need_upgrade(level));
   }
@@ -234,7 +236,7 @@ Roster MemberChanges::next_roster() const {
 }
 
 size_t MemberChanges::seats_allowed() const {
-  const bool is_raised = replica_.state().feature_level() >= state::feature_level_of_shards;
+  const bool is_raised = replica_.state().has(Feature::shards);
   return is_raised ? seats_max : seats_max_below_level_9;
 }
 
@@ -332,7 +334,7 @@ void MemberChanges::tend(const Hello& hello) {
                 [&](const auto& one) { return one.first == hello.node || one.second <= now; });
   if (hello.eventual_commands > 0) backlog_until_[hello.node] = now + options_.election_patience;
   too_old_.erase(hello.node);
-  if (hello.feature_level < feature_level_of_rosters) too_old_.insert(hello.node);
+  if (!level_has(hello.feature_level, Feature::rosters)) too_old_.insert(hello.node);
   const bool states = !hello.peer_address.empty() && check_peer_address(hello.peer_address);
   members_.follow(replica_.raft());
   const Roster& roster = members_.committed();
@@ -348,7 +350,7 @@ void MemberChanges::tend(const Hello& hello) {
   }
   const auto named = members_.named().find(hello.node);
   if (named == members_.named().end() || roster.was_removed(hello.node) ||
-      roster.seats.size() >= seats_allowed() || hello.feature_level < feature_level_of_rosters)
+      roster.seats.size() >= seats_allowed() || !level_has(hello.feature_level, Feature::rosters))
     return;
   Roster next = next_roster();
   if (next.find(hello.node) == nullptr) next.add({hello.node, named->second});

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/group/roster_file.h"
 #include "coterie/server/node/testing/members_test_util.h"
 
@@ -263,7 +264,7 @@ TEST(Members, NothingChangesWithoutAMajorityOrBelowItsFeatureLevel) {
   EXPECT_THAT(cluster.change(1, MemberAction::remove, 3),
               ::testing::StartsWith("-CLUSTERDOWN not executed: no majority"));
 
-  cluster.options.replica.feature_level = feature_level_of_rosters - 1;
+  cluster.options.replica.feature_level = first_level_of(Feature::rosters) - 1;
   for (const uint64_t id : {1u, 2u, 3u}) cluster.simulation.wipe(NodeId(id));
   for (const uint64_t id : {1u, 2u, 3u}) cluster.simulation.start(NodeId(id));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));

@@ -14,7 +14,6 @@
 
 namespace coterie::node {
 
-inline constexpr uint16_t feature_level_of_rosters = 7;
 inline constexpr size_t seats_max = 256;
 inline constexpr size_t seats_max_below_level_9 = 16;  // those versions take no longer roster
 inline constexpr size_t removed_listed_max = 64;

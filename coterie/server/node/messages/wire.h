@@ -125,8 +125,7 @@ struct ForwardRefused {
   uint64_t expected = 0;  // 0: not leading, or not ready: send again when a leader is known
 };
 
-// The messages below go only to nodes whose Hello names this level or a higher one.
-inline constexpr uint16_t feature_level_of_questions = 4;
+// The messages below go only to nodes whose Hello names a level with Feature::questions.
 
 // See questions.h.
 struct Question {
@@ -154,9 +153,7 @@ struct KeysRead {
   std::vector<state::KeyUse> uses;
 };
 
-// Busy goes only to nodes whose Hello names this level or a higher one.
-inline constexpr uint16_t feature_level_of_busy = 5;
-
+// Busy goes only to nodes whose Hello names a level with Feature::busy_messages.
 // The sender is alive, but keeps others waiting. See long_work.h.
 struct Busy {
   Term term;
@@ -164,7 +161,7 @@ struct Busy {
   Index commit;  // if it leads; the world fills it in as the last eight bytes of the frame
 };
 
-// The three messages below are sent only in a cluster of feature_level_of_rosters or higher.
+// The three messages below are sent only in a cluster with Feature::rosters.
 
 // The newest committed roster that the sender knows. See members.h.
 struct RosterNotice {
@@ -188,8 +185,7 @@ struct MemberReply {
   std::string reason;
 };
 
-// Sent only in a cluster of this level or a higher one. See read_leases.h.
-inline constexpr uint16_t feature_level_of_leases = 9;
+// Sent only in a cluster with Feature::leases. See read_leases.h.
 struct LeaseMessage {
   enum class Kind : uint8_t { promise_wanted, promise, lease_wanted, lease };
   Kind kind = Kind::promise_wanted;
@@ -203,8 +199,7 @@ struct LeaseMessage {
   Index membership;       // of a lease: the index of the leader's membership
 };
 
-// Sent only to nodes whose Hello names this level or a higher one. See removal_notices.h.
-inline constexpr uint16_t feature_level_of_removal_notices = 11;
+// Sent only to nodes whose Hello names a level with Feature::removal_notices. See removal_notices.h.
 struct RemovalNotice {
   enum class Kind : uint8_t { notice, delivering, ready };
   Kind kind = Kind::notice;

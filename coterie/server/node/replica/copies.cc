@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "coterie/base/features.h"
+
 namespace coterie::node {
 
 namespace {
@@ -55,7 +57,7 @@ bool Copies::unblock(Ticket ticket) {
 }
 
 void Copies::on_hello(const Hello& hello) {
-  if (hello.feature_level >= feature_level_of_questions) {
+  if (level_has(hello.feature_level, Feature::questions)) {
     peers_.try_emplace(hello.node);
   } else {
     peers_.erase(hello.node);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 
 namespace coterie::node {
@@ -33,11 +34,11 @@ LongWork::LongWork(GroupIo& io, const raft::Raft& raft, const raft::Options& opt
       heartbeat_interval_(options.heartbeat_interval),
       election_timeout_(options.election_timeout_min),
       limit_(limit),
-      knows_signs_(feature_level >= feature_level_of_busy),
+      knows_signs_(level_has(feature_level, Feature::busy_messages)),
       own_work_(io.long_work()) {}
 
 void LongWork::on_hello(const Hello& hello) {
-  if (knows_signs_ && hello.feature_level >= feature_level_of_busy) {
+  if (knows_signs_ && level_has(hello.feature_level, Feature::busy_messages)) {
     signs_are_stale_ |= peers_.insert(hello.node).second;
   } else {
     signs_are_stale_ |= peers_.erase(hello.node) > 0;

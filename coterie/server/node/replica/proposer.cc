@@ -6,6 +6,7 @@
 #include <string>
 
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/state/data/memory_limits.h"
@@ -149,7 +150,7 @@ void Proposer::raise_feature_level() {
 }
 
 void Proposer::propose_memory_ceiling() {
-  if (levels_.of_proposals() < state::feature_level_of_memory_limits) return;
+  if (!level_has(levels_.of_proposals(), Feature::memory_limits)) return;
   const auto ceiling = ceiling_.due(core_.raft, core_.state);
   if (!ceiling) return;
   PayloadBuilder body;
@@ -227,7 +228,7 @@ std::optional<int64_t> Proposer::leader_time_ms(Now now) const {
 // REQUIRES: proposing()
 void Proposer::propose_revision_skip() {
   if (!cold_ || skipped_in_ == core_.raft.term() ||
-      levels_.of_proposals() < state::skip_revisions_level)
+      !level_has(levels_.of_proposals(), Feature::revision_skips))
     return;
   skipped_in_ = core_.raft.term();
   const auto floor = state::revision_floor_at(state::add_ms(

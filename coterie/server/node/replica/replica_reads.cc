@@ -2,6 +2,7 @@
 // of the leader, by a lease, or between the writes of its pipeline.
 #include <utility>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/pipelined_reads.h"
 #include "coterie/server/node/replica/replica.h"
@@ -14,7 +15,7 @@ constexpr Duration probe_interval = milliseconds(300);
 
 void Replica::ask_for_reads(Now now) {
   if (const auto round = reads_.begin_round(now)) {
-    const bool leased = core_.state.feature_level() >= feature_level_of_leases &&
+    const bool leased = level_has(core_.state.feature_level(), Feature::leases) &&
                         leases_.covers_reads(now.monotonic);
     if (leased || (COTERIE_MUTANT("follower-reads-alone") && !proposer_.leads())) {
       grant_read(*round, core_.raft.commit(), now);

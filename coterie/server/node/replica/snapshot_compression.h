@@ -13,7 +13,6 @@
 
 namespace coterie::node {
 
-inline constexpr uint16_t feature_level_of_compressed_snapshots = 7;
 inline constexpr size_t compressed_block_plain_bytes_max = 64u << 10;
 
 // It reads as the first frame of a state of an unknown version, so that an older program refuses the

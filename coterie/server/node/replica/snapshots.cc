@@ -120,8 +120,8 @@ Snapshots::~Snapshots() { *alive_ = false; }
 
 void Snapshots::make(state::State frozen, const raft::Membership& membership, bool compress) {
   COTERIE_ASSERT(!making());
-  const bool compressed = compress && codec_ != nullptr &&
-                          frozen.feature_level() >= feature_level_of_compressed_snapshots;
+  const bool compressed =
+      compress && codec_ != nullptr && frozen.has(Feature::compressed_snapshots);
   const raft::SnapshotPoint point{frozen.applied(), frozen.applied_term(), membership,
                                   frozen.now_ms()};
   making_ = std::make_unique<Making>(disk_, point, std::move(frozen), bytes_max_, keys());

@@ -27,9 +27,7 @@ std::vector<std::string> TimeWarnings::take(const state::State& state, int64_t a
         "log time is {} s ahead of the clocks, so keys with EXAT expire early, and those with EX "
         "late. Check the clocks. If they are right, send COTERIE RESETTIME{}",
         ahead_ms / 1'000,
-        state.feature_level() < state::feature_level_of_time_resets
-            ? " when feature level 10 is in force"
-            : ""));
+        !state.has(Feature::time_resets) ? " when feature level 10 is in force" : ""));
   }
   const auto& import = state.data().current_import;
   const int64_t silent_ms = import == nullptr ? 0 : state.now_ms() - import->heard_ms;

@@ -55,8 +55,7 @@ inline ::testing::AssertionResult import_is_exact(uint64_t seed) {
     return false;
   };
   const auto knows_imports = [&] {
-    return cluster.whole() &&
-           cluster.replica(1)->state().feature_level() >= state::feature_level_of_imports;
+    return cluster.whole() && cluster.replica(1)->state().has(Feature::imports);
   };
   if (!cluster.run_until(knows_imports)) return ::testing::AssertionFailure() << "no level 7";
   std::string owner, expected;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/operations.h"
 
@@ -75,7 +76,7 @@ void DataGroup::follow(const state::GroupRecord& record) {
 void DataGroup::set_parameters(const node::NodeParameters& parameters) {
   node::NodeParameters own = parameters;
   if (own.feature_level_max != 0)
-    own.feature_level_max = std::max(own.feature_level_max, state::feature_level_of_shards);
+    own.feature_level_max = std::max(own.feature_level_max, first_level_of(Feature::shards));
   Group::set_parameters(own);
 }
 

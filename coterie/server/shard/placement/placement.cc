@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/features.h"
 #include "coterie/base/readable.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/planner.h"
@@ -145,13 +146,13 @@ node::Ticket Placement::change(const node::ShardChange& change) {
   const node::Ticket ticket = control_.take_ticket();
   requests_.emplace(ticket, Request{change, groups_.now().monotonic});
   const uint16_t level = std::max(replica->state().feature_level(), replica->level_of_next_write());
-  if (level >= state::feature_level_of_shards) {
+  if (level_has(level, Feature::shards)) {
     store(ticket, {}, {});  // it is refused, and then this node knows the newest map
   } else {
     answer(ticket, reply_error(fmt::format(
                        "ERR a cluster can be sharded from feature level {} on, and this one is at "
                        "level {}: run this version on all nodes, without feature-level-max",
-                       state::feature_level_of_shards, level)));
+                       first_level_of(Feature::shards), level)));
   }
   world_.want_turn();
   return ticket;

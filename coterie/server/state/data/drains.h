@@ -1,6 +1,6 @@
 // The nodes and zones that an operator has drained. They are replicated, so that a node stays drained
-// through the restarts of its maintenance. They change no data: node/sites.h and
-// connection/clients/drain.h act on them.
+// through the restarts of its maintenance. They change no data: node/control/zones.h and
+// connection/topology/drain.h act on them.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // PUBLISH answers from these counts, so its reply is the same on every replica, also in a script.
 //
 // The subscriptions themselves stay with their node, which reports the counts through its session
-// (server/connection/clients/subscription_reports.h). They are dropped with that session.
+// (server/connection/pubsub/subscription_reports.h). They are dropped with that session.
 #pragma once
 
 #include <array>

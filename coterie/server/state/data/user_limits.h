@@ -1,6 +1,6 @@
 // The limits of users, from feature level 6 on (docs/secure/quotas.md). They are replicated so that one
 // command sets them everywhere, but no entry depends on them: each node enforces them on its own
-// connections (server/connection/clients/tenants.h). They go by the name alone, so they can be set
+// connections (server/connection/access/tenants.h). They go by the name alone, so they can be set
 // before the user exists, and stay when it is deleted.
 #pragma once
 

@@ -19,7 +19,8 @@ std::span<const workload::CommandSyntax> data_commands() {
   static const std::vector<workload::CommandSyntax> all = [] {
     std::vector<workload::CommandSyntax> found;
     const auto add = [&](const state::CommandDefinition& command, std::string_view group) {
-      if (!is_data_command(command) || command.feature_level > 7) return;
+      constexpr uint16_t last_level_drawn = 7;  // so that recorded seeds keep their meaning
+      if (!is_data_command(command) || !is_known_at(command, last_level_drawn)) return;
       found.push_back(
           {command.name, group, command.arguments, command.kind == state::CommandClass::read});
     };

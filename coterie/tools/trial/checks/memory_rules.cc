@@ -15,7 +15,6 @@ namespace coterie::trial {
 namespace {
 
 constexpr uint64_t mebibyte = 1u << 20;
-constexpr uint16_t checked_from_level = 5;
 
 uint64_t used_bytes(const state::State& state) { return 1'024 + state.memory_bytes(); }
 
@@ -60,7 +59,7 @@ std::optional<std::string> wrongly_admitted(const state::State& state,
                                             const state::CommandDefinition& command,
                                             bool in_transaction) {
   if ((command.flags & state::flag_denyoom) == 0 || command.run == nullptr ||
-      state.feature_level() < checked_from_level ||
+      !state.has(Feature::memory_limits) ||
       state.settings().policy() != state::EvictionPolicy::noeviction)
     return {};
   const uint64_t limit = limit_bytes(state);
@@ -75,8 +74,7 @@ std::optional<std::string> wrongly_refused(const state::State& state, std::strin
   // A script that was undone has given back what it took. Quotas have their own rules.
   if (!reply.starts_with("-OOM command not allowed") ||
       reply.find("undone") != std::string_view::npos ||
-      reply.find("the quota") != std::string_view::npos ||
-      state.feature_level() < checked_from_level ||
+      reply.find("the quota") != std::string_view::npos || !state.has(Feature::memory_limits) ||
       used_bytes(state) + state::counted_table_bytes(state.data()) > limit_bytes(state))
     return {};
   return fmt::format("a command is answered {:.120} although {} bytes are used and the limit is {}",

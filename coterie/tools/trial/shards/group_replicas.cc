@@ -8,7 +8,7 @@
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/state_format.h"
 #include "coterie/server/node/messages/shards.h"
-#include "coterie/server/shard/groups/group_world.h"
+#include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -40,7 +40,7 @@ ServedNode* GroupReplicas::served(NodeId node) const {
 
 const node::Replica* GroupReplicas::replica(NodeId node, GroupId group) const {
   ServedNode* process = served(node);
-  const node::Node* held = process ? process->sharded()->groups().node_of(group) : nullptr;
+  const node::Group* held = process ? process->sharded()->groups().find(group) : nullptr;
   return held == nullptr ? nullptr : held->replica();
 }
 
@@ -52,15 +52,14 @@ std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
   return groups;
 }
 
-std::vector<std::pair<GroupId, const node::Node*>> GroupReplicas::running_on(NodeId node) const {
-  std::vector<std::pair<GroupId, const node::Node*>> running;
+std::vector<std::pair<GroupId, const node::Group*>> GroupReplicas::running_on(NodeId node) const {
+  std::vector<std::pair<GroupId, const node::Group*>> running;
   ServedNode* process = served(node);
   if (process == nullptr) return running;
   const shard::NodeGroups& groups = process->sharded()->groups();
   running.reserve(groups.replicas().all().size() + 1);
-  for (const auto& [group, held] : groups.replicas().all())
-    running.emplace_back(group, held->node());
-  running.emplace_back(state::control_group, groups.node_of(state::control_group));
+  for (const auto& [group, held] : groups.replicas().all()) running.emplace_back(group, held);
+  running.emplace_back(state::control_group, groups.find(state::control_group));
   std::erase_if(running, [](const auto& one) {
     return one.second == nullptr || one.second->replica() == nullptr;
   });

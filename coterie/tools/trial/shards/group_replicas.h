@@ -36,7 +36,7 @@ class GroupReplicas final : public FaultInjector::DataGroups {
   std::string prefix_of(std::string_view file) const override;
 
   // Also the replicas that replica() hides, because their node's map does not have their identity yet.
-  std::vector<std::pair<GroupId, const node::Node*>> running_on(NodeId node) const;
+  std::vector<std::pair<GroupId, const node::Group*>> running_on(NodeId node) const;
 
  private:
   ServedNode* served(NodeId node) const;

@@ -166,7 +166,7 @@ class ShardTrial {
     return report_.passed();
   }
 
-  void look_at(GroupId group, const node::Node& running) {
+  void look_at(GroupId group, const node::Group& running) {
     // A data group may be bootstrapped twice before the map has its identity. The cluster may not.
     Watched& watched =
         watched_[{group, group == state::control_group ? ClusterId() : running.cluster()}];
