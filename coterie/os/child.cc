@@ -128,7 +128,10 @@ pid_t start_child(const ChildPlan& plan) {
   if (plan.signals == ChildPlan::Signals::inherited)
     ::pthread_sigmask(SIG_SETMASK, nullptr, &launch.blocked);
   const bool needs_fork = plan.death_signal != 0 || plan.failure_code != 0;
-  return needs_fork ? start_by_fork(launch) : start_by_spawn(launch);
+  if (needs_fork) return start_by_fork(launch);
+  const pid_t child = start_by_spawn(launch);
+  // Only execvpe() gives a script without a `#!` line to the shell.
+  return child == -ENOEXEC ? start_by_fork(launch) : child;
 }
 
 ChildOutcome watch_child(pid_t child, const ChildWatch& watch) {

@@ -47,6 +47,13 @@ TEST_P(ChildStart, PassesNameEnvironmentAndStreams) {
   EXPECT_EQ(outcome.output, "named b\n");
 }
 
+TEST_P(ChildStart, RunsAScriptThatNamesNoInterpreter) {
+  const std::string script = testing::TempDir() + "/script";
+  ASSERT_TRUE(shell("echo 'echo ran' >" + script + " && chmod +x " + script).succeeded());
+  plan_.command = {script};
+  EXPECT_EQ(outcome_of(plan_).output, "ran\n");
+}
+
 TEST_P(ChildStart, ReportsAMissingProgram) {
   plan_.command = {"/no/such/program"};
   plan_.closes_other_descriptors = true;
