@@ -31,7 +31,8 @@ add_test(NAME engines.s3 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/te
 set_tests_properties(engines.s3 PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "${programs};COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_STORE_TEST=$<TARGET_FILE:object_store_test>;PYTHONPATH=${e2e};PYTHONDONTWRITEBYTECODE=1")
 
-# Its first run builds the earlier release from the git history, which takes minutes.
+# Their first runs build the earlier releases from the git history, which takes minutes.
 add_test(NAME engines.upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)
-set_tests_properties(engines.upgrade PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
+add_test(NAME engines.sharded_upgrade COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_sharded_upgrade.py)
+set_tests_properties(engines.upgrade engines.sharded_upgrade PROPERTIES TIMEOUT 3600 SKIP_REGULAR_EXPRESSION "OK \\(skipped="
   ENVIRONMENT "COTERIE_ENGINES=${COTERIE_ENGINES};COTERIE_BINARY=$<TARGET_FILE:coterie>;PYTHONDONTWRITEBYTECODE=1")

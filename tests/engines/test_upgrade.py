@@ -21,17 +21,17 @@ RELEASE, RELEASE_LEVEL = "18bf11b", 4
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
 
-def released_program():
-    if os.environ.get("COTERIE_RELEASED"):
-        return os.environ["COTERIE_RELEASED"]
+def released_program(release=RELEASE, variable="COTERIE_RELEASED"):
+    if os.environ.get(variable):
+        return os.environ[variable]
     if not os.environ.get("COTERIE_ENGINES"):
-        raise unittest.SkipTest(f"neither COTERIE_RELEASED nor COTERIE_ENGINES says where the release {RELEASE} is kept")
-    program = pathlib.Path(os.environ["COTERIE_ENGINES"]) / f"coterie-{RELEASE}" / "bin" / "coterie"
+        raise unittest.SkipTest(f"neither {variable} nor COTERIE_ENGINES says where the release {release} is kept")
+    program = pathlib.Path(os.environ["COTERIE_ENGINES"]) / f"coterie-{release}" / "bin" / "coterie"
     if program.exists():
         return str(program)
-    archive = subprocess.run(["git", "-C", str(SOURCE), "archive", RELEASE], capture_output=True) if shutil.which("git") else None
+    archive = subprocess.run(["git", "-C", str(SOURCE), "archive", release], capture_output=True) if shutil.which("git") else None
     if archive is None or archive.returncode != 0:
-        raise unittest.SkipTest(f"the git history with the release {RELEASE} is not here: name its program with COTERIE_RELEASED")
+        raise unittest.SkipTest(f"the git history with the release {release} is not here: name its program with {variable}")
     with tempfile.TemporaryDirectory(prefix="coterie-release-") as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
         # That release treats every warning as an error, also those that newer compilers have added.

@@ -1,0 +1,68 @@
+"""A sharded cluster of the release 1be5b37b is upgraded node by node under load, while its groups gain and lose members.
+
+COTERIE_RELEASED_SHARDED names that release's program. Without it, the program is built as in test_upgrade.py.
+"""
+
+import contextlib
+import pathlib
+import sys
+import unittest
+
+import redis
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+from harness import BINARY, Background, ClusterTest, wait_until  # noqa: E402
+from test_upgrade import released_program  # noqa: E402
+
+
+class ShardedUpgrade(ClusterTest):
+    def setUp(self):
+        self.nodes = self.cluster(4, start=False, shards=2)
+        self.nodes.binary = released_program("1be5b37b", "COTERIE_RELEASED_SHARDED")
+        self.nodes.start()
+        self.nodes.binary = BINARY
+        self.acknowledged = []
+
+    def write(self, stop):
+        """Through all nodes in turn: a transaction on two groups, and a single write."""
+        clients = [node.client(socket_timeout=3) for node in self.nodes.nodes]
+        number = 0
+        while not stop.wait(0.002):
+            number += 1
+            client = clients[number % len(clients)]
+            with contextlib.suppress(redis.RedisError):
+                client.pipeline().rpush("{a}numbers", number).rpush("{b}numbers", number).execute()
+                client.set(f"key:{number}", number)
+                self.acknowledged.append(number)
+
+    def change(self, *words):
+        done = self.nodes.shard(*words)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        enough = len(self.acknowledged) + 30
+        wait_until(lambda: len(self.acknowledged) >= enough, "writes to be acknowledged")
+
+    def test_old_and_new_nodes_share_their_groups(self):
+        with Background(self.write):
+            self.change("pin", "a", 2)
+            self.change("pin", "b", 3)
+            for node in self.nodes.nodes:
+                self.assertEqual(node.terminate(), 0)
+                node.start()
+                self.nodes.wait_ready()
+                if node.number == 2:
+                    self.change("add", 2)  # both versions found these groups together
+                for group in self.nodes.wait_settled()["groups"]:
+                    for copies in 4, 3:
+                        self.change("set", group["id"], "--copies", copies)
+        for node in self.nodes.nodes:
+            client = node.client()
+            first, second = client.pipeline().lrange("{a}numbers", 0, -1).lrange("{b}numbers", 0, -1).execute()
+            self.assertEqual(first, second)
+            acknowledged = set(self.acknowledged)
+            self.assertEqual([number for number in map(int, first) if number in acknowledged], self.acknowledged)
+            self.assertEqual(client.exists(*(f"key:{number}" for number in acknowledged)), len(acknowledged))
+            self.assertNotIn("malformed", node.log_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
