@@ -19,6 +19,7 @@ shard_bug(commit-after-abort PausedCoordinator.NeitherReadsNorWritesHalfOfATrans
 shard_bug(decision-not-kept DeadCoordinator.LeavesAllOrNothingAtEveryStep)
 shard_bug(fence-not-raised Routed.OnceAndFenceHoldInEveryGroup)
 shard_bug(forgets-too-early DeadCoordinator.LeavesAllOrNothingAtEveryStep)
+shard_bug(header-names-old-catalog Routed.AGroupThatHasMissedAFunctionGetsItWithTheNextRequest)
 shard_bug(late-lock-begins PausedCoordinator.NeitherReadsNorWritesHalfOfATransaction)
 shard_bug(lock-released-by-timeout DeadCoordinator.LeavesAllOrNothingAtEveryStep)
 shard_bug(locks-wait-in-any-order Contention.NoTransactionIsLostOrSeenInPart)

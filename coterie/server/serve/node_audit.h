@@ -14,7 +14,7 @@
 #include "coterie/server/net/net_world.h"
 
 namespace coterie::node {
-class Node;
+class ControlGroup;
 }
 
 namespace coterie::server {

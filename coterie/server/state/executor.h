@@ -21,6 +21,8 @@
 
 namespace coterie::state {
 
+struct RoutedScratch;  // group_executor.cc
+
 struct Supply;
 
 class Executor {
@@ -140,9 +142,10 @@ class Executor {
   SessionId sender_;
   uint64_t accepted_ = 0;  // the waiter whose offer this request has accepted
   // In a sharded cluster (group_executor.h).
-  std::optional<uint64_t> fixed_chance_;  // of the step that is being executed
-  uint64_t awaiters_woken_ = 0;           // for the key that is being served
-  bool slots_left_ = false;               // since the waiters were last checked
+  std::optional<uint64_t> fixed_chance_;   // of the step that is being executed
+  uint64_t awaiters_woken_ = 0;            // for the key that is being served
+  std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
+  bool slots_left_ = false;                // since the waiters were last checked
   const size_t published_before_ = effects_.published.size();  // by earlier entries
   std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
 };

@@ -94,6 +94,14 @@ class SavedOrigin {
 
 }  // namespace
 
+// Nearly all requests have the same header, and need as much room for their words as the one before.
+struct RoutedScratch {
+  Payload encoded;
+  std::optional<RoutedHeader> header;
+  Scope scope;
+  std::vector<std::string_view> args;
+};
+
 std::span<const CommandDefinition> shard_commands() { return shard_definitions; }
 
 std::optional<Reply> GroupExecutor::execute(SessionId session, uint64_t number,
@@ -135,7 +143,14 @@ void GroupExecutor::load_scripts(const RoutedHeader& header) {
 
 Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   if (origin.request.argc() != 2) return reply_error(malformed_routed);
-  const auto header = decode_request<RoutedHeader>(Payload::copy_of(origin.request.arg(0)));
+  // It is in use if this request has waited, and is served within another.
+  if (executor_.routed_.use_count() != 1) executor_.routed_ = std::make_shared<RoutedScratch>();
+  const std::shared_ptr<RoutedScratch> scratch = executor_.routed_;
+  auto& [encoded, header, scope, args] = *scratch;
+  if (!header || encoded.view() != origin.request.arg(0)) {
+    encoded = Payload::copy_of(origin.request.arg(0));
+    header = decode_request<RoutedHeader>(encoded);
+  }
   if (!header) return reply_error(malformed_routed);
   if (state_.shard == nullptr || (state_.shard->catalog_version < header->catalog &&
                                   !COTERIE_MUTANT("shard-catalog-version-unchecked")))
@@ -143,8 +158,6 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   load_scripts(*header);
   const SavedOrigin saved(state_);
   RoutedOutcome outcome;
-  Scope scope;
-  std::vector<std::string_view> args;
   size_t bytes = 0;
   for (std::string_view rest = origin.request.arg(1);
        !rest.empty() && bytes < routed_replies_bytes_max;) {

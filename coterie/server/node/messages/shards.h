@@ -1,5 +1,5 @@
 // What a node knows about the groups of a sharded cluster, and how an operator changes them.
-// Gateway::shards() returns it; server/shard/placement implements it. See docs/operate/sharding.md.
+// Administration::shards() returns it; server/shard/placement implements it. See docs/operate/sharding.md.
 #pragma once
 
 #include <cstdint>

@@ -90,7 +90,7 @@ struct Hello {
   uint64_t generation = 0;         // of its directory: see Seat
   uint16_t feature_level_max = 0;  // it holds the cluster at this level; 0: at none
   uint64_t eventual_commands = 0;  // in its backlog (eventual_writes.h)
-  // See sites.h.
+  // See control/zones.h.
   std::string zone;
   bool takes_compressed_frames = false;
   bool healthy = false;       // it is up to date and could lead

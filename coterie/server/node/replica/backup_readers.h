@@ -35,7 +35,7 @@ class BackupReaders {
                 const state::State& state, Duration request_timeout, size_t piece_bytes_max);
   ~BackupReaders();
 
-  // As Gateway::read_backup and Gateway::end_backup. `next_round`: see Freshness.
+  // As Durability::read_backup and Durability::end_backup. `next_round`: see Freshness.
   void submit(Ticket ticket, uint64_t reader, const BackupRequest& request, ClusterId cluster,
               uint64_t next_round);
   void end(uint64_t reader);

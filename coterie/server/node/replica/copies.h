@@ -26,7 +26,7 @@ class Copies {
     Index index;
     size_t majority = 1;  // so many nodes have written it, or it would not be committed
   };
-  // See Gateway::copies and Gateway::await_copies. False: there are enough already.
+  // See Durability::copies and Durability::await_copies. False: there are enough already.
   Reply count(const Committed& entry, bool synced) const;
   bool await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted);
   bool cancel(Ticket ticket) { return waits_.erase(ticket) > 0; }

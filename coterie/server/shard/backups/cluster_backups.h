@@ -21,7 +21,7 @@ class ClusterBackups {
   ClusterBackups(Groups& groups, Coordinator& coordinator, const RouterOptions& options,
                  size_t piece_bytes_max);
 
-  // As Gateway::read_backup for a snapshot and for its next piece, and as Gateway::end_backup.
+  // As Durability::read_backup for a snapshot and for its next piece, and as Durability::end_backup.
   void begin(node::Ticket ticket, uint64_t reader, ClusterId cluster);
   void next(node::Ticket ticket, uint64_t reader);  // REQUIRES: serves(reader)
   void end(uint64_t reader) { readers_.erase(reader); }

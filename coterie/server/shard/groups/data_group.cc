@@ -48,7 +48,7 @@ DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
     : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this),
       answers_(host.answers),
       files_(files),
-      service_(host.courier, host.control, *this, id) {
+      service_(host.transport, host.control, *this, id) {
   options_.replica.remote_sessions = &service_;
 }
 

@@ -17,7 +17,7 @@ namespace coterie::shard {
 // What all data groups of a node share. Everything that it refers to outlives them.
 struct GroupHost {
   world::World& world;
-  Courier& courier;
+  Transport& transport;
   const node::ControlGroup& control;
   GroupLink::Answers& answers;  // to the calls below
 };

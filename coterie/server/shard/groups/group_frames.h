@@ -73,17 +73,6 @@ struct WritesHeld {};
 using GroupMessage = std::variant<ToService, ToLink, StreamRefused, GroupStatus, WhoLeads,
                                   WantsToLead, TopicMessage, WritesHeld>;
 
-// Sends messages to any node, this one included.
-class Courier {
- public:
-  virtual void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) = 0;
-  // Whether so much waits for the link to that node that more should be held back.
-  virtual bool is_congested(NodeId to) const = 0;
-
- protected:
-  ~Courier() = default;
-};
-
 // --- What a link sends through its stream.
 
 // The first request.
@@ -173,6 +162,22 @@ struct Executed {
 using LinkEvent = std::variant<KeptReply, Attached, Advanced, state::SessionOpened, SessionClosed,
                                state::SessionReply, GapRefused, ReadReply, Notices, Executed>;
 using LinkEvents = std::vector<LinkEvent>;
+
+// Sends messages to any node, this one included.
+class Transport {
+ public:
+  virtual void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) = 0;
+  // Between a link and a service of this node. Nothing is lost on that way, so these need neither an
+  // encoding nor a channel. They keep their order with what is posted.
+  virtual void hand_over(GroupId group, ClusterId identity, ToService stream,
+                         LinkRequests requests) = 0;
+  virtual void hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) = 0;
+  // Whether so much waits for the link to that node that more should be held back.
+  virtual bool is_congested(NodeId to) const = 0;
+
+ protected:
+  ~Transport() = default;
+};
 
 template <class Message>  // GroupMessage, LinkRequests or LinkEvents
 Payload encode_message(const Message& message);

@@ -29,9 +29,9 @@ ReplicaId replica_of_link(const LinkOptions& options) {
 }
 }  // namespace
 
-GroupLink::GroupLink(Courier& courier, node::ClientSink& clients, const LinkOptions& options,
+GroupLink::GroupLink(Transport& transport, node::ClientSink& clients, const LinkOptions& options,
                      TicketOf ticket_of)
-    : courier_(courier),
+    : transport_(transport),
       clients_(clients),
       options_(options),
       patience_(node::in_proportion(usual_link_patience, options.election_timeout)),
@@ -146,7 +146,7 @@ void GroupLink::on_refused(NodeId from, const StreamRefused& refusal) {
   if (from != leader_ || refusal.link != name_) return;
   close_stream();
   has_asked_ = false;
-  if (refusal.leader) courier_.post(refusal.leader, options_.group, identity_, WhoLeads{});
+  if (refusal.leader) transport_.post(refusal.leader, options_.group, identity_, WhoLeads{});
 }
 
 void GroupLink::on_link(NodeId peer, world::LinkChange change) {
@@ -181,7 +181,7 @@ void GroupLink::excuse_requests(Duration time, Now now) {
   for (Read& read : reads_) read.deadline = std::min(read.deadline + time, latest);
 }
 
-void GroupLink::on_segment(NodeId from, ToLink&& message, Now now) {
+void GroupLink::on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, Now now) {
   touch();
   if (from != leader_ || message.link != name_) return;
   if (service_.run == 0) service_ = message.service;
@@ -194,6 +194,7 @@ void GroupLink::on_segment(NodeId from, ToLink&& message, Now now) {
     if (!events) return close_stream();
     for (LinkEvent& event : *events) take_event(std::move(event), now);
   }
+  for (LinkEvent& event : handed) take_event(std::move(event), now);
   hand_out_reads(now.monotonic);
 }
 
@@ -302,33 +303,40 @@ void GroupLink::flush(Now now) {
     ask_at_ = now.monotonic + leader_search_interval;
     has_asked_ = true;
     for (const NodeId node : candidates_)
-      courier_.post(node, options_.group, identity_, WhoLeads{});
+      transport_.post(node, options_.group, identity_, WhoLeads{});
   }
   if (!channel_) return;
   // What is not sent to a leader that seems dead can be answered "not executed".
   if (attached_ && is_reachable(now.monotonic)) send_requests(now);
-  while (auto segment = channel_->next_segment(now.monotonic, courier_.is_congested(leader_)))
-    courier_.post(leader_, options_.group, identity_,
-                  ToService{name_, service_, *std::move(segment)});
+  while (auto segment = channel_->next_segment(now.monotonic, transport_.is_congested(leader_)))
+    transport_.post(leader_, options_.group, identity_,
+                    ToService{name_, service_, *std::move(segment)});
 }
 
 void GroupLink::send_requests(Now now) {
   node::fit_into_room(session_, room_in(status_->status));
-  while (channel_->has_room()) {
+  for (uint64_t handed = 0; channel_->has_room() && handed < Channel::window_bytes;) {
     LinkRequests requests;
     if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)
       requests.emplace_back(wanted);
     for (const CallId call : std::exchange(cancelled_reads_, {}))
       requests.emplace_back(CancelRead{call});
-    if (Payload blocks = session_.flush(now); !blocks.empty())
+    if (Payload blocks = session_.flush(now); !blocks.empty()) {
+      handed += blocks.size();
       requests.emplace_back(Blocks{session_.pass(), std::move(blocks)});
+    }
     for (size_t bytes = 0; reads_sent_ < reads_.size() && bytes < requests_bytes_max;) {
       const Read& read = reads_[reads_sent_++];
       if (read.wanted) requests.emplace_back(RemoteRead{read.call, read.catalog, read.command});
       bytes += read.command.size();
     }
     if (requests.empty()) return;
-    channel_->send(encode_message(requests));
+    if (leader_ == options_.node) {
+      transport_.hand_over(options_.group, identity_, ToService{name_, service_},
+                           std::move(requests));
+    } else {
+      channel_->send(encode_message(requests));
+    }
   }
   session_.link_is_busy(now);
 }
@@ -344,6 +352,7 @@ void GroupLink::end_turn(Now now, Answers& answers) {
   take_answers(answers);
   const bool sends = attached_ && is_reachable(now.monotonic) && channel_->has_room();
   due_at_ = std::min(session_.next_deadline(sends), asks_at());
+  if (sends && reads_sent_ < reads_.size()) touch();
   if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
   if (channel_) due_at_ = std::min(due_at_, channel_->next_deadline());
 }

@@ -1,6 +1,6 @@
 // A node's link to one data group, whether or not the node holds a replica of it. The link has the node's
 // session in that group (node/replica/session.h) and its reads, and sends both through a stream to the
-// group's leader (group_service.h).
+// group's leader (group_service.h). If that is this node, they are handed over as they are.
 //
 // Leaders announce themselves to all nodes. For each new term the link opens a new stream, whose first
 // answer is what the state has kept of the session. So the death of a leader costs a pause, not an error.
@@ -45,8 +45,8 @@ class GroupLink {
   // The client's ticket for the command at this position of a call. 0: there is none.
   using TicketOf = std::function<node::Ticket(CallId call, uint64_t position)>;
 
-  // `courier` and `clients` outlive it. `clients` gets what the group publishes and executes.
-  GroupLink(Courier& courier, node::ClientSink& clients, const LinkOptions& options,
+  // `transport` and `clients` outlive it. `clients` gets what the group publishes and executes.
+  GroupLink(Transport& transport, node::ClientSink& clients, const LinkOptions& options,
             TicketOf ticket_of = {});
 
   // It believes no node before the record has an identity.
@@ -65,7 +65,7 @@ class GroupLink {
 
   // Of a node whose envelope had identity().
   void on_status(NodeId from, GroupStatus&& status, Now now);
-  void on_segment(NodeId from, ToLink&& message, Now now);
+  void on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, Now now);
   void on_refused(NodeId from, const StreamRefused& refusal);
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer, Now now);
@@ -113,7 +113,7 @@ class GroupLink {
   void send_requests(Now now);
   Instant asks_at() const;
 
-  Courier& courier_;
+  Transport& transport_;
   node::ClientSink& clients_;
   const LinkOptions options_;
   const Duration patience_;

@@ -51,9 +51,9 @@ bool has_catalog(const state::State& state, uint64_t catalog) {
          (shard->catalog_version >= catalog || COTERIE_MUTANT("shard-read-ignores-catalog"));
 }
 
-GroupService::GroupService(Courier& courier, const node::ControlGroup& control, node::Group& group,
-                           GroupId id)
-    : courier_(courier),
+GroupService::GroupService(Transport& transport, const node::ControlGroup& control,
+                           node::Group& group, GroupId id)
+    : transport_(transport),
       control_(control),
       self_(group.options().node),
       id_(id),
@@ -86,7 +86,7 @@ void GroupService::end_stream(NodeId node) {
 }
 
 void GroupService::refuse(NodeId node, StreamName link) {
-  courier_.post(node, id_, group_.cluster(), StreamRefused{link, group_.leader()});
+  transport_.post(node, id_, group_.cluster(), StreamRefused{link, group_.leader()});
 }
 
 // Only a frame that names no service begins a stream, and each beginning gets a new name. So a link never
@@ -110,7 +110,8 @@ GroupService::Stream* GroupService::stream_for(NodeId from, const ToService& mes
   return &streams_.emplace(from, std::move(stream)).first->second;
 }
 
-void GroupService::on_segment(NodeId from, ToService&& message, Instant now) {
+void GroupService::on_segment(NodeId from, ToService&& message, LinkRequests&& handed,
+                              Instant now) {
   follow_leadership();
   Stream* stream = stream_for(from, message, now);
   if (stream == nullptr) return;
@@ -121,6 +122,7 @@ void GroupService::on_segment(NodeId from, ToService&& message, Instant now) {
     std::optional<LinkRequests> requests = decode_message<LinkRequests>(bytes);
     if (!requests || !take_requests(from, *stream, *std::move(requests))) return end_stream(from);
   }
+  if (!take_requests(from, *stream, std::move(handed))) end_stream(from);
 }
 
 // False: one is malformed.
@@ -266,10 +268,13 @@ void GroupService::report_executed() {
   const uint64_t evicted = std::exchange(activity_.counters.evicted, 0);
   if (tracer_.empty() && activity_.accesses.empty() && expired + evicted == 0) return;
   std::map<NodeId, Executed> news;
-  for (CallTrace& trace : tracer_.take()) {
+  std::vector<CallTrace> traces = tracer_.take();
+  for (CallTrace& trace : traces) {
     const auto [node, name] = trace.node ? std::pair(trace.node, RequestName{false, trace.number})
                                          : asker_of_read(trace.number);
-    news[node].traces.push_back({name, std::move(trace)});
+    std::vector<Executed::Trace>& own = news[node].traces;
+    if (own.empty() && node == self_) own.reserve(traces.size());
+    own.push_back({name, std::move(trace)});
   }
   const std::vector<state::KeyAccess> accesses = std::exchange(activity_.accesses, {});
   for (auto& [node, stream] : streams_) {
@@ -316,7 +321,7 @@ void GroupService::refused(NodeId from, const node::ForwardRefused& refusal) {
 
 void GroupService::holds_writes() {
   for (const auto& [node, stream] : streams_)
-    courier_.post(node, id_, group_.cluster(), WritesHeld{});
+    transport_.post(node, id_, group_.cluster(), WritesHeld{});
 }
 
 // False: the session is gone, and the link has not been told.
@@ -345,6 +350,7 @@ void GroupService::tell_counts(Stream& stream, Instant now) {
 void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
   while (!stream.events.empty() && stream.channel.has_room()) {
     LinkEvents events;
+    events.reserve(std::min<size_t>(stream.events.size(), events_bytes_max / sizeof(LinkEvent)));
     for (uint64_t taken = 0; !stream.events.empty() && taken < events_bytes_max;) {
       LinkEvent& event = stream.events.front();
       const uint64_t bytes = bytes_of_event(event);
@@ -354,11 +360,16 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
       events.push_back(std::move(event));
       stream.events.pop_front();
     }
-    stream.channel.send(encode_message(events));
+    if (node == self_) {
+      transport_.hand_over(id_, group_.cluster(), ToLink{stream.link, stream.service},
+                           std::move(events));
+    } else {
+      stream.channel.send(encode_message(events));
+    }
   }
-  while (auto segment = stream.channel.next_segment(now, courier_.is_congested(node)))
-    courier_.post(node, id_, group_.cluster(),
-                  ToLink{stream.link, stream.service, *std::move(segment)});
+  while (auto segment = stream.channel.next_segment(now, transport_.is_congested(node)))
+    transport_.post(node, id_, group_.cluster(),
+                    ToLink{stream.link, stream.service, *std::move(segment)});
 }
 
 bool GroupService::flush(Instant now) {
@@ -380,13 +391,13 @@ bool GroupService::flush(Instant now) {
   if (std::exchange(told_room_, room) == room && now < announce_at_) return more;
   announce_at_ = now + status_interval;
   const GroupStatus current = status();
-  courier_.post(self_, id_, group_.cluster(), current);
-  for (const NodeId peer : control_.peers()) courier_.post(peer, id_, group_.cluster(), current);
+  transport_.post(self_, id_, group_.cluster(), current);
+  for (const NodeId peer : control_.peers()) transport_.post(peer, id_, group_.cluster(), current);
   return more;
 }
 
 void GroupService::announce_to(NodeId node) {
-  if (serves()) courier_.post(node, id_, group_.cluster(), status());
+  if (serves()) transport_.post(node, id_, group_.cluster(), status());
 }
 
 void GroupService::on_link(NodeId peer, world::LinkChange change) {

@@ -28,9 +28,11 @@ class GroupService final : public node::RemoteSessions {
   static constexpr uint64_t history_bytes_max = 2u << 20;
 
   // `control` knows the nodes of the cluster. All references outlive the service.
-  GroupService(Courier& courier, const node::ControlGroup& control, node::Group& group, GroupId id);
+  GroupService(Transport& transport, const node::ControlGroup& control, node::Group& group,
+               GroupId id);
 
-  void on_segment(NodeId from, ToService&& message, Instant now);
+  // `handed`: what this node's own link has handed over with the segment.
+  void on_segment(NodeId from, ToService&& message, LinkRequests&& handed, Instant now);
   void announce_to(NodeId node);
   void on_link(NodeId peer, world::LinkChange change);
   void on_read_reply(node::Ticket ticket, Reply reply);
@@ -90,7 +92,7 @@ class GroupService final : public node::RemoteSessions {
   void send_events(NodeId node, Stream& stream, Instant now);
   GroupStatus status() const;
 
-  Courier& courier_;
+  Transport& transport_;
   const node::ControlGroup& control_;
   const NodeId self_;
   const GroupId id_;

@@ -102,7 +102,7 @@ GroupLink& NodeGroups::link_to(GroupId group) {
   if (run_ == 0) run_ = world_.entropy() | 1;
   const node::ReplicaOptions& options = control_.options().replica;
   link = std::make_unique<GroupLink>(
-      static_cast<Courier&>(*this), clients_,
+      static_cast<Transport&>(*this), clients_,
       LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min},
       [this](CallId call, uint64_t position) { return ticket_of(call, position); });
   return *link;
@@ -309,12 +309,22 @@ void NodeGroups::listen(Topic topic, Listener listener) { listeners_[topic] = st
 void NodeGroups::post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) {
   if (calls_stopped_ && std::holds_alternative<ToService>(message)) return;
   if (to == self()) {
-    letters_.push_back({to, group, identity, std::move(message)});
+    inbox_.push_back({to, group, identity, std::move(message)});
   } else if (world_.network().connected(to)) {
     world_.network().send(to,
                           {node::encode_envelope({node::EnvelopeKind::of_message, group, identity}),
                            encode_message(message)});
   }
+}
+
+void NodeGroups::hand_over(GroupId group, ClusterId identity, ToService stream,
+                           LinkRequests requests) {
+  if (!calls_stopped_)
+    inbox_.push_back({self(), group, identity, std::move(stream), std::move(requests)});
+}
+
+void NodeGroups::hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) {
+  inbox_.push_back({self(), group, identity, std::move(stream), {}, std::move(events)});
 }
 
 bool NodeGroups::is_congested(NodeId to) const {
@@ -329,51 +339,53 @@ void NodeGroups::on_frame(NodeId from, Payload frame) {
   std::optional<GroupMessage> message = decode_message<GroupMessage>(frame);
   if (!envelope || !message)
     return world_.log(world::LogLevel::warning, fmt::format("malformed frame from node {}", from));
-  letters_.push_back({from, envelope->group, envelope->identity, *std::move(message)});
+  inbox_.push_back({from, envelope->group, envelope->identity, *std::move(message)});
 }
 
-void NodeGroups::deliver_letters() {
-  if (letters_.empty()) return;
+void NodeGroups::deliver_inbox() {
+  if (inbox_.empty()) return;
   const Now now = world_.now();
-  for (Letter& letter : std::exchange(letters_, {})) deliver(std::move(letter), now);
+  for (Received& received : std::exchange(inbox_, {})) deliver(std::move(received), now);
 }
 
-void NodeGroups::deliver(Letter&& letter, Now now) {
-  if (const auto* message = std::get_if<TopicMessage>(&letter.message)) {
+void NodeGroups::deliver(Received&& received, Now now) {
+  if (const auto* message = std::get_if<TopicMessage>(&received.message)) {
     const auto listener = listeners_.find(static_cast<Topic>(message->topic));
     if (listener != listeners_.end() && listener->second)
-      listener->second(letter.from, message->bytes);
+      listener->second(received.from, message->bytes);
     return;
   }
-  DataGroup* replica = replicas_.find(letter.group);
-  if (replica != nullptr && replica->cluster() != letter.identity) replica = nullptr;
-  if (auto* segment = std::get_if<ToService>(&letter.message)) {
+  DataGroup* replica = replicas_.find(received.group);
+  if (replica != nullptr && replica->cluster() != received.identity) replica = nullptr;
+  if (auto* segment = std::get_if<ToService>(&received.message)) {
     if (replica == nullptr)
-      return post(letter.from, letter.group, letter.identity, StreamRefused{segment->link});
+      return post(received.from, received.group, received.identity, StreamRefused{segment->link});
     replica->touch();
-    replica->service().on_segment(letter.from, std::move(*segment), now.monotonic);
-  } else if (std::holds_alternative<WhoLeads>(letter.message)) {
-    if (replica != nullptr) replica->service().announce_to(letter.from);
-  } else if (std::holds_alternative<WantsToLead>(letter.message)) {
-    if (replica != nullptr && map_) reconciler_.on_wants_to_lead(letter.from, letter.group, *map_);
+    replica->service().on_segment(received.from, std::move(*segment), std::move(received.requests),
+                                  now.monotonic);
+  } else if (std::holds_alternative<WhoLeads>(received.message)) {
+    if (replica != nullptr) replica->service().announce_to(received.from);
+  } else if (std::holds_alternative<WantsToLead>(received.message)) {
+    if (replica != nullptr && map_)
+      reconciler_.on_wants_to_lead(received.from, received.group, *map_);
   } else {
-    deliver_to_link(std::move(letter), now);
+    deliver_to_link(std::move(received), now);
   }
 }
 
-void NodeGroups::deliver_to_link(Letter&& letter, Now now) {
-  GroupLink* link = find_link(letter.group);
+void NodeGroups::deliver_to_link(Received&& received, Now now) {
+  GroupLink* link = find_link(received.group);
   if (link == nullptr || !link->identity() ||
-      (link->identity() != letter.identity && !COTERIE_MUTANT("shard-ghost-group")))
+      (link->identity() != received.identity && !COTERIE_MUTANT("shard-ghost-group")))
     return;
-  if (auto* segment = std::get_if<ToLink>(&letter.message)) {
-    link->on_segment(letter.from, std::move(*segment), now);
-  } else if (auto* status = std::get_if<GroupStatus>(&letter.message)) {
-    link->on_status(letter.from, std::move(*status), now);
-  } else if (const auto* refusal = std::get_if<StreamRefused>(&letter.message)) {
-    link->on_refused(letter.from, *refusal);
-  } else if (std::holds_alternative<WritesHeld>(letter.message)) {
-    link->on_peer_busy(letter.from, now);
+  if (auto* segment = std::get_if<ToLink>(&received.message)) {
+    link->on_segment(received.from, std::move(*segment), std::move(received.events), now);
+  } else if (auto* status = std::get_if<GroupStatus>(&received.message)) {
+    link->on_status(received.from, std::move(*status), now);
+  } else if (const auto* refusal = std::get_if<StreamRefused>(&received.message)) {
+    link->on_refused(received.from, *refusal);
+  } else if (std::holds_alternative<WritesHeld>(received.message)) {
+    link->on_peer_busy(received.from, now);
   }
 }
 
@@ -420,7 +432,7 @@ void NodeGroups::begin_turn() {
   const Now now = world_.now();
   replaced_maps_.clear();
   excuse_own_work(now);
-  deliver_letters();
+  deliver_inbox();
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->tick(now);
   }
@@ -461,7 +473,7 @@ void NodeGroups::run_replicas() {
   for (const auto& [group, link] : links_) {
     if (link->is_due(now.monotonic)) link->flush(now);
   }
-  deliver_letters();
+  deliver_inbox();
   replicas_.end_turn(now.monotonic);
   if (map_ && control_.replica() != nullptr)
     control_.replica()->ceiling().divide_by(map_->groups[0].slots.empty() ? control_group_divisor
@@ -471,7 +483,7 @@ void NodeGroups::run_replicas() {
 
 void NodeGroups::take_replies() {
   follow_map();
-  deliver_letters();
+  deliver_inbox();
   call_back();
 }
 
@@ -489,7 +501,7 @@ Instant NodeGroups::finish_turn() {
     next = std::min(next, link->next_deadline());
   }
   next = std::min(next, replicas_.next_deadline());
-  const bool has_work = control_was_called_ || !letters_.empty() || !answers_.empty();
+  const bool has_work = control_was_called_ || !inbox_.empty() || !answers_.empty();
   return has_work ? now.monotonic : next;
 }
 

@@ -22,7 +22,7 @@
 
 namespace coterie::shard {
 
-class NodeGroups final : public Groups, public GroupStatuses, private Courier {
+class NodeGroups final : public Groups, public GroupStatuses, private Transport {
  public:
   // The arguments of one write. A block, and the entry that holds it, must fit into a frame.
   static constexpr size_t write_bytes_max = world::frame_bytes_max - (2u << 20);
@@ -99,14 +99,19 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
     node::Ticket ticket = 0;  // of its first command
     std::vector<node::Ticket> further_tickets = {};
   };
-  struct Letter {
+  struct Received {
     NodeId from;
     GroupId group;
     ClusterId identity;
     GroupMessage message;
+    LinkRequests requests = {};  // both from hand_over()
+    LinkEvents events = {};
   };
 
   void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) override;
+  void hand_over(GroupId group, ClusterId identity, ToService stream,
+                 LinkRequests requests) override;
+  void hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) override;
   bool is_congested(NodeId to) const override;
 
   void adopt_map(std::shared_ptr<const state::ShardMap> map);
@@ -117,9 +122,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   CallId expect(CallId id, Call call);
   CallId refuse(Call call, std::string_view error);
   Now time_of_calls();
-  void deliver_letters();
-  void deliver(Letter&& letter, Now now);
-  void deliver_to_link(Letter&& letter, Now now);
+  void deliver_inbox();
+  void deliver(Received&& received, Now now);
+  void deliver_to_link(Received&& received, Now now);
   void call_back();
   void tend(Instant now);
   void excuse_own_work(Now now);
@@ -141,7 +146,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Courier {
   std::map<GroupId, std::unique_ptr<GroupLink>> links_;
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;
-  std::vector<Letter> letters_;
+  std::vector<Received> inbox_;
   std::map<Topic, Listener> listeners_;
   std::optional<Now> calls_at_;  // of this turn
   Duration own_work_ = world_.long_work();

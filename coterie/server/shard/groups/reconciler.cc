@@ -47,9 +47,9 @@ bool could_lead(const raft::Progress& follower) {
 }
 }  // namespace
 
-Reconciler::Reconciler(Groups& groups, Courier& courier, const node::ControlGroup& control,
+Reconciler::Reconciler(Groups& groups, Transport& transport, const node::ControlGroup& control,
                        const Replicas& replicas)
-    : groups_(groups), courier_(courier), control_(control), replicas_(replicas) {}
+    : groups_(groups), transport_(transport), control_(control), replicas_(replicas) {}
 
 Duration Reconciler::scaled(Duration usual) const {
   return node::in_proportion(usual, control_.election_timeout());
@@ -143,7 +143,7 @@ void Reconciler::ask_to_lead(const state::GroupRecord& record, const DataGroup& 
   if (now - duty.ask_at > scaled(usual_calm_time)) duty.asked = 0;
   duty.ask_at = now + scaled(usual_hand_over_pause) *
                           (int64_t{1} << std::min(duty.asked++, ask_doublings_max));
-  courier_.post(leader, record.id, record.identity, WantsToLead{});
+  transport_.post(leader, record.id, record.identity, WantsToLead{});
 }
 
 void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::ShardMap& map) {

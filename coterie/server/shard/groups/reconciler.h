@@ -19,7 +19,7 @@ namespace coterie::shard {
 class Reconciler {
  public:
   // All four outlive it.
-  Reconciler(Groups& groups, Courier& courier, const node::ControlGroup& control,
+  Reconciler(Groups& groups, Transport& transport, const node::ControlGroup& control,
              const Replicas& replicas);
 
   // A few times a second. `fresh`: as for Replicas::tend. `stopping`: this node is shutting down.
@@ -44,7 +44,7 @@ class Reconciler {
   Duration scaled(Duration usual) const;
 
   Groups& groups_;
-  Courier& courier_;
+  Transport& transport_;
   const node::ControlGroup& control_;
   const Replicas& replicas_;
   std::map<GroupId, Duty> duties_;

@@ -10,6 +10,7 @@
 #include "coterie/server/node/replica/long_work.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -81,7 +82,7 @@ void Controller::look(const state::ShardMap& map, Instant now) {
                             [this, notes = std::move(repairs.notes)](const Reply& reply) {
                               storing_ = 0;
                               look_at_ = groups_.now().monotonic + controller_delay;
-                              if (reply.view() != ":1\r\n") return;
+                              if (GroupReply<uint64_t>(reply).answer != 1u) return;
                               for (const std::string& note : notes) options_.log(note);
                             });
 }
@@ -121,7 +122,7 @@ bool Controller::may_drop(const state::GroupRecord& group, Instant now) {
     retirement.call = send_operation(
         groups_, group.id, state::Retire{group.id}, [this, &retirement](const Reply& reply) {
           retirement.call = 0;
-          if (reply.view() == ":1\r\n")
+          if (GroupReply<uint64_t>(reply).answer == 1u)
             retirement.drop_at = groups_.now().monotonic + scaled(retired_farewell);
         });
   }

@@ -10,6 +10,7 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/state/data/cluster_settings.h"
 
 namespace coterie::shard {
@@ -178,11 +179,11 @@ void Placement::store(node::Ticket ticket, state::ShardMap next, Reply success) 
   const auto done = [this, ticket, success](Reply reply) {
     Request& request = requests_.at(ticket);
     request.call = 0;
-    if (success.empty() && reply.view().starts_with("-UNKNOWN"))
+    if (success.empty() && failure_of(reply) == Failure::unknown)
       return answer(ticket,
                     reply_error("CLUSTERDOWN not executed: the control group does not answer"));
     if (is_error(reply)) return answer(ticket, std::move(reply));
-    if (reply.view() == ":1\r\n") return answer(ticket, success);
+    if (GroupReply<uint64_t>(reply).answer == 1u) return answer(ticket, success);
     request.plan_at = groups_.now().monotonic;
     world_.want_turn();
   };

@@ -38,7 +38,16 @@ Reply end_of_scan() {
 
 }  // namespace
 
-Done Lane::of_round(Done done) {
+void Lane::begin(uint64_t key, bool ordered) {
+  key_ = key;
+  ordered_ = ordered;
+  look_at_ = progress_ = {0};
+  refusals_ = 0;
+  obstacle_ = {};
+}
+
+template <class Callback>
+Done Lane::of_round(Callback done) {
   ++open_;
   return [this, alive = alive_, done = std::move(done)](Reply reply) {
     if (!*alive) return;
@@ -272,19 +281,22 @@ void Lane::send_through_log(size_t number) {
   }
   PayloadBuilder commands;
   std::vector<uint64_t> tickets;
-  tickets.reserve(batch.requests.size());
-  for (const Request* request : batch.requests) {
-    if (batch.requests.size() > 1) commands.append(request->bytes.view());
-    tickets.push_back(request->ticket);
+  const bool alone = batch.requests.size() == 1;
+  if (!alone) {
+    tickets.reserve(batch.requests.size());
+    for (const Request* request : batch.requests) {
+      commands.append(request->bytes.view());
+      tickets.push_back(request->ticket);
+    }
   }
-  const Payload encoded = state::encode(header);
-  const std::string_view args[] = {
-      encoded.view(), batch.requests.size() > 1 ? commands.view() : first.bytes.view()};
-  batch.call = routing_.groups.write(batch.group, *state::command_by_number(state::number::routed),
-                                     args, of_round([this, number](Reply reply) {
-                                       on_routed(batches_[number], RoutedReply(std::move(reply)));
-                                     }),
-                                     tickets);
+  const Payload encoded = routing_.encoded(header);
+  const std::string_view args[] = {encoded.view(), alone ? first.bytes.view() : commands.view()};
+  batch.call = routing_.groups.write(
+      batch.group, *state::command_by_number(state::number::routed), args,
+      of_round([this, number](Reply reply) {
+        on_routed(batches_[number], RoutedReply(std::move(reply)));
+      }),
+      alone ? std::span(&first.ticket, 1) : std::span<const uint64_t>(tickets));
 }
 
 void Lane::on_routed(Batch& batch, RoutedReply reply) {

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "coterie/server/shard/router/group_reply.h"
@@ -27,14 +29,15 @@ class Lane {
     ~Owner() = default;
   };
 
-  // `ordered`: otherwise commands keep their order only within a group.
-  Lane(Routing& routing, Owner& owner, uint64_t key, bool ordered)
-      : routing_(routing), owner_(owner), key_(key), ordered_(ordered) {}
+  Lane(Routing& routing, Owner& owner) : routing_(routing), owner_(owner) {}
   ~Lane() { *alive_ = false; }
   Lane(const Lane&) = delete;
   Lane& operator=(const Lane&) = delete;
 
-  void add(Request request) { queue_.push_back(std::move(request)); }
+  // An empty lane can serve another connection. `ordered`: otherwise commands keep their order only
+  // within a group.
+  void begin(uint64_t key, bool ordered);
+  void add(Request&& request) { queue_.push_back(std::move(request)); }
   void cancel(node::Ticket ticket);
   bool unblock(node::Ticket ticket);
 
@@ -45,8 +48,9 @@ class Lane {
   bool is_waiting() const;  // with a blocking command, for other clients
 
   // The owner's.
+  using Timers = std::multimap<Instant, Lane*>;
   bool scheduled = false;
-  Instant timer = Instant::never();
+  std::optional<Timers::iterator> timer;  // at or before next_deadline()
 
  private:
   // Requests that go to one group. They point into the queue, which only grows during a round.
@@ -77,13 +81,14 @@ class Lane {
                             std::vector<std::pair<Request*, Reply>> replies);
   void answer(Request& request, Reply reply);
   // A callback of this round, which ends when all of them have been called.
-  Done of_round(Done done);
+  template <class Callback>
+  Done of_round(Callback done);
   void end_call();
 
   Routing& routing_;
   Owner& owner_;
-  const uint64_t key_;
-  const bool ordered_;
+  uint64_t key_ = 0;
+  bool ordered_ = true;
   std::deque<Request> queue_;
   std::vector<Batch> batches_;
   std::unique_ptr<TransactionRun> transaction_;

@@ -2,7 +2,6 @@
 #include "coterie/server/shard/router/router.h"
 
 #include <algorithm>
-#include <set>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -22,6 +21,7 @@ namespace {
 // one lane, which keeps every order among them. A blocking one gets a lane of its own.
 constexpr uint64_t adopted_lane = UINT64_MAX;
 constexpr uint64_t adopted_blocking_lanes = uint64_t{1} << 63;
+constexpr size_t spare_lanes_max = 1'024;
 
 }  // namespace
 
@@ -33,7 +33,7 @@ class Router::Lanes final : public Lane::Owner {
   Lanes(const Lanes&) = delete;
   Lanes& operator=(const Lanes&) = delete;
 
-  void submit(Request request, node::Asker asker, std::span<const std::string_view> args);
+  void submit(Request&& request, node::Asker asker, std::span<const std::string_view> args);
   void adopt(node::Ticket ticket, const Reply& refusal);
   Lane* lane_of(node::Ticket ticket);
   void turn();
@@ -59,7 +59,7 @@ class Router::Lanes final : public Lane::Owner {
   boost::unordered_flat_map<uint64_t, std::unique_ptr<Lane>>
       lanes;  // never walked where order matters
   std::vector<Lane*> due;
-  std::set<std::pair<Instant, uint64_t>> timers;
+  Lane::Timers timers;
   std::vector<std::pair<node::Ticket, Reply>> answers;
   uint64_t pending_bytes = 0;
 
@@ -72,6 +72,7 @@ class Router::Lanes final : public Lane::Owner {
 
   boost::unordered_flat_map<node::Ticket, Lane*> by_ticket_;
   std::vector<Lane*> held_;
+  std::vector<std::unique_ptr<Lane>> spare_;  // empty ones, because most last for one request
   state::Scope scope_;
   std::optional<Instant> turn_began_;
   // Of the requests that have gone straight to the control group.
@@ -93,7 +94,7 @@ bool Router::Lanes::names_a_feed(const Request& request) const {
          });
 }
 
-void Router::Lanes::submit(Request request, node::Asker asker,
+void Router::Lanes::submit(Request&& request, node::Asker asker,
                            std::span<const std::string_view> args) {
   scope_.assign(state::command_table(), *request.command, args);
   if (scope_.unsupported != nullptr)
@@ -111,8 +112,12 @@ void Router::Lanes::submit(Request request, node::Asker asker,
   request.counted_bytes = request.blocking ? 0 : sizeof(Request) + request.bytes.size();
   pending_bytes += request.counted_bytes;
   std::unique_ptr<Lane>& lane = lanes[asker.connection];
-  if (lane == nullptr)
-    lane = std::make_unique<Lane>(routing, *this, asker.connection, !asker.direct);
+  if (lane == nullptr) {
+    if (spare_.empty()) spare_.push_back(std::make_unique<Lane>(routing, *this));
+    lane = std::move(spare_.back());
+    spare_.pop_back();
+    lane->begin(asker.connection, !asker.direct);
+  }
   by_ticket_.emplace(request.ticket, lane.get());
   lane->add(std::move(request));
   schedule(*lane);
@@ -149,12 +154,20 @@ void Router::Lanes::give_turn(Lane& lane, Instant now) {
   if (lane.key() != adopted_lane && is_holding()) return held_.push_back(&lane);
   lane.scheduled = false;
   lane.turn(now);
+  // A timer that is too early stays, so that a request which is answered in time sets none.
   const Instant next = lane.next_deadline();
-  if (next != lane.timer) {
-    timers.erase({std::exchange(lane.timer, next), lane.key()});
-    if (next != Instant::never()) timers.emplace(next, lane.key());
+  if (next < (lane.timer ? (*lane.timer)->first : Instant::never())) {
+    if (lane.timer) timers.erase(*lane.timer);
+    lane.timer = timers.emplace_hint(timers.end(), next, &lane);
   }
-  if (lane.empty() && !lane.scheduled) lanes.erase(lane.key());
+  if (!lane.empty() || lane.scheduled) return;
+  const auto ended = lanes.find(lane.key());
+  if (spare_.size() < spare_lanes_max) {
+    spare_.push_back(std::move(ended->second));
+  } else if (lane.timer) {
+    timers.erase(*lane.timer);
+  }
+  lanes.erase(ended);
 }
 
 void Router::Lanes::turn() {
@@ -163,9 +176,9 @@ void Router::Lanes::turn() {
   turn_began_.reset();
   if (drained_ == Drained::no) drain();
   for (; !timers.empty() && timers.begin()->first <= now; timers.erase(timers.begin())) {
-    Lane& lane = *lanes.at(timers.begin()->second);
-    lane.timer = Instant::never();
-    schedule(lane);
+    Lane& lane = *timers.begin()->second;
+    lane.timer.reset();
+    if (!lane.empty()) schedule(lane);
   }
   do {
     if (may_release()) {

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 
 namespace coterie::shard {
@@ -78,6 +79,15 @@ state::Activity* Routing::tracking() const {
   state::Activity* activity =
       options.clients != nullptr ? options.clients->key_activity() : nullptr;
   return activity != nullptr && activity->lists_accesses ? activity : nullptr;
+}
+
+Payload Routing::encoded(const state::RoutedHeader& header) {
+  if (!header.scripts.empty() || header.scripts_complete || header.deadline_ms)
+    return state::encode(header);
+  if (COTERIE_MUTANT("shard-header-names-old-catalog")) catalog_of_header_ = header.catalog;
+  if (std::exchange(catalog_of_header_, header.catalog) != header.catalog || usual_header_.empty())
+    usual_header_ = state::encode(header);
+  return usual_header_;
 }
 
 Duration Routing::backoff(unsigned tries) {

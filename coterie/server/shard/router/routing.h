@@ -31,6 +31,7 @@ class Routing {
   void catch_up(Done done);
   // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
   state::Activity* tracking() const;
+  Payload encoded(const state::RoutedHeader& header);  // nearly all requests have the same
   // Until the next try, after so many that a group has refused because its slots are moving.
   static Duration backoff(unsigned tries);
 
@@ -45,6 +46,8 @@ class Routing {
 
   std::vector<GroupId> owners_;
   uint64_t owners_version_ = 0;
+  Payload usual_header_;
+  uint64_t catalog_of_header_ = 0;
   std::vector<Done> catching_up_, catch_up_next_;
 };
 
