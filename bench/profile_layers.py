@@ -20,20 +20,20 @@ SYSTEM_CALLS = {
 }
 RING_OPERATIONS = {"io_recv": "receive", "io_send": "send"}
 OUR_CODE = [
-    ("reply", r"resp::.*convert|server::(Reply|PendingReply|Output)|(server::(Hub|Pipeline|Client)|node::(Node|Session))::\w*(repl[iy]|answer|output)"),
+    ("reply", r"resp::.*convert|server::(Reply|PendingReply|Output)|(server::(Hub|Pipeline|Client)|node::(Node|Group|Session))::\w*(repl[iy]|answer|output)"),
     ("reply", r"server::((Client|Pipeline)::flush|Outbox)"),
     ("parse", r"resp::"),
     ("frame", r"raft::|wire::|node::\w+_frame|world::(Frame|Peer|Outgoing|Incoming)"),
     ("log", r"store::|world::\w*(Disk|File)"),
     ("apply", r"script::|lua[A-Z_]|state::(State|StateHost|Executor|Execution|Apply\w*)::|state::\w*[Rr]eclaim|node::Replica::\w*apply"),
-    ("batch", r"node::(Session|Proposal|Replica|Reads|GroupCommit)"),
+    ("batch", r"node::(Session|Propos|Replica|Reads|GroupCommit)"),
     ("receive", r"server::Client\w+::.*(receive|read|hand_over)"),
     ("send", r"server::Client(Connection|Listener|Io::send)|world::SendQueue"),
     ("route", r"server::(Connection|Hub|Recorder|Client(?!Io)|Pipeline|Requests|Scheduler|Services|Traffic|admit|dispatch)"),
     ("loop, waiting", r"world::(Poller|Timers|IoThreads)|boost::asio::"),
 ]
 # These call everything else. Only their own time is the loop's: code of ours that no rule knows shall show as unattributed.
-LOOP = re.compile(r"coterie::(world::NetWorld|node::Node|server::Server)::")
+LOOP = re.compile(r"coterie::(world::NetWorld|node::(Node|\w*Group)|server::Server)::")
 # Anywhere in the stack: snapshots use the code of the state and of the log.
 SNAPSHOT = re.compile(r"coterie::\w+::(Snapshot\w*|snapshot)::")
 
