@@ -20,7 +20,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/base/test_paths.h"
 #include "coterie/tools/trial/plan/mutants.h"
-#include "coterie/tools/trial/shards/shard_trial.h"
+#include "coterie/tools/trial/trial.h"
 #include "tests/sim/chosen_seeds.h"
 
 namespace coterie::trial {
@@ -41,7 +41,7 @@ using Plans = std::function<std::optional<Plan>()>;  // the next; none: that was
     fmt::print("{}{}\n", begun, plan->seed);
     std::fflush(nullptr);
     alarm(seconds_a_run_max);
-    const TrialReport report = run_any_trial(*plan);
+    const TrialReport report = run_trial(*plan);
     if (report.passed()) continue;
     fmt::print("{}{} {} {}{}\n", failed, failure_word(report.failure), report.virtual_time.ns,
                report.promise ? promise : "", report.reason);

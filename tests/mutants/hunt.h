@@ -17,9 +17,10 @@ namespace coterie::trial {
 struct Found {
   uint64_t seed = 0;
   uint32_t nodes = 0;
-  std::string failure;   // failure_word(), or "assertion", "endless"
-  bool promise = false;  // of Failure::invariant: a promise was broken (tools/trial/promises.h)
-  std::string reason;    // one line
+  std::string failure;  // failure_word(), or "assertion", "endless"
+  bool promise =
+      false;  // of Failure::invariant: a promise was broken (tools/trial/cluster/promises.h)
+  std::string reason;  // one line
   double virtual_seconds = 0;
 };
 

@@ -307,9 +307,10 @@ void AccessClients::check(const Deed& deed) {
                                                   (deed.request.from - Instant{0}).seconds()));
 }
 
-void AccessClients::check_data(const state::State& state) {
+void AccessClients::check_data(const GroupReplicas& groups) {
   for (size_t area = 0; area < access_areas && plan_.restricted > 0; ++area) {
-    const Reply list = read_from(state, 0, {"LRANGE", list_of_area(area), "0", "-1"});
+    const std::string key = list_of_area(area);
+    const Reply list = read_from(groups.state_with(key), 0, {"LRANGE", key, "0", "-1"});
     for (const resp::Value& token : as_received(list.view()).elements) check(deeds_.at(token.text));
   }
 }

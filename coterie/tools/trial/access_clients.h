@@ -17,8 +17,9 @@
 
 #include "coterie/server/state/state.h"
 #include "coterie/tools/trial/checks/access_check.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 
@@ -32,7 +33,7 @@ class AccessClients {
   // They begin nothing new, and leave all other nodes.
   void finish(const std::vector<NodeId>& healed);
   // When all is quiet: looks for writes that should not be there.
-  void check_data(const state::State& state);
+  void check_data(const GroupReplicas& groups);
 
   const std::optional<std::string>& broken() const { return broken_; }
   // Whether there are restricted clients, and none of their requests was allowed, or none was denied.

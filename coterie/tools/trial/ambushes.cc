@@ -5,20 +5,20 @@
 
 namespace coterie::trial {
 
-void Ambushes::look(const raft::Raft& machine) {
+void Ambushes::look(GroupId group, const raft::Raft& machine) {
   const NodeId node = machine.node();
   const Progress now{machine.incarnation(), machine.log_truncations(), machine.snapshot().index,
                      machine.last_index(),  machine.durable_index(),   machine.membership_index()};
-  const Progress before = std::exchange(progress_[node], now);
+  const Progress before = std::exchange(progress_[{group, node}], now);
   if (before.incarnation != now.incarnation) return;
-  if (const auto first = cut_once_.find(node); first != cut_once_.end()) {
+  if (const auto first = cut_once_.find({group, node}); first != cut_once_.end()) {
     if (first->second == now.incarnation || now.durable <= before.durable) return;
     cut_once_.erase(first);
     return cut_within(node, milliseconds(2));
   }
   if (left_ == 0 || !random_.chance(chance_of_cut(before, now))) return;
   --left_;
-  cut_once_[node] = now.incarnation;
+  cut_once_[{group, node}] = now.incarnation;
   cut_within(node, microseconds(600));  // a few writes
 }
 

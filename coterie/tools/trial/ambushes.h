@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <utility>
 
 #include "coterie/base/random.h"
 #include "coterie/server/raft/raft.h"
@@ -19,7 +20,7 @@ class Ambushes {
       : simulation_(simulation), faults_(faults), random_(mix_seed(seed, 4'101)) {}
 
   // After each event that may have changed the machine.
-  void look(const raft::Raft& machine);
+  void look(GroupId group, const raft::Raft& machine);
 
  private:
   struct Progress {
@@ -33,9 +34,9 @@ class Ambushes {
   sim::Simulation& simulation_;
   FaultInjector& faults_;
   Random random_;
-  std::map<NodeId, Progress> progress_;
-  std::map<NodeId, uint64_t> cut_once_;  // in this incarnation
-  int left_ = 4;                         // so that the cluster also gets some work done
+  std::map<std::pair<GroupId, NodeId>, Progress> progress_;
+  std::map<std::pair<GroupId, NodeId>, uint64_t> cut_once_;  // in this incarnation
+  int left_ = 4;  // so that the cluster also gets some work done
 };
 
 }  // namespace coterie::trial

@@ -111,7 +111,7 @@ CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& af
   for (uint64_t seed = options.first_seed; seed <= options.last_seed; ++seed) {
     if ((seed - options.first_seed) % options.shards != options.shard - 1) continue;
     const Plan plan = plan_of_seed(options, seed);
-    const TrialReport report = options.run(plan, {});
+    const TrialReport report = run_trial(plan, {});
     add(results, options, plan, report);
     auto now = reached_now(options.plan);
     for (const auto& [name, count] : now) results.in_seeds[name] += count > before[name] ? 1 : 0;

@@ -10,7 +10,7 @@
 #include "coterie/server/connection/testing/test_client.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/tools/sim/simulation.h"
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/subscribers.h"
 
 namespace coterie::trial {

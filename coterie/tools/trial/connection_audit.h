@@ -20,7 +20,7 @@
 
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/tools/trial/checks/audit.h"
-#include "coterie/tools/trial/sim_client.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 
 namespace coterie::trial {
 

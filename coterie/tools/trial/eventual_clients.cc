@@ -9,7 +9,7 @@
 
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/judged_state.h"
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
 

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "coterie/server/state/state.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

@@ -134,7 +134,7 @@ std::optional<std::string> FaultInjector::unexplained_stop() const {
   return {};
 }
 
-std::set<NodeId> FaultInjector::heal_majority(bool bootstrapped) {
+std::set<NodeId> FaultInjector::heal_majority(bool may_freeze) {
   ++generation_;
   storm_until_ = {};
   std::set<NodeId> chosen(nodes_.begin(), nodes_.end());
@@ -145,7 +145,7 @@ std::set<NodeId> FaultInjector::heal_majority(bool bootstrapped) {
   for (NodeId node : voters) {
     if (!damaged_.contains(node) && !astray_.contains(node)) order.push_back(node);
   }
-  if (plan_.freeze && bootstrapped && order.size() >= majority && majority < voters.size()) {
+  if (plan_.freeze && may_freeze && order.size() >= majority && majority < voters.size()) {
     Random random(mix_seed(plan_.seed, 79));
     for (size_t i = order.size() - 1; i > 0; --i) std::swap(order[i], order[random.below(i + 1)]);
     chosen = std::set<NodeId>(order.begin(), order.begin() + static_cast<ptrdiff_t>(majority));

@@ -18,9 +18,9 @@
 
 #include "coterie/base/random.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/plan/decisions.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/served_node.h"
 
 namespace coterie::trial {
 
@@ -36,20 +36,6 @@ struct InjectionCount {
 
 class FaultInjector {
  public:
-  // What it must know of a sharded cluster besides the group that all nodes are members of.
-  class DataGroups {
-   public:
-    // Each of them has three voters at least, and all its members have all their data.
-    virtual bool are_whole() const = 0;
-    // These two choose a group by the seed, which may be the control group.
-    virtual std::optional<NodeId> some_leader(uint64_t seed) const = 0;
-    virtual std::string some_prefix(NodeId node, uint64_t seed) const = 0;  // of a replica's files
-    virtual std::string prefix_of(std::string_view file) const = 0;
-
-   protected:
-    ~DataGroups() = default;
-  };
-
   // `links` is how all links are without faults.
   FaultInjector(sim::Simulation& simulation, const Plan& plan, const sim::LinkOptions& links);
 
@@ -59,13 +45,13 @@ class FaultInjector {
   // members change; `members` outlives this.
   void follow(const MemberOperator& members) { members_ = &members; }
   // Faults then strike the leaders and files of any group. Before start(); `groups` outlives this.
-  void follow(const DataGroups& groups) { groups_ = &groups; }
+  void follow(const GroupReplicas& groups) { groups_ = &groups; }
   // Times in the plan count from now.
   void start();
   // No further fault strikes. A majority is healed and will stay so; whoever is not of it stays as
   // it is for good, cut off from it. Gives the majority: all nodes when the plan has no freeze, or
-  // when a majority alone cannot serve (the cluster has not been bootstrapped).
-  std::set<NodeId> heal_majority(bool bootstrapped);
+  // when a majority alone cannot serve (`may_freeze` is false).
+  std::set<NodeId> heal_majority(bool may_freeze);
   void heal_all();
   // A loss of power that is not in the plan. It does nothing once healing has begun.
   void cut_power(NodeId node, Duration down, uint64_t seed);
@@ -83,6 +69,8 @@ class FaultInjector {
   bool has_damaged_other_than(NodeId node) const { return damaged_.size() > damaged_.count(node); }
   // The kinds of faults that hold now, or whose effects are fresh: a bit each.
   uint64_t under_way() const;
+  // Called with all that takes effect on a disk.
+  void took_effect(NodeId node, const sim::DiskEffect& effect);
   // Called after every event; cheap.
   void look();
 
@@ -113,6 +101,12 @@ class FaultInjector {
     NodeId node;
     Instant since;
     Index committed;  // as it knew then
+  };
+
+  struct Astray {                         // a write that goes to the wrong place
+    uint64_t syncs_before = 0;            // of the whole disk
+    std::optional<std::string> log = {};  // the prefix of the files among which it has happened
+    uint64_t syncs_of_log = 0;            // since then
   };
 
   struct Departed {       // on a link
@@ -185,7 +179,7 @@ class FaultInjector {
   sim::LinkOptions links_;
   std::vector<NodeId> nodes_;
   const MemberOperator* members_ = nullptr;
-  const DataGroups* groups_ = nullptr;
+  const GroupReplicas* groups_ = nullptr;
   uint64_t injected_ = 0;
   std::map<FaultKind, Instant> until_;  // of those that have struck
   std::map<FaultKind, InjectionCount> by_kind_;
@@ -194,8 +188,8 @@ class FaultInjector {
   uint64_t lasting_fault_count_ = 0;
   std::vector<LastingFault> lasting_faults_;
   std::map<std::pair<NodeId, NodeId>, int> blocked_;  // how many faults block a link
-  std::set<NodeId> damaged_;             // has lost data, and is not known to be whole again
-  std::map<NodeId, uint64_t> astray_;    // a write went astray; what the disk had written by then
+  std::set<NodeId> damaged_;  // has lost data, and is not known to be whole again
+  std::map<NodeId, Astray> astray_;
   bool been_whole_ = false;              // the cluster has been bootstrapped
   std::set<NodeId> full_;                // disks
   std::map<NodeId, uint64_t> stopping_;  // the incarnation that was asked to stop

@@ -8,9 +8,9 @@
 //   and what its clients wait for has been decided meanwhile. If it led, it has entries that are
 //   nobody else's, and they are still being written when the snapshot takes their place.
 #include "coterie/base/coverage_mark.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/fault_injector.h"
-#include "coterie/tools/trial/sim_client.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::trial {
 

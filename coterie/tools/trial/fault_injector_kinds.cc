@@ -18,8 +18,22 @@ constexpr uint64_t writes_behind_astray = 4;
 bool FaultInjector::may_crash(NodeId node) {
   if (!simulation_.running(node)) return false;
   const auto astray = astray_.find(node);
-  return astray == astray_.end() ||
-         simulation_.disk(node).counters().syncs >= astray->second + writes_behind_astray;
+  if (astray == astray_.end()) return true;
+  if (groups_ != nullptr) return astray->second.syncs_of_log >= writes_behind_astray;
+  return simulation_.disk(node).counters().syncs >=
+         astray->second.syncs_before + writes_behind_astray;
+}
+
+// Where several logs share a disk, only what follows in the same log counts.
+void FaultInjector::took_effect(NodeId node, const sim::DiskEffect& effect) {
+  const auto found = astray_.find(node);
+  if (found == astray_.end() || !effect.name.ends_with(log_files)) return;
+  Astray& astray = found->second;
+  const std::string log = GroupReplicas::prefix_of(effect.name);
+  const bool writes = effect.operation == sim::DiskOperation::write;
+  if (writes && !astray.log) astray.log = log;
+  const bool syncs = writes ? effect.durable : effect.operation == sim::DiskOperation::sync;
+  if (syncs && astray.log == log) ++astray.syncs_of_log;
 }
 
 bool FaultInjector::crash(NodeId node, sim::CrashKind kind, uint64_t seed, Duration down,
@@ -203,7 +217,8 @@ std::vector<std::string> FaultInjector::files_for(const PlannedFault& fault) con
   std::vector<std::string> names = simulation_.disk(fault.node).names();
   if (groups_ == nullptr) return names;
   const std::string prefix = prefix_for(fault);
-  std::erase_if(names, [&](const std::string& name) { return groups_->prefix_of(name) != prefix; });
+  std::erase_if(names,
+                [&](const std::string& name) { return GroupReplicas::prefix_of(name) != prefix; });
   return names;
 }
 
@@ -341,7 +356,7 @@ bool FaultInjector::misdirect(const PlannedFault& fault) {
   if (!may_lose_data(fault.node)) return false;
   damaged_.insert(node);
   sim::SimDisk& disk = simulation_.disk(node);
-  astray_[node] = disk.counters().syncs;
+  astray_[node] = {disk.counters().syncs};
   disk.misdirect_next_write(".log");
   undo_later(fault, [this, node, seed = fault.seed] {
     // It has not written enough since: what it has is left to the end of the run.

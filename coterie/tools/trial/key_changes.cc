@@ -11,8 +11,8 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/tools/trial/served_node.h"
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
 

@@ -15,8 +15,8 @@
 
 #include "coterie/tools/trial/checks/audit.h"
 #include "coterie/tools/trial/checks/login_check.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

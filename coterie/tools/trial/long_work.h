@@ -20,8 +20,8 @@
 #include "coterie/base/random.h"
 #include "coterie/server/node/node.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

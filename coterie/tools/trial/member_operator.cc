@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/fault_injector.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::trial {
 

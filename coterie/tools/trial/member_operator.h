@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "coterie/server/raft/membership_invariants.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/peer_addresses.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/member_operator.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::trial {
 

@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/scenario.h"
 #include "coterie/tools/trial/shrink.h"
-#include "coterie/tools/trial/stall.h"
 #include "coterie/tools/trial/trial.h"
 
 namespace coterie::trial {

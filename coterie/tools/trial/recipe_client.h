@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/trial/sim_client.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 
 namespace coterie::trial {
 

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/frame_summary.h"
-#include "coterie/tools/trial/served_node.h"
 
 namespace coterie::trial {
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/tools/sim/test_process.h"
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
 namespace {

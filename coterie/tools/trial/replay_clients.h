@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/site_clients.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::trial {
 

@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/scenario.h"
-#include "coterie/tools/trial/served_node.h"
 #include "coterie/tools/trial/trial.h"
 
 namespace coterie::trial {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
 

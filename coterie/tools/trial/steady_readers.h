@@ -6,8 +6,8 @@
 #include <deque>
 #include <map>
 
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
 

@@ -7,34 +7,33 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/assert.h"
-#include "coterie/server/raft/invariants.h"
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/access_clients.h"
 #include "coterie/tools/trial/ambushes.h"
 #include "coterie/tools/trial/checks/clock_check.h"
-#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
+#include "coterie/tools/trial/cluster/script_runner.h"
+#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/cluster/stall.h"
+#include "coterie/tools/trial/cluster/watched_groups.h"
 #include "coterie/tools/trial/connection_audit.h"
 #include "coterie/tools/trial/eventual_clients.h"
 #include "coterie/tools/trial/feed_clients.h"
+#include "coterie/tools/trial/judge_history.h"
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/login_clients.h"
 #include "coterie/tools/trial/long_work.h"
 #include "coterie/tools/trial/member_operator.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
+#include "coterie/tools/trial/plan_scripts.h"
 #include "coterie/tools/trial/plan_settings.h"
-#include "coterie/tools/trial/promises.h"
 #include "coterie/tools/trial/recipe_clients.h"
 #include "coterie/tools/trial/replay_clients.h"
-#include "coterie/tools/trial/script_runner.h"
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/shards/sharding.h"
 #include "coterie/tools/trial/site_clients.h"
 #include "coterie/tools/trial/slow_apply.h"
-#include "coterie/tools/trial/stall.h"
 #include "coterie/tools/trial/steady_readers.h"
 #include "coterie/tools/trial/subscribers.h"
 
@@ -58,9 +57,15 @@ class Trial {
             with_slow_apply(long_work_.prepare(keys_.prepare(flags)), plan_, simulation_),
             connection_limits(plan_), plan_.leases);
       });
+      simulation_.disk(NodeId(i)).on_effect([this, i](const sim::DiskEffect& effect) {
+        watched_.took_effect(NodeId(i), effect);
+        faults_->took_effect(NodeId(i), effect);
+      });
     }
     faults_.emplace(simulation_, plan_, simulation_.options().link);
     if (plan.changes_members()) faults_->follow(members_);
+    groups_.set_members(nodes_);
+    if (plan.shards > 0) add_sharding();
     if (options_.decisions) faults_->record(*options_.decisions);
     for (const auto& [number, client] : plan.clients) add_runner(number, client);
     if (plan.recipes > 0) recipes_.emplace(simulation_, plan_, audit_, options_.edit_recipe);
@@ -68,81 +73,74 @@ class Trial {
   }
 
   TrialReport run() {
-    promises_.listen(simulation_, keys_.all_keys());
     if (options_.watch) options_.watch(simulation_);
     const bool live =
         begin() && work() && majority_lives() && all_come_to_one_state() && files_get_up_to_date();
     if (live) read_all();
-    if (live && failure_ == Failure::none) access_.check_data(state_of(nodes_[0]));
-    if (live && failure_ == Failure::none) {
-      if (auto reason = eventual_.check(state_of(nodes_[0]))) broken(Failure::judged, *reason);
-    }
-    if (live && failure_ == Failure::none && recipes_) {
-      if (auto reason = recipes_->check(state_of(nodes_[0]))) broken(Failure::judged, *reason);
-    }
+    if (live && report_.passed()) check_data();
     for (auto& runner : runners_) runner->abandon();
-    if (failure_ == Failure::none) audit_.finish();
-    if (audit_holds() && failure_ == Failure::none && !generated_) check_history();
-    if (failure_ == Failure::none && !plan_.changes_members()) check_long_work();
-    if (failure_ == Failure::none) check_sites();
-    if (failure_ == Failure::none) check_removed_nodes();
+    if (report_.passed()) watched_.finish_audits();
+    if (audit_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
+    if (report_.passed() && !plan_.changes_members()) check_long_work();
+    if (report_.passed()) check_sites();
+    if (report_.passed()) check_removed_nodes();
+    if (report_.passed() && shards_ && plan_.freeze) shards_->lose_a_majority();
     TrialReport result = report();
     if (options_.ended) options_.ended(result);
     return result;
   }
 
  private:
+  void add_sharding() {
+    faults_->follow(groups_);
+    const auto connect_to_any = [this](uint32_t number) {
+      return connect(number, nodes_, mix_seed(plan_.seed, 3'000 + number));
+    };
+    shards_.emplace(TalkSetting{simulation_, plan_, seen_, connect_to_any}, groups_, watched_,
+                    [this](const Sharding::Missing& missing) { return await(missing); });
+  }
+
   void add_runner(uint32_t number, const PlannedClient& client) {
-    workload::ScriptOptions script = script_options(number);
-    script.kind = client.kind;
-    script.hurry = static_cast<double>(client.hurry_permille) / 1'000;
-    script.conversations_max = client.conversations_max;
-    script.left_out = client.left_out;
-    for (const auto& [conversation, held] : client.held) script.starts[conversation] = held.at;
+    const bool talks = client.across && client.across != ShardClientKind::lists;
+    runners_.push_back(talks ? shards_->talk(number, client) : script_runner(number, client));
+    runners_.back()->place(client.held);
+    if (options_.decisions) runners_.back()->record(*options_.decisions);
+  }
+
+  std::unique_ptr<Runner> script_runner(uint32_t number, const PlannedClient& client) {
+    const workload::ScriptOptions script = script_options(plan_, number, client);
     std::shared_ptr<SimClient>& connection = connections_[number];
     if (client.shares && connections_.contains(*client.shares))
       connection = connections_.at(*client.shares);
     if (connection == nullptr) connection = connect(number, nodes_, mix_seed(script.seed, 1));
-    runners_.push_back(std::make_unique<ScriptRunner>(
-        simulation_, seen_, workload::make_script(script), number, connection));
-    runners_.back()->place(client.held);
-    if (options_.decisions) runners_.back()->record(*options_.decisions);
+    return std::make_unique<ScriptRunner>(
+        simulation_, seen_,
+        client.across ? shards_->lists().script(script) : workload::make_script(script), number,
+        connection);
   }
 
   std::shared_ptr<SimClient> connect(uint32_t number, const std::vector<NodeId>& nodes,
                                      uint64_t seed) {
     // What locks promise does not hold for keys that anybody may overwrite.
-    auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed,
-                                              generated_ ? nullptr : &promises_);
-    client->tap([this, number](NodeId node) {
+    Promises* promises = generated_ || plan_.shards > 0 ? nullptr : &watched_.control().promises;
+    auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed, promises);
+    client->tap([this, number](NodeId node) -> std::unique_ptr<Wiretap> {
+      if (shards_) return shards_->tap(number);
       return std::make_unique<ConnectionAudit>(audit_, number, node);
     });
     return client;
   }
 
   // One that begins when the others have ended.
-  std::vector<std::unique_ptr<ScriptRunner>> late_runner(std::unique_ptr<workload::Script> script,
-                                                         uint32_t number,
-                                                         const std::vector<NodeId>& nodes,
-                                                         uint64_t seed) {
-    std::vector<std::unique_ptr<ScriptRunner>> runners;
+  std::vector<std::unique_ptr<Runner>> late_runner(std::unique_ptr<workload::Script> script,
+                                                   uint32_t number,
+                                                   const std::vector<NodeId>& nodes,
+                                                   uint64_t seed) {
+    std::vector<std::unique_ptr<Runner>> runners;
     runners.push_back(std::make_unique<ScriptRunner>(simulation_, seen_, std::move(script), number,
                                                      connect(number, nodes, seed)));
     runners[0]->start();
     return runners;
-  }
-
-  workload::ScriptOptions script_options(uint32_t number) const {
-    workload::ScriptOptions script;
-    script.client = number;
-    script.seed = mix_seed(plan_.seed, 1'000 + number);
-    script.pause_mean = microseconds(static_cast<int64_t>(plan_.pause_us));
-    script.keys = plan_.keys;
-    script.value_bytes = plan_.value_bytes;
-    script.commands = plan_.eventual + plan_.recipes > 0 ? sparing_commands() : data_commands();
-    script.run_seed = plan_.seed;
-    script.epoch_ms = simulation_.options().clock.start.ms;
-    return script;
   }
 
   // One event, and the invariants after it.
@@ -157,28 +155,35 @@ class Trial {
   bool audit_holds() {
     if (access_.broken()) return broken(Failure::judged, *access_.broken());
     if (sites_.broken()) return broken(Failure::judged, *sites_.broken());
-    const auto& found = audit_.broken();
-    return !found ||
-           broken(found->states_differ ? Failure::differ : Failure::judged, found->reason);
+    if (shards_ && !shards_->wrong().empty()) return broken(Failure::judged, shards_->wrong());
+    return holds(watched_.audits());
+  }
+
+  bool holds(const std::optional<WatchedGroups::Broken>& found) {
+    using Kind = WatchedGroups::Broken::Kind;
+    if (!found) return true;
+    if (found->kind == Kind::promise) return promise_broken(found->reason);
+    if (found->kind == Kind::invariant) return broken(Failure::invariant, found->reason);
+    return broken(found->kind == Kind::state ? Failure::differ : Failure::judged, found->reason);
   }
 
   // At the machines that may have changed.
   bool look() {
     touched_.clear();
-    for (NodeId node : simulation_.touched()) {
-      const raft::Raft* raft = raft_of(simulation_, node);
-      if (raft == nullptr) continue;
-      touched_.push_back(raft);
-      if (ambushes_) ambushes_->look(*raft);
-      if (raft->role() == raft::Role::leader && raft->term() > newest_led_) {
-        newest_led_ = raft->term();
-        ++leaders_;
+    for (const WatchedGroups::Checks* group : watched_.find_touched()) {
+      for (const raft::Raft* raft : group->touched) {
+        touched_.push_back(raft);
+        if (ambushes_) ambushes_->look(group->name.id, *raft);
       }
     }
-    if (auto reason = members_.look(touched_)) return broken(Failure::invariant, *reason);
-    if (plan_.changes_members()) nodes_ = members_.members();
+    const std::vector<const raft::Raft*>& control = watched_.control().touched;
+    if (auto reason = members_.look(control)) return broken(Failure::invariant, *reason);
+    if (plan_.changes_members()) {
+      nodes_ = members_.members();
+      groups_.set_members(nodes_);
+    }
     faults_->look();
-    if (options_.situations) options_.situations->look(simulation_, touched_, faults_->under_way());
+    if (options_.situations) options_.situations->look(simulation_, control, faults_->under_way());
     if (auto reason = faults_->unexplained_stop()) return broken(Failure::stopped, *reason);
     for (const raft::Raft* raft : touched_) {
       if (raft->hard_state().damaged && !faults_->has_damaged(raft->node()))
@@ -187,20 +192,11 @@ class Trial {
     }
     if (auto reason = keys_.look()) return promise_broken(*std::move(reason));
     if (auto reason = clocks_.look(touched_)) return promise_broken(*std::move(reason));
-    // What a node has said comes before what it leads to.
-    if (promises_.broken()) return promise_broken(*promises_.broken());
-    if (auto held = invariants_.observe(touched_); !held)
-      return broken(Failure::invariant, held.error().message);
-    promises_.observe(touched_);
-    for (const raft::Raft* raft : touched_) {
-      audit_.look(*raft, state_of(raft->node()));
-      audit_.look_at_clients(node_of(simulation_, raft->node())->replica()->session());
-    }
-    return !promises_.broken() || promise_broken(*promises_.broken());
+    return holds(watched_.look());
   }
 
   bool promise_broken(std::string reason) {
-    promise_ |= failure_ == Failure::none;
+    report_.promise |= report_.passed();
     return broken(Failure::invariant, std::move(reason));
   }
 
@@ -215,9 +211,10 @@ class Trial {
   }
 
   bool broken(Failure failure, std::string reason) {
-    if (failure_ == Failure::none) {
-      failure_ = failure;
-      reason_ = std::move(reason);
+    if (report_.passed()) {
+      report_.failure = failure;
+      report_.reason = std::move(reason);
+      if (failure == Failure::not_live) report_.reason += groups_.standing();
     }
     return false;
   }
@@ -232,6 +229,19 @@ class Trial {
     return true;
   }
 
+  // For conditions that take a look at every slot, and so are asked only now and then.
+  bool await(const Sharding::Missing& missing) {
+    constexpr Duration interval = milliseconds(25);
+    const Instant end = simulation_.now() + options_.patience;
+    while (const auto reason = missing()) {
+      if (simulation_.now() > end) return broken(Failure::not_live, *reason);
+      const Instant next = simulation_.now() + interval;
+      simulation_.at(next, [] {});
+      if (!run_until([&] { return simulation_.now() >= next; }, interval)) return false;
+    }
+    return true;
+  }
+
   bool somebody_leads() {
     return std::any_of(nodes_.begin(), nodes_.end(), [&](NodeId node) {
       const raft::Raft* raft = raft_of(simulation_, node);
@@ -241,16 +251,16 @@ class Trial {
 
   // Until then WATCH does not notice what came and went.
   bool all_features_are_there() {
-    return std::any_of(nodes_.begin(), nodes_.end(), [&](NodeId id) {
-      const node::Node* node = node_of(simulation_, id);
-      return node != nullptr && node->replica() != nullptr &&
-             node->replica()->state().feature_level() == feature_level_known;
-    });
+    const auto has_them = [&](NodeId node) {
+      const node::Replica* replica = replica_at(simulation_, node, {});
+      return replica != nullptr && replica->state().feature_level() == feature_level_known;
+    };
+    return shards_ ? std::ranges::all_of(nodes_, has_them) : std::ranges::any_of(nodes_, has_them);
   }
 
   bool begin() {
     const auto ready = [&] { return somebody_leads() && all_features_are_there(); };
-    if (plan_.early || run_until(ready, bootstrap_patience)) return true;
+    if (plan_.early || run_until(ready, bootstrap_patience)) return !shards_ || shards_->set_up();
     return broken(
         Failure::not_bootstrapped,
         fmt::format("the cluster was not founded within {:.0f} s: {}", bootstrap_patience.seconds(),
@@ -276,23 +286,27 @@ class Trial {
       sites_.move_to(known);
       if (recipes_) recipes_->move_to(known);
       if (feeds_) feeds_->move_to(known);
+      if (shards_) shards_->move_to(known);
     });
     keys_.start();
+    if (shards_) shards_->start();
     long_work_.let_entries_be_slow(true);
     const Instant end = simulation_.now() + plan_.duration;
     run_until([&] { return simulation_.now() >= end; }, plan_.duration + seconds(1));
     long_work_.let_entries_be_slow(false);
-    return failure_ == Failure::none;
+    return report_.passed();
   }
 
   // Everybody's data survive in a majority: with that alone every client must be served.
   bool majority_lives() {
     // Once something is committed, a majority has been bootstrapped.
-    const bool bootstrapped = invariants_.committed() > Index(0);
+    const bool bootstrapped = watched_.control().invariants.committed() > Index(0);
     // While the members change, nobody knows which majority will be needed.
     const bool changing = plan_.changes_members() && !members_.settled();
     members_.finish();
-    const std::set<NodeId> chosen = faults_->heal_majority(bootstrapped && !changing);
+    if (shards_) shards_->finish();
+    // A majority of the nodes need not be one of each data group.
+    const std::set<NodeId> chosen = faults_->heal_majority(bootstrapped && !changing && !shards_);
     if (changing && !members_settle()) return false;
     std::vector<NodeId> healed = nodes_;
     // A read replica that was added with its removed data serves nobody until it gets an empty disk.
@@ -318,7 +332,7 @@ class Trial {
     if (!feeds_) return true;
     run_until([&] { return !feeds_->vacuous(); }, seconds(3));
     feeds_->finish();
-    return failure_ == Failure::none;
+    return report_.passed();
   }
 
   // Who waits for a moment is told when it is over, though nobody else writes anything.
@@ -345,25 +359,22 @@ class Trial {
   bool go_on_without_the_rest(const std::vector<NodeId>& healed) {
     if (plan_.frozen_ms == 0) return true;
     const Instant end = simulation_.now() + milliseconds(static_cast<int64_t>(plan_.frozen_ms));
-    workload::ScriptOptions script = script_options(probing_client);
+    workload::ScriptOptions script = script_options(plan_, probing_client);
     script.seed += 1'000'000;
     script.pause_mean = milliseconds(20);
     auto working = late_runner(workload::make_script(script), probing_client, healed, script.seed);
     run_until([&] { return simulation_.now() >= end; }, end - simulation_.now());
     working[0]->finish();
-    const bool ended = failure_ == Failure::none && all_end(working, healed);
+    const bool ended = report_.passed() && all_end(working, healed);
     probers_.push_back(std::move(working[0]));
     return ended;
   }
 
-  bool all_end(const std::vector<std::unique_ptr<ScriptRunner>>& runners,
+  bool all_end(const std::vector<std::unique_ptr<Runner>>& runners,
                const std::vector<NodeId>& healed) {
-    const auto waiting = [&] {
-      return std::find_if(runners.begin(), runners.end(),
-                          [](const auto& runner) { return !runner->done(); });
-    };
+    const auto waiting = [&] { return std::ranges::find_if_not(runners, &Runner::done); };
     if (run_until([&] { return waiting() == runners.end(); }, options_.patience)) return true;
-    if (failure_ != Failure::none) return false;
+    if (!report_.passed()) return false;
     const auto who = waiting();
     return broken(Failure::not_live,
                   fmt::format("{}; {} waits{}", diagnose(simulation_, healed, nodes_.size()),
@@ -375,7 +386,7 @@ class Trial {
     const Instant end = simulation_.now() + options_.patience;
     for (uint64_t round = 0; simulation_.now() <= end; ++round) {
       const uint64_t before = seen_.acknowledged;
-      workload::ScriptOptions script = script_options(probing_client);
+      workload::ScriptOptions script = script_options(plan_, probing_client);
       script.seed += round;
       script.conversations_max = 3;
       script.pause_mean = milliseconds(5);
@@ -394,9 +405,12 @@ class Trial {
     faults_->heal_all();
     if (!members_settle()) return false;
     for (auto& runner : runners_) runner->move_to(nodes_);
+    if (shards_) shards_->move_to(nodes_);
+    if (shards_ && !shards_->settle()) return false;
     // What nodes report of themselves must have reached the state too, and so must evictions.
     const auto outdated = [&] {
       auto reason = miscounted_subscribers(simulation_, nodes_);
+      if (shards_) return reason;  // the rest is about one group with all keys
       if (!reason) reason = eventual_.unfinished();
       if (!reason) reason = wrong_ceiling(plan_, members_.voters(), state_of(nodes_[0]));
       for (NodeId node : nodes_) reason = reason ? reason : miscounted_quota(state_of(node), true);
@@ -440,7 +454,6 @@ class Trial {
   // nobody has anything under way that would change it.
   bool one_state() {
     if (!somebody_leads()) return false;
-    std::optional<std::pair<Index, uint64_t>> first;
     for (NodeId node : nodes_) {
       const raft::Raft* raft = raft_of(simulation_, node);
       if (raft == nullptr || faults_->is_stopping(node)) return false;
@@ -451,15 +464,14 @@ class Trial {
       if (!node_of(simulation_, node)->replica()->idle()) return false;
       const Index applied = state_of(node).applied();
       if (applied != raft->commit() || raft->commit() != raft->last_index()) return false;
-      if (first && first->first != applied) return false;
-      if (!first) first = {applied, 0};
+      if (applied != state_of(nodes_[0]).applied()) return false;
     }
     // Digests cost a walk over the state: only now.
-    first->second = state_of(nodes_[0]).digest();
+    const state::State& first = state_of(nodes_[0]);
     for (NodeId node : nodes_) {
-      if (state_of(node).digest() == first->second) continue;
+      if (state_of(node).digest() == first.digest()) continue;
       broken(Failure::differ, fmt::format("nodes {} and {} hold different states at index {}",
-                                          nodes_[0], node, first->first));
+                                          nodes_[0], node, first.applied()));
       return true;
     }
     return true;
@@ -470,28 +482,36 @@ class Trial {
   }
 
   void read_all() {
-    if (failure_ != Failure::none) return;
-    const workload::ScriptOptions script = script_options(closing_client);
+    if (!report_.passed()) return;
+    const workload::ScriptOptions script = script_options(plan_, closing_client);
     std::set<workload::Kind> present;
     for (const auto& [number, client] : plan_.clients) present.insert(client.kind);
-    auto closing =
-        late_runner(workload::closing_reads(script, plan_.clients.rbegin()->first + 1, present),
-                    closing_client, nodes_, script.seed);
-    all_end(closing, nodes_);
-    probers_.push_back(std::move(closing[0]));
+    const auto read = [&](std::unique_ptr<workload::Script> reads) {
+      auto closing = late_runner(std::move(reads), closing_client, nodes_, script.seed);
+      const bool ended = all_end(closing, nodes_);
+      probers_.push_back(std::move(closing[0]));
+      return ended;
+    };
+    if (shards_ && !(shards_->close() && read(shards_->lists().closing_reads(script)))) return;
+    read(workload::closing_reads(script, plan_.clients.rbegin()->first + 1, present));
   }
 
-  void check_history() {
-    if (auto known = checker::check_vocabulary(seen_.history, checker::Model::automatic); !known) {
-      broken(Failure::surprise, known.error().message);
-      return;
-    }
-    const checker::CheckResult checked =
-        checker::check_history(seen_.history, checker::Model::automatic, checker_bounds(plan_));
-    key_ = checked.key;
-    shown_by_ = checked.operations;
-    if (checked.verdict == checker::Verdict::violated) broken(Failure::judged, checked.why);
-    if (checked.verdict == checker::Verdict::bound_met) broken(Failure::bound_met, checked.why);
+  void check_data() {
+    if (shards_) check_shards_at_rest();
+    if (!report_.passed()) return;
+    access_.check_data(groups_);
+    auto reason = eventual_.check(state_of(nodes_[0]));
+    if (!reason && recipes_) reason = recipes_->check(state_of(nodes_[0]));
+    if (reason) broken(Failure::judged, *reason);
+  }
+
+  void check_shards_at_rest() {
+    if (!shards_->settle()) return;
+    if (auto reason = groups_.wrong_at_rest()) broken(Failure::differ, *reason);
+    const bool hurried = std::ranges::any_of(
+        plan_.clients, [](const auto& client) { return client.second.hurry_permille != 0; });
+    if (shards_->is_calm() && !hurried && seen_.unknown != 0)
+      broken(Failure::not_live, "without any fault, a client gets no answer in time");
   }
 
   void check_long_work() {
@@ -506,29 +526,24 @@ class Trial {
   }
 
   TrialReport report() {
-    TrialReport report;
-    report.failure = failure_;
-    report.promise = promise_;
-    report.reason = reason_;
-    report.operations = shown_by_;
-    report.key = key_;
+    TrialReport report = report_;
     report.faults = fault_kinds_of(plan_);
     report.injected = faults_->injected();
     report.by_kind = faults_->by_kind();
     report.events = simulation_.events();
     report.digest = simulation_.digest();
     report.acknowledged = generated_ ? audit_.answers_checked : seen_.acknowledged;
-    report.commands = audit_.counts();
+    report.commands = watched_.counts();
     report.unknown = seen_.unknown;
     report.refused = seen_.refused;
-    report.leaders = leaders_;
-    report.member_changes = members_.acknowledged();
+    report.leaders = watched_.leaders();
+    report.member_changes = members_.acknowledged() + (shards_ ? shards_->changes() : 0);
     report.key_changes = keys_.completed();
     report.virtual_time = simulation_.now() - Instant{0};
     // What is in the history is little, or nothing of what was planned has struck.
     report.vacuous = report.acknowledged < 5 * plan_.clients.size() || access_.vacuous() ||
                      eventual_.vacuous() || sites_.vacuous() || (recipes_ && recipes_->vacuous()) ||
-                     (feeds_ && feeds_->vacuous()) ||
+                     (feeds_ && feeds_->vacuous()) || (shards_ && shards_->vacuous()) ||
                      (!plan_.faults.empty() && report.injected == 0);
     report.history = std::move(seen_.history);
     report.nodes = std::move(seen_.nodes);
@@ -546,39 +561,33 @@ class Trial {
   std::optional<Ambushes> ambushes_;
   ClockCheck clocks_{simulation_};
   Seen seen_;
-  raft::Invariants invariants_;
-  Promises promises_{invariants_};
-  Audit audit_;
+  GroupReplicas groups_{simulation_};
+  WatchedGroups watched_{simulation_, keys_.all_keys()};
+  Audit& audit_ = watched_.control().audit;
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
   SiteClients sites_{simulation_, plan_};
-  SteadyReaders readers_{simulation_, plan_, promises_};
+  SteadyReaders readers_{simulation_, plan_, watched_.control().promises};
   LoginClients logins_{simulation_, plan_, audit_};
   ReplayClients replays_{simulation_, plan_, audit_};
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
+  std::optional<Sharding> shards_;
   const bool generated_ = has_generated_clients(plan_);
   std::vector<NodeId> nodes_ = members_.members();
   std::map<uint32_t, std::shared_ptr<SimClient>> connections_;  // by client
-  std::vector<std::unique_ptr<ScriptRunner>> runners_;
+  std::vector<std::unique_ptr<Runner>> runners_;
   // Kept: what they have scheduled may still come.
-  std::vector<std::unique_ptr<ScriptRunner>> probers_;
+  std::vector<std::unique_ptr<Runner>> probers_;
   std::vector<std::shared_ptr<SimClient>> waiting_;
   std::vector<const raft::Raft*> touched_;
-  Term newest_led_;
-  uint64_t leaders_ = 0;
   size_t narrated_ = 0;
-  Failure failure_ = Failure::none;
-  bool promise_ = false;  // was broken
-  std::string reason_;
-  std::vector<size_t> shown_by_;
-  std::string key_;
+  TrialReport report_;  // until the end, only its verdict
 };
 
 }  // namespace
 
 TrialReport run_trial(const Plan& plan, const TrialOptions& options) {
-  COTERIE_ASSERT(plan.shards == 0);
   // What an earlier trial of this thread has left to be freed would give this one's nodes turns.
   state::reclaim_all();
   return Trial(plan, options).run();

@@ -6,7 +6,8 @@
 //   one state  all is healed: every replica must come to the same state;
 //   history    coterie/tools/checker checks what the clients saw.
 //
-// All the while an audit (audit.h) compares replicas and replies with a reference model.
+// All the while an audit (audit.h) compares replicas and replies with a reference model. The
+// cluster may have any number of groups; shards/sharding.h has what a plan with shards adds.
 #pragma once
 
 #include <cstdint>
@@ -79,7 +80,6 @@ struct TrialOptions {
   std::function<void(const TrialReport&)> ended;
 };
 
-// REQUIRES: plan.shards == 0; shards/shard_trial.h runs the others
 TrialReport run_trial(const Plan& plan, const TrialOptions& options = {});
 
 }  // namespace coterie::trial

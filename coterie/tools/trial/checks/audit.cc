@@ -46,22 +46,23 @@ std::string name_of(const state::CommandView& request) {
 
 }  // namespace
 
-Audit::Audit()
-    : judged_({.replied =
-                   [this](const JudgedState::Request& request, std::string_view reply) {
-                     position_ += 2;
-                     const auto name = unanswered_.extract(request);
-                     if (name.empty()) return;
-                     outcomes_[name.mapped()].push_back(
-                         {position_ - 1, position_ - 1, std::string(reply)});
-                   },
-               .changed =
-                   [this](const workload::model::Change& change) {
-                     // As in Redis, SWAPDB invalidates no cache.
-                     if (change.cause != workload::model::Change::Cause::swap)
-                       changes_[change.key].push_back(position_ - 1);
-                   },
-               .before_request = [this] { execute_reads(); }}),
+Audit::Audit(ModelsOfGroups& others)
+    : others_(others),
+      judged_(others, {.replied =
+                           [this](const JudgedState::Request& request, std::string_view reply) {
+                             position_ += 2;
+                             const auto name = unanswered_.extract(request);
+                             if (name.empty()) return;
+                             outcomes_[name.mapped()].push_back(
+                                 {position_ - 1, position_ - 1, std::string(reply)});
+                           },
+                       .changed =
+                           [this](const workload::model::Change& change) {
+                             // As in Redis, SWAPDB invalidates no cache.
+                             if (change.cause != workload::model::Change::Cause::swap)
+                               changes_[change.key].push_back(position_ - 1);
+                           },
+                       .before_request = [this] { execute_reads(); }}),
       digests_{judged_.state().digest()} {}
 
 void Audit::fail(std::string reason, bool states_differ) {
@@ -119,7 +120,7 @@ std::string Audit::request_name(const state::CommandDefinition& command, uint8_t
 }
 
 void Audit::name_requests(const Entry& entry) {
-  if (entry.kind != EntryKind::commands) return;
+  if (entry.kind != EntryKind::commands || judged_.is_sharded()) return;
   const Payload body = entry.body();
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& request) {

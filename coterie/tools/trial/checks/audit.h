@@ -1,4 +1,4 @@
-// The audit of a run. It applies each entry once more when it is committed (judged_state.h), and so
+// The audit of a group. It applies each entry once more when it is committed (judged_state.h), and so
 // knows what every replica must hold and every client may be told:
 //
 // - a replica's state equals that of the audit at the same index, however it came by it;
@@ -49,9 +49,12 @@ class Audit {
     std::string reason;
   };
 
-  Audit();
+  explicit Audit(ModelsOfGroups& others);
 
   void follow(JudgedState::Follower follower) { judged_.follow(std::move(follower)); }
+  void follow_steps(ModelsOfGroups::Follower follower) {
+    others_.followers.push_back(std::move(follower));
+  }
   // After every event, for each replica that it may have changed.
   void look(const raft::Raft& machine, const state::State& state);
   // Likewise for the session of its node.
@@ -100,6 +103,7 @@ class Audit {
   Snapshot begin_snapshot() const;
   std::optional<state::State> load(Snapshot& snapshot);
 
+  ModelsOfGroups& others_;
   JudgedState judged_;
   Position position_ = 0;
   std::vector<Position> ends_{0};  // by index

@@ -11,6 +11,7 @@
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
@@ -24,6 +25,12 @@ namespace {
 
 bool runs_script(const model::Command& command) {
   return command.name.starts_with("eval") || command.name.starts_with("fcall");
+}
+
+// Scripts and libraries reach the groups of a sharded cluster by ways that the model does not follow.
+bool depends_on_catalog(const model::Command& command) {
+  return runs_script(command) || command.name.starts_with("script|") ||
+         command.name.starts_with("function|");
 }
 
 bool says(const resp::Value& reply, std::string_view start) {
@@ -86,14 +93,20 @@ bool JudgedState::is_compared_at_once(const std::string& key) {
   return key.find(':') != std::string::npos;
 }
 
-JudgedState::JudgedState(Listener listener)
-    : listener_(std::move(listener)), model_([this](size_t db, const model::Words& words) {
+JudgedState::JudgedState(ModelsOfGroups& others, Listener listener)
+    : listener_(std::move(listener)),
+      model_([this](size_t db, const model::Words& words) {
+        if (const auto reply = group_.read_after_step(db, words)) return as_received(reply->view());
         // The model's own questions are not observed.
         state_.observe_by(nullptr);
         resp::Value reply = as_received(read_from(state_, db, words).view());
         state_.observe_by(this);
         return reply;
-      }) {
+      }),
+      group_(others, state_, model_,
+             {std::bind_front(&JudgedState::judge_step, this),
+              [this](const model::Key& key) { named_.insert(key); },
+              std::bind_front(&JudgedState::fail, this)}) {
   all_nodes = true;
   replace(state::State());
 }
@@ -103,6 +116,8 @@ void JudgedState::replace(state::State equal) {
   state_.observe_by(this);
   state_.report_to(&activity_);
 }
+
+bool JudgedState::is_sharded() const { return state_.data().shard != nullptr; }
 
 void JudgedState::fail(const std::optional<std::string>& reason) {
   if (reason && !broken_) broken_ = fmt::format("in entry {}, {}", state_.applied(), *reason);
@@ -116,15 +131,15 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   effects_.clear();
   replies_seen_ = closed_seen_ = 0;
   last_request_ = {};
-  model_.advance(std::max(state_.now_ms(), entry.stamp_ms));
+  group_.set_time(std::max(state_.now_ms(), entry.stamp_ms));
   follow_eviction(entry);
   note_requests(entry);
   report_changes();
-  state_.apply(entry, effects_, [this](uint64_t) {
-    if (!listener_.before_request) return;
+  state_.apply(entry, effects_, [this](uint64_t number) {
     clear_origin();
     catch_up();
     listener_.before_request();
+    follow_operation(number);
   });
   clear_origin();
   catch_up();
@@ -138,6 +153,8 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
     if (offer != nullptr && offer->until_ms < state_.now_ms())
       fail(fmt::format("the offer to {} does not lapse", describe(waiter.command)));
   }
+  if (is_sharded() && state_.data().shard->mismatches != 0)
+    fail("a step's reply differs from the rehearsal's");
   over_limit_ = over_limit_ || state::exceeds_maxmemory(state_);
   fail(miscounted_quota(state_, false));
   std::vector<model::Message> messages;
@@ -151,6 +168,7 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
 
 void JudgedState::note_requests(const Entry& entry) {
   users_.clear();
+  coming_.clear();
   cancellations_.clear();
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
@@ -166,9 +184,32 @@ void JudgedState::note_requests(const Entry& entry) {
       if (is_new && seen.insert(request).second &&
           command.command() == state::number::cancel_request)
         cancellations_.insert(request);
+      coming_.push_back({request, {}});
+      if (command.command() == state::number::shard_operation)
+        coming_.back().operation =
+            state::decode_request<state::Operation>(Payload::copy_of(command.arg(0)));
     });
   };
   if (!state::each_block(body.view(), visit)) fail("a block is malformed");
+}
+
+// The request that is executed next is the first of that number whose turn it is in its session.
+void JudgedState::follow_operation(uint64_t number) {
+  while (!coming_.empty()) {
+    const Coming next = std::move(coming_.front());
+    coming_.pop_front();
+    const auto session = state_.session(next.request.first);
+    if (next.request.second != number || !session || session->last_applied + 1 != number) continue;
+    if (next.operation) group_.follow(*next.operation);
+    return;
+  }
+}
+
+void JudgedState::judge_step(const Command& command, const resp::Value& reply) {
+  judge(command, reply);
+  for (const std::string& key : command.keys) {
+    if (is_compared_at_once(key)) named_.insert({command.db, key});
+  }
 }
 
 // The leader's choices are entries of their own.
@@ -184,7 +225,7 @@ void JudgedState::follow_eviction(const Entry& entry) {
     for (uint32_t i = 0; i < command.argc(); ++i) {
       const model::Key key{command.db(), command.arg(i)};
       named_.insert(key);
-      if (settings.maxmemory != 0 && policy != "noeviction")
+      if (settings.maxmemory != 0 && policy != "noeviction" && !group_.is_obstructed(key.second))
         model_.evict(key, policy.starts_with("volatile"));
     }
   };
@@ -219,6 +260,8 @@ void JudgedState::end(state::ObservedCall& call, std::string_view reply) {
   frames_.pop_back();
   if (reply.empty())
     return begin_waiting(std::move(frame.command), call.command.has(state::flag_write));
+  // A script has come upon a key that it cannot have here, and will run again as a transaction.
+  if (reply.starts_with('@')) return undo(frame);
   const resp::Value value = as_received(reply);
   if (call.command.number == state::number::exec) {
     judge_transaction(frame, value);
@@ -243,6 +286,7 @@ void JudgedState::count(const Command& command, const resp::Value& reply, bool j
 }
 
 void JudgedState::judge(const Command& command, const resp::Value& reply) {
+  if (is_sharded() && depends_on_catalog(command)) return;
   if (command.name == "eval" || command.name == "eval_ro")
     model_.data().scripts_seen.insert(command.args[0]);
   // Refused for lack of memory, or because a new cluster does not have the command or option yet.
@@ -354,8 +398,9 @@ void JudgedState::report_changes() {
     if (change.command == "pfcount" || change.command == "pfdebug") continue;
     listener_.changed(change);
     if (is_compared_at_once(change.key.second)) named_.insert(change.key);
+    // While a group has locks, it puts off the removal of expired keys.
     if (change.cause == model::Change::Cause::command ||
-        change.cause == model::Change::Cause::expiry)
+        (change.cause == model::Change::Cause::expiry && !is_sharded()))
       announced_.push_back(std::move(change));
   }
   const auto classes = state::parse_event_classes("KA").value();

@@ -10,9 +10,12 @@
 // - a key is evicted only if the policy allows it;
 // - memory quotas are counted rightly, and hold;
 // - the messages of an entry are those that were published, and a change has its keyspace event.
+//
+// group_model.h follows what only the log of a sharded cluster has.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -26,6 +29,7 @@
 #include "coterie/server/state/data/waiters.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/state.h"
+#include "coterie/tools/trial/checks/group_model.h"
 #include "coterie/tools/workload/model.h"
 
 namespace coterie::trial {
@@ -46,13 +50,13 @@ class JudgedState final : private state::Observer {
   struct Listener {
     std::function<void(const Request&, std::string_view reply)> replied;
     std::function<void(const workload::model::Change&)> changed;
-    std::function<void()> before_request = {};  // may read the state
+    std::function<void()> before_request;  // may read the state
   };
 
   // Is told each command with its reply and the log time, also those within scripts.
   using Follower = std::function<void(const Command&, const resp::Value&, int64_t now_ms)>;
 
-  explicit JudgedState(Listener listener);
+  JudgedState(ModelsOfGroups& others, Listener listener);
   JudgedState(const JudgedState&) = delete;
   JudgedState& operator=(const JudgedState&) = delete;
 
@@ -70,6 +74,7 @@ class JudgedState final : private state::Observer {
   void replace(state::State equal);
 
   const state::State& state() const { return state_; }
+  bool is_sharded() const;
   const std::optional<std::string>& broken() const { return broken_; }
   const CommandCounts& counts() const { return counts_; }
 
@@ -87,6 +92,10 @@ class JudgedState final : private state::Observer {
     size_t guard_changes = 0;
     std::vector<uint64_t> quota_use = {};  // before it
     bool has_written = false;              // by a command within it
+  };
+  struct Coming {
+    Request request;
+    std::optional<state::Operation> operation;
   };
   struct Waiter {
     Request request;
@@ -122,6 +131,8 @@ class JudgedState final : private state::Observer {
   bool is_reserved(size_t db, const std::string& key) const;
   static bool is_compared_at_once(const std::string& key);
   void note_requests(const Entry& entry);
+  void follow_operation(uint64_t number);
+  void judge_step(const Command& command, const resp::Value& reply);
   void follow_eviction(const Entry& entry);
   void report_changes();
   void look_at_messages(const std::vector<workload::model::Message>& messages);
@@ -134,10 +145,12 @@ class JudgedState final : private state::Observer {
   state::State state_;
   state::ApplyEffects effects_;
   workload::model::Model model_;
+  GroupModel group_;
   Guards guards_;
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
   std::map<Request, uint32_t> users_;               // of this entry
+  std::deque<Coming> coming_;                       // likewise
   std::set<Request> cancellations_;                 // likewise
   Request last_request_;                            // of this entry, that has a reply
   std::vector<Waiter> waiters_;                     // in the order in which they came

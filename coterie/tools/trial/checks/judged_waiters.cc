@@ -78,9 +78,12 @@ void JudgedState::catch_up() {
     listener_.replied(request, given.reply.view());
     if (replies_seen_ + 1 == effects_.replies.size())
       fail(wrongly_refused(state_, given.reply.view()));
-    if (waiter != waiters_.end())
+    if (waiter != waiters_.end() && state::is_shard_answer(given.reply)) {
+      waiters_.erase(waiter);  // its key is locked or has moved, and its node asks again
+    } else if (waiter != waiters_.end()) {
       end_waiting(static_cast<size_t>(waiter - waiters_.begin()), as_received(given.reply.view()),
                   known);
+    }
     report_changes();
   }
   for (; closed_seen_ < effects_.closed.size(); ++closed_seen_) {
@@ -96,7 +99,8 @@ void JudgedState::catch_up() {
 void JudgedState::end_waiting(size_t place, const resp::Value& reply, bool& known) {
   const Waiter waiter = waiters_[place];
   waiters_.erase(waiters_.begin() + static_cast<std::ptrdiff_t>(place));
-  if (reply.is_null() && waiter.deadline_ms > state_.now_ms() + 1)
+  // In a sharded cluster it may have waited elsewhere before.
+  if (reply.is_null() && !is_sharded() && waiter.deadline_ms > state_.now_ms() + 1)
     fail(fmt::format("{} ends before its timeout", describe(waiter.command)));
   if (reply.is_null() || reply.is_error()) return;
   look_at_taking(waiter);
@@ -160,6 +164,7 @@ void JudgedState::look_at_waiters() {
   for (const Waiter& waiter : waiters_) {
     if (offer_to(waiter) != nullptr) continue;
     for (const std::string& key : waiter.command.keys) {
+      if (group_.is_obstructed(key)) continue;
       if (waiter.takes && is_reserved(waiter.command.db, key)) continue;
       if (model_.has_data_for(waiter.command, key))
         fail(fmt::format("{} keeps waiting although {} has data for it", describe(waiter.command),

@@ -14,15 +14,10 @@
 
 namespace coterie::trial {
 
-void StoredReplicas::listen(sim::Simulation& simulation, const store::Keyring* keys) {
-  keys_ = keys;
-  for (NodeId node : simulation.nodes()) {
-    Directory& directory = directories_[node];
-    directory.node = node;
-    directory.disk = &simulation.disk(node);
-    simulation.disk(node).on_effect(
-        [this, &directory](const sim::DiskEffect& effect) { took_effect(directory, effect); });
-  }
+std::vector<raft::SnapshotPoint> StoredReplicas::take_snapshots(const ReplicaId& replica) {
+  auto taken = new_snapshots_.extract(replica);
+  if (taken.empty()) return {};
+  return std::move(taken.mapped());
 }
 
 bool StoredReplicas::holds(const ReplicaId& replica, Index index, Term term) const {
@@ -40,7 +35,16 @@ std::optional<HardState> StoredReplicas::hard_state(const ReplicaId& replica) co
   return at == replicas_.end() ? std::nullopt : std::optional(at->second.hard_state);
 }
 
-void StoredReplicas::took_effect(Directory& directory, const sim::DiskEffect& effect) {
+void StoredReplicas::took_effect(NodeId node, const sim::SimDisk& disk, const std::string& prefix,
+                                 sim::DiskEffect effect) {
+  Directory& directory = directories_[{node, prefix}];
+  directory.node = node;
+  directory.disk = &disk;
+  directory.prefix = prefix;
+  effect.name.remove_prefix(prefix.size());
+  if (effect.to.starts_with(prefix)) effect.to.remove_prefix(prefix.size());
+  // The replica of a data group is being deleted, and never runs again (docs/formats/shards.md).
+  if (!prefix.empty() && effect.name == "removed") directory.replica = {};
   const uint64_t crashes = directory.disk->counters().crashes;
   if (std::exchange(directory.crashes, crashes) != crashes) directory.unsynced.clear();
   switch (effect.operation) {
@@ -99,7 +103,7 @@ void StoredReplicas::read_key(Directory& directory, uint32_t segment,
 
 void StoredReplicas::renamed(Directory& directory, std::string_view to) {
   if (to == store::identity_file) return read_identity(directory);
-  if (!directory.replica || !directory.disk->all_synced(to)) return;
+  if (!directory.replica || !directory.all_synced(to)) return;
   if (to == store::state_file) return read_state(directory);
   if (const auto index = store::snapshot_index(to)) {
     replicas_[directory.replica].snapshots.insert(*index);
@@ -107,7 +111,7 @@ void StoredReplicas::renamed(Directory& directory, std::string_view to) {
   } else if (const auto segment = store::segment_sequence(to)) {
     // The newest one, made anew. What it says in the end counts, not what was replaced in between.
     directory.unsynced.erase(std::string(to));
-    const std::string content = directory.disk->content(to);
+    const std::string content = directory.content(to);
     Stored anew;
     read_records(anew, *segment, directory.segment_keys[*segment],
                  {store::segment_header_bytes, content.substr(store::segment_header_bytes)});
@@ -138,20 +142,21 @@ void StoredReplicas::removed(Directory& directory, std::string_view name) {
 }
 
 void StoredReplicas::read_identity(Directory& directory) {
-  const auto scan = store::scan_identity(directory.disk->content(store::identity_file));
+  const auto scan = store::scan_identity(directory.content(store::identity_file));
   if (!scan || !scan->identity) return;
   if (directory.replica == scan->identity->replica) return;
   directory.replica = scan->identity->replica;
   directory.unsynced.clear();
   for (const std::string& name : directory.disk->names()) {
-    if (const auto index = store::snapshot_index(name))
+    if (!name.starts_with(directory.prefix)) continue;
+    if (const auto index = store::snapshot_index(name.substr(directory.prefix.size())))
       replicas_[directory.replica].snapshots.insert(*index);
   }
-  if (directory.disk->exists(store::state_file)) read_state(directory);
+  if (directory.exists(store::state_file)) read_state(directory);
 }
 
 void StoredReplicas::read_snapshot(const Directory& directory, std::string_view name) {
-  const std::string content = directory.disk->content(name);
+  const std::string content = directory.content(name);
   const std::string_view bytes = content;
   const auto opaque = store::snapshot_opaque_bytes(bytes.substr(0, store::snapshot_header_bytes));
   if (!opaque) return;
@@ -159,12 +164,12 @@ void StoredReplicas::read_snapshot(const Directory& directory, std::string_view 
       store::decode_snapshot_header(bytes.substr(0, store::snapshot_header_bytes + *opaque));
   if (!file) return;
   if (auto point = node::snapshot_point(*file))
-    new_snapshots_.push_back({directory.node, *std::move(point)});
+    new_snapshots_[directory.replica].push_back(*std::move(point));
 }
 
 // Either copy may go bad or be torn: what only one of them says does not count yet.
 void StoredReplicas::read_state(Directory& directory) {
-  const std::string content = directory.disk->content(store::state_file);
+  const std::string content = directory.content(store::state_file);
   std::optional<store::StateRecord> older;
   for (const uint64_t slot : {uint64_t{0}, store::state_slot_distance}) {
     std::string alone(content.size(), '\0');
@@ -197,8 +202,8 @@ void StoredReplicas::read_up_to_cut(Directory& directory, const store::LogEnd& c
   Stored& stored = replicas_[directory.replica];
   const std::string name = store::segment_name(cut.sequence);
   if (cut.sequence < stored.newest_segment || cut.offset <= store::segment_header_bytes) return;
-  if (!directory.disk->exists(name) || !directory.disk->all_synced(name)) return;
-  const std::string content = directory.disk->content(name).substr(0, cut.offset);
+  if (!directory.exists(name) || !directory.all_synced(name)) return;
+  const std::string content = directory.content(name).substr(0, cut.offset);
   Stored found;
   read_records(found, cut.sequence, directory.segment_keys[cut.sequence],
                {store::segment_header_bytes, content.substr(store::segment_header_bytes)});

@@ -28,21 +28,21 @@ namespace coterie::trial {
 
 class StoredReplicas {
  public:
-  // From now on it hears the disks of these nodes, which are new. It outlives the simulation's run.
-  // `keys`, if given, open their encrypted segments.
-  void listen(sim::Simulation& simulation, const store::Keyring* keys = nullptr);
+  // `keys`, if given, open encrypted segments and outlive this.
+  explicit StoredReplicas(const store::Keyring* keys) : keys_(keys) {}
+
+  // Called with all that takes effect on a disk, from when it is new. The names of one replica's files
+  // share a `prefix`.
+  void took_effect(NodeId node, const sim::SimDisk& disk, const std::string& prefix,
+                   sim::DiskEffect effect);
 
   // The entry at this index, of this term, or a snapshot that has its effect, with all before it.
   bool holds(const ReplicaId& replica, Index index, Term term) const;
   // As either of the file's two copies alone would tell it; none: there is no such replica.
   std::optional<HardState> hard_state(const ReplicaId& replica) const;
 
-  struct Snapshot {
-    NodeId node;
-    raft::SnapshotPoint point;
-  };
-  // Those that have got their names since the last call, as their headers have it.
-  std::vector<Snapshot> take_snapshots() { return std::exchange(new_snapshots_, {}); }
+  // The snapshots that have got their names since the last call, as their headers have it.
+  std::vector<raft::SnapshotPoint> take_snapshots(const ReplicaId& replica);
   // A node whose next start would find no log, though it has had one; 0: none.
   NodeId without_log() const { return without_log_; }
 
@@ -68,15 +68,20 @@ class StoredReplicas {
   struct Directory {
     NodeId node;
     const sim::SimDisk* disk = nullptr;
+    std::string prefix;
     ReplicaId replica;  // whose it is; zero: nobody's yet
     // Batches written to a segment, by its name, since the disk's last crash: of what the process
     // before had not synced nobody can say that a sync will help (server/log/log_make_durable.cc).
     std::map<std::string, Written> unsynced;
     uint64_t crashes = 0;
     std::map<uint32_t, store::DataKey> segment_keys;  // from the headers that were written
+
+    std::string path(std::string_view name) const { return prefix + std::string(name); }
+    std::string content(std::string_view name) const { return disk->content(path(name)); }
+    bool exists(std::string_view name) const { return disk->exists(path(name)); }
+    bool all_synced(std::string_view name) const { return disk->all_synced(path(name)); }
   };
 
-  void took_effect(Directory& directory, const sim::DiskEffect& effect);
   void wrote(Directory& directory, const sim::DiskEffect& effect);
   void renamed(Directory& directory, std::string_view to);
   void removed(Directory& directory, std::string_view name);
@@ -89,10 +94,10 @@ class StoredReplicas {
   static void read_records(Stored& stored, uint32_t segment, const store::DataKey& key,
                            const Written& written);
 
-  const store::Keyring* keys_ = nullptr;
-  std::map<NodeId, Directory> directories_;
+  const store::Keyring* keys_;
+  std::map<std::pair<NodeId, std::string>, Directory> directories_;
   std::map<ReplicaId, Stored> replicas_;
-  std::vector<Snapshot> new_snapshots_;
+  std::map<ReplicaId, std::vector<raft::SnapshotPoint>> new_snapshots_;
   NodeId without_log_;
 };
 

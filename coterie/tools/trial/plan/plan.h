@@ -119,7 +119,7 @@ struct Plan {
   std::vector<PlannedFault> faults;  // in the order of their times
   uint32_t spares = 0;  // so many of the nodes, the last ones, are no members until they are added
   std::vector<PlannedChange> changes = {};  // of the members, in the order of their times
-  // Not 0: the operator shards the cluster into so many groups, and tools/trial/shards runs the plan.
+  // Not 0: the operator shards the cluster into so many groups: shards/sharding.h.
   uint32_t shards = 0;
   std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
   bool leases = false;                                 // all nodes run with `read-leases all`

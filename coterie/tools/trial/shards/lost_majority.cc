@@ -55,16 +55,17 @@ bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Ta
   }
   for (NodeId node : stopped) simulation.crash(node);
   // Until its lease ends, a leader without a majority is right to answer reads.
-  if (talk.plan().leases) simulation.run_for(node::ReadLeases::promise_length);
+  const Duration lease = talk.plan().leases ? node::ReadLeases::promise_length : Duration();
   const auto serve_living = [&talk, write_living](const Talk::Then& then) {
     talk.insist({write_living.size() > 1 ? write_living : Talk::Words{"PUBLISH", "probe", "x"}}, {},
                 then);
   };
   // The transaction that fails must leave no lock in the other groups.
-  serve_living([=, &talk, key = chosen->second](const Told&) {
+  const Talk::Then ask_lost = [=, &talk, key = chosen->second](const Told&) {
     expect_named(talk, {"GET", key}, lost,
                  [=, &talk] { expect_named(talk, write_all, lost, [=] { serve_living({}); }); });
-  });
+  };
+  talk.after(lease, [=] { serve_living(ask_lost); });
   return true;
 }
 

@@ -8,7 +8,7 @@
 namespace coterie::trial {
 
 // Stops nodes of a cluster that is at rest, and has `talk` ask the others. The check is passed when
-// `talk` is idle again. False: no group with keys can lose its majority while the control group keeps its own.
+// `talk` is done again. False: no group with keys can lose its majority while the control group keeps its own.
 bool stop_a_majority(sim::Simulation& simulation, const state::ShardMap& map, Talk& talk);
 
 }  // namespace coterie::trial

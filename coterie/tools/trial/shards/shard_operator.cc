@@ -7,10 +7,6 @@
 
 namespace coterie::trial {
 
-namespace {
-constexpr uint32_t operating_client = 910;  // and those after it
-}
-
 void ShardOperator::start() {
   for (const PlannedShardChange& change : setting_.plan.shard_changes) {
     setting_.simulation.after(change.at, [this, &change] {
@@ -25,6 +21,10 @@ void ShardOperator::shard_if_needed() {
   if (groups_.map() != nullptr || !idle()) return;
   send({"ADD", std::to_string(setting_.plan.shards), "COPIES",
         std::to_string(std::min(3u, setting_.plan.nodes))});
+}
+
+void ShardOperator::move_to(const std::vector<NodeId>& nodes) {
+  for (const auto& connection : connections_) connection->move_to(nodes);
 }
 
 bool ShardOperator::idle() const { return std::ranges::none_of(connections_, &SimClient::busy); }
@@ -85,7 +85,7 @@ void ShardOperator::send(Talk::Words words) {
   step.patience = milliseconds(500);
   auto free = std::ranges::find_if_not(connections_, &SimClient::busy);
   if (free == connections_.end()) {
-    const auto number = static_cast<uint32_t>(operating_client + connections_.size());
+    const auto number = static_cast<uint32_t>(first_client + connections_.size());
     free = connections_.insert(free, setting_.connect(number));
   }
   (*free)->command(step, [this](const workload::Answer& answer) {

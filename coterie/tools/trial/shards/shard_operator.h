@@ -6,13 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/shards/group_replicas.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/shards/talk.h"
 
 namespace coterie::trial {
 
 class ShardOperator {
  public:
+  static constexpr uint32_t first_client = 910;
+
   ShardOperator(TalkSetting& setting, const GroupReplicas& groups)
       : setting_(setting), groups_(groups) {}
 
@@ -20,6 +22,7 @@ class ShardOperator {
   void finish() { finished_ = true; }
   // Shards the cluster, unless that has happened or a request is under way.
   void shard_if_needed();
+  void move_to(const std::vector<NodeId>& nodes);
   bool idle() const;
   uint64_t acknowledged() const { return acknowledged_; }
 

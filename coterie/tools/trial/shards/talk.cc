@@ -29,18 +29,17 @@ std::string in_short(const Talk::Words& words) {
 
 }  // namespace
 
-Talk::Talk(TalkSetting& setting, uint32_t number, PlannedClient planned)
-    : setting_(setting),
-      number_(number),
+Talk::Talk(TalkSetting& setting, uint32_t number, Workload* workload, PlannedClient planned)
+    : Runner(setting.simulation, number, setting.connect(number)),
+      setting_(setting),
       planned_(std::move(planned)),
-      connection_(setting.connect(number)),
       second_(setting.connect(second_connections + number + 1)),
+      workload_(workload),
       random_(mix_seed(setting.plan.seed, 2'000 + number)) {}
 
-void Talk::start(Workload& workload) {
-  workload_ = &workload;
-  started_ = now();
-  go_on();
+void Talk::move_to(const std::vector<NodeId>& nodes) {
+  Runner::move_to(nodes);
+  second_->move_to(nodes);
 }
 
 void Talk::go_on() {
@@ -50,7 +49,6 @@ void Talk::go_on() {
     const double mean_ns = static_cast<double>(plan().pause_us) * 1'000;
     return nanoseconds(static_cast<int64_t>(random_.exponential(mean_ns)));
   };
-  NodeId node;
   if (planned_.held.empty()) {
     do {
       if (++conversation_ > planned_.conversations_max) return;
@@ -62,16 +60,15 @@ void Talk::go_on() {
     conversation_ = next->first;
     draw_pause();  // which nobody waits for: what is said stays the same
     pause = std::max(started_ + next->second.at - now(), Duration());
-    node = next->second.node;
   }
-  setting_.simulation.after(pause, [this, node] { begin(node); });
+  simulation_.after(pause, [this] { begin(); });
 }
 
-void Talk::begin(NodeId node) {
+void Talk::begin() {
   if (finishing_) return;
   values_ = 0;
-  recorded_ = setting_.decisions == nullptr;
-  connection_->begin(conversation_, node);
+  recorded_ = false;
+  begin_conversation();
   ++under_way_;
   workload_->converse(*this);
   ended_one();
@@ -88,15 +85,9 @@ void Talk::ask(const Pipeline& pipeline, How how, Then then) {
 }
 
 void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
-  last_asked_ = in_short(pipeline[pipeline.size() > 1 ? 1 : 0]);
-  if (!std::exchange(recorded_, true)) {
-    Decisions& decisions = *setting_.decisions;
-    decisions.complete &= decisions.conversations.size() < Decisions::most;
-    if (decisions.complete) {
-      decisions.conversations.push_back(
-          {number_, conversation_, now() - started_, connection_->at(), last_asked_});
-    }
-  }
+  const Words& telling = pipeline[pipeline.size() > 1 ? 1 : 0];
+  last_asked_ = in_short(telling);
+  if (!std::exchange(recorded_, true)) record_conversation(telling);
   const bool hurried = random_.below(1'000) < planned_.hurry_permille;
   const Duration hurry = milliseconds(random_.between(1, 50));
   const Duration patience = how.endless ? seconds(36'000) : hurried ? hurry : talk_patience;
@@ -147,7 +138,7 @@ void Talk::insist(const Pipeline& pipeline, How how, Then then) {
 
 void Talk::after(Duration pause, std::function<void()> then) {
   ++under_way_;
-  setting_.simulation.after(pause, [this, then = std::move(then)] {
+  simulation_.after(pause, [this, then = std::move(then)] {
     then();
     ended_one();
   });

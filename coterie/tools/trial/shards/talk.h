@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "coterie/tools/trial/cluster/runner.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
-#include "coterie/tools/trial/script_runner.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::trial {
 
@@ -42,11 +42,10 @@ struct TalkSetting {
   const Plan& plan;
   Seen& seen;
   std::function<std::shared_ptr<SimClient>(uint32_t number)> connect;
-  Decisions* decisions = nullptr;
   std::string wrong = {};  // the first thing that a workload has found
 };
 
-class Talk {
+class Talk final : public Runner {
  public:
   using Words = std::vector<std::string>;
   using Pipeline = std::vector<Words>;
@@ -58,14 +57,15 @@ class Talk {
     bool endless = false;          // it waits for the answer however long that takes
   };
 
-  Talk(TalkSetting& setting, uint32_t number, PlannedClient planned = {});
+  // `workload` outlives this. Without one it is not started, and says only what it is asked to.
+  Talk(TalkSetting& setting, uint32_t number, Workload* workload = nullptr,
+       PlannedClient planned = {});
 
-  // Holds conversations until finish(). `workload` outlives this.
-  void start(Workload& workload);
-  void finish() { finishing_ = true; }
+  void finish() override { finishing_ = true; }
   // Nothing is under way. A conversation ends when that is so.
-  bool idle() const { return under_way_ == 0; }
-  std::string describe() const;
+  bool done() const override { return under_way_ == 0; }
+  void move_to(const std::vector<NodeId>& nodes) override;
+  std::string describe() const override;
 
   // For workloads.
   void ask(const Pipeline& pipeline, Then then = {}) { ask(pipeline, {}, std::move(then)); }
@@ -78,24 +78,21 @@ class Talk {
 
   Random& random() { return random_; }  // of this conversation
   const Plan& plan() const { return setting_.plan; }
-  uint32_t number() const { return number_; }
-  Instant now() const { return setting_.simulation.now(); }
+  Instant now() const { return simulation_.now(); }
   std::string unique();  // among all clients
 
  private:
-  void go_on();
-  void begin(NodeId node);
+  void go_on() override;
+  void begin();
   void ended_one();
   Told told(const Words& words, const workload::Answer& answer, Instant called);
 
   TalkSetting& setting_;
-  const uint32_t number_;
   const PlannedClient planned_;
-  const std::shared_ptr<SimClient> connection_, second_;
-  Workload* workload_ = nullptr;
+  const std::shared_ptr<SimClient> second_;
+  Workload* const workload_;
   Random random_;
-  Instant started_;
-  uint64_t conversation_ = 0, values_ = 0, under_way_ = 0;
+  uint64_t values_ = 0, under_way_ = 0;
   bool finishing_ = false;
   bool recorded_ = true;  // the conversation is in the decisions
   std::string last_asked_;

@@ -1,9 +1,10 @@
 // See served_node.h.
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 #include <utility>
 
 #include "coterie/base/assert.h"
+#include "coterie/server/shard/groups/node_groups.h"
 
 namespace coterie::trial {
 
@@ -63,6 +64,27 @@ void ServedNode::disconnect(ConnectionNumber number) {
   clients_.erase(found);
 }
 
+const node::Node* ServedNode::group(GroupId id) const {
+  const node::Node* held = node();
+  if (held != nullptr && id != state::control_group) {
+    const auto& all = node_->groups().replicas().all();
+    const auto found = all.find(id);
+    held = found == all.end() ? nullptr : found->second->node();
+  }
+  return held == nullptr || held->replica() == nullptr ? nullptr : held;
+}
+
+std::vector<GroupId> ServedNode::groups() const {
+  std::vector<GroupId> ids;
+  if (!node_) return ids;
+  const auto& all = node_->groups().replicas().all();
+  ids.reserve(all.size() + 1);
+  for (const auto& [id, held] : all) ids.push_back(id);
+  ids.push_back(state::control_group);
+  std::erase_if(ids, [&](GroupId id) { return group(id) == nullptr; });
+  return ids;
+}
+
 void ServedNode::on_frame(NodeId from, Payload frame) {
   if (turns_) turns_->on_frame(from, std::move(frame));
 }
@@ -100,6 +122,20 @@ void ServedNode::hand_out() {
       ++it;
     }
   }
+}
+
+ServedNode* served_at(sim::Simulation& simulation, NodeId node) {
+  if (!simulation.running(node)) return nullptr;
+  auto* served = static_cast<ServedNode*>(simulation.process(node));
+  return served->node() == nullptr ? nullptr : served;
+}
+
+const node::Replica* replica_at(sim::Simulation& simulation, NodeId node, const GroupName& group) {
+  const ServedNode* served = served_at(simulation, node);
+  const auto* held = served == nullptr ? nullptr : served->group(group.id);
+  if (held == nullptr) return nullptr;
+  return group.id == state::control_group || held->cluster() == group.identity ? held->replica()
+                                                                               : nullptr;
 }
 
 }  // namespace coterie::trial

@@ -1,5 +1,5 @@
 // See group_replicas.h.
-#include "coterie/tools/trial/shards/group_replicas.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 
 #include <algorithm>
 
@@ -33,11 +33,6 @@ std::optional<std::string> stray_keys(const state::StateData& data) {
 
 }  // namespace
 
-ServedNode* GroupReplicas::served(NodeId node) const {
-  auto* process = static_cast<ServedNode*>(simulation_.process(node));
-  return process == nullptr || process->sharded() == nullptr ? nullptr : process;
-}
-
 const node::Replica* GroupReplicas::replica(NodeId node, GroupId group) const {
   ServedNode* process = served(node);
   const node::Node* held = process ? process->sharded()->groups().node_of(group) : nullptr;
@@ -52,19 +47,11 @@ std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
   return groups;
 }
 
-std::vector<std::pair<GroupId, const node::Node*>> GroupReplicas::running_on(NodeId node) const {
-  std::vector<std::pair<GroupId, const node::Node*>> running;
-  ServedNode* process = served(node);
-  if (process == nullptr) return running;
-  const shard::NodeGroups& groups = process->sharded()->groups();
-  running.reserve(groups.replicas().all().size() + 1);
-  for (const auto& [group, held] : groups.replicas().all())
-    running.emplace_back(group, held->node());
-  running.emplace_back(state::control_group, groups.node_of(state::control_group));
-  std::erase_if(running, [](const auto& one) {
-    return one.second == nullptr || one.second->replica() == nullptr;
-  });
-  return running;
+const state::State& GroupReplicas::state_with(std::string_view key) const {
+  const state::ShardMap* known = map();
+  if (known == nullptr) return replica(nodes_[0], state::control_group)->state();
+  const GroupId owner = state::slot_owners(*known)[state::key_slot(key)];
+  return replica(members_of(*known->find(owner))[0], owner)->state();
 }
 
 const state::ShardMap* GroupReplicas::map() const {
@@ -128,7 +115,7 @@ std::string GroupReplicas::some_prefix(NodeId node, uint64_t seed) const {
   return held.empty() ? "" : prefix_of_group(held[seed % held.size()]);
 }
 
-std::string GroupReplicas::prefix_of(std::string_view file) const {
+std::string GroupReplicas::prefix_of(std::string_view file) {
   const auto parsed = shard::parse_file_of_group(file);
   return parsed ? prefix_of_group(parsed->first) : "";
 }
@@ -139,8 +126,10 @@ std::optional<std::string> GroupReplicas::unsettled(const state::GroupRecord& gr
   const node::Replica& leading = *replica(*leader, group.id);
   for (NodeId node : members_of(group)) {
     const node::Replica* held = replica(node, group.id);
-    if (held == nullptr || !held->raft().may_vote() ||
-        held->raft().membership().voters() != members_of(group).size())
+    const bool all_vote = group.id != state::control_group;  // which may have read replicas
+    if (held == nullptr ||
+        (all_vote && (!held->raft().may_vote() ||
+                      held->raft().membership().voters() != members_of(group).size())))
       return fmt::format("waits for node {} to be one of {} voters", node,
                          members_of(group).size());
     if (held->state().applied() != leading.raft().last_index())

@@ -1,9 +1,9 @@
 // See stall.h.
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 #include <fmt/format.h>
 
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
 

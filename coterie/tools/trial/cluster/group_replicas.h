@@ -1,4 +1,4 @@
-// Looks into the nodes of a sharded cluster: at the map, and at the replicas of each group.
+// Looks into the nodes of a cluster: at the map, and at the replicas of each group.
 #pragma once
 
 #include <optional>
@@ -6,14 +6,17 @@
 #include <vector>
 
 #include "coterie/server/state/sharding/shard_map.h"
-#include "coterie/tools/trial/fault_injector.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
 
-class GroupReplicas final : public FaultInjector::DataGroups {
+class GroupReplicas {
  public:
   explicit GroupReplicas(sim::Simulation& simulation)
       : simulation_(simulation), nodes_(simulation.nodes()) {}
+
+  // Only these count. At first all nodes do.
+  void set_members(const std::vector<NodeId>& members) { nodes_ = members; }
 
   // The newest that a running node has. nullptr: there is none. Valid until the next event.
   const state::ShardMap* map() const;
@@ -30,23 +33,25 @@ class GroupReplicas final : public FaultInjector::DataGroups {
   // A clause for each group.
   std::string standing() const;
 
-  bool are_whole() const override;
-  std::optional<NodeId> some_leader(uint64_t seed) const override;
-  std::string some_prefix(NodeId node, uint64_t seed) const override;
-  std::string prefix_of(std::string_view file) const override;
+  // Each data group has three voters at least, and all its members have all their data.
+  bool are_whole() const;
+  // These two choose a group by the seed, which may be the control group.
+  std::optional<NodeId> some_leader(uint64_t seed) const;
+  std::string some_prefix(NodeId node, uint64_t seed) const;  // of a replica's files
+  static std::string prefix_of(std::string_view file);
 
-  // Also the replicas that replica() hides, because their node's map does not have their identity yet.
-  std::vector<std::pair<GroupId, const node::Node*>> running_on(NodeId node) const;
+  // The state of the group that has the key. REQUIRES: the cluster is at rest
+  const state::State& state_with(std::string_view key) const;
 
  private:
-  ServedNode* served(NodeId node) const;
+  ServedNode* served(NodeId node) const { return served_at(simulation_, node); }
   const std::vector<NodeId>& members_of(const state::GroupRecord& group) const;
   bool is_whole(const state::GroupRecord& group, NodeId node) const;
   std::optional<std::string> unsettled(const state::GroupRecord& group) const;
   std::optional<std::string> left_behind(const state::ShardMap& map, NodeId node) const;
 
   sim::Simulation& simulation_;
-  const std::vector<NodeId> nodes_;
+  std::vector<NodeId> nodes_;
 };
 
 }  // namespace coterie::trial

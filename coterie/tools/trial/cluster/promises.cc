@@ -1,28 +1,19 @@
 // See promises.h: what replicas promise to each other. What nodes promise to clients is in
 // promises_to_clients.cc.
-#include "coterie/tools/trial/promises.h"
+#include "coterie/tools/trial/cluster/promises.h"
 
 #include <algorithm>
 #include <variant>
 
-#include "coterie/server/node/messages/wire.h"
-#include "coterie/tools/trial/stall.h"
-
 namespace coterie::trial {
 
-void Promises::listen(sim::Simulation& simulation, const store::Keyring* keys) {
-  simulation_ = &simulation;
-  stored_.listen(simulation, keys);
-  simulation.on_frame([this](NodeId from, const std::vector<Payload>& parts) {
-    // With more parts it is an append with entries, which promises nothing.
-    if (parts.size() != 1) return;
-    const auto message = node::decode_frame(parts[0]);
-    if (!message || !std::holds_alternative<raft::Message>(*message)) return;
-    said(std::get<raft::Message>(*message), raft_of(*simulation_, from));
-  });
+const raft::Raft* Promises::machine_at(NodeId node) const {
+  const node::Replica* replica = replica_at(simulation_, node, group_);
+  return replica == nullptr ? nullptr : &replica->raft();
 }
 
-void Promises::said(const raft::Message& message, const raft::Raft* machine) {
+void Promises::said(NodeId from, const raft::Message& message) {
+  const raft::Raft* machine = machine_at(from);
   if (auto vote = votes_.said(message); !vote) broken("{}", vote.error().message);
   speaks_in_term(message, machine);
   // A message that waited may be of a term whose entries have gone since.
@@ -77,7 +68,7 @@ void Promises::vouches(const ReplicaId& replica, NodeId node) {
 // only of an entry that its own leader has committed: others may be missing from a log that no
 // majority elects. A vote that waited for the disk may be overtaken by entries of another leader.
 void Promises::votes_for(const raft::Message& message, const raft::Raft& voter) {
-  const raft::Raft* candidate = raft_of(*simulation_, message.to_node);
+  const raft::Raft* candidate = machine_at(message.to_node);
   if (voter.leader() || candidate == nullptr || candidate->replica() != message.to ||
       candidate->role() != raft::Role::candidate || candidate->term() != message.term)
     return;
@@ -99,7 +90,7 @@ void Promises::acknowledges(const raft::Message& message, const raft::AppendRepl
     return broken("node {} acknowledges entry {} of term {}, which is not on its disk",
                   message.from_node, place.index, place.term);
   }
-  const raft::Raft* leader = raft_of(*simulation_, message.to_node);
+  const raft::Raft* leader = machine_at(message.to_node);
   const bool leads = leader != nullptr && leader->replica() == message.to &&
                      leader->role() == raft::Role::leader && leader->term() == message.term;
   if (leads && place.term && place.index >= leader->first_index() &&
@@ -132,11 +123,11 @@ void Promises::observe(const std::vector<const raft::Raft*>& machines) {
     if (std::exchange(seen, machine->snapshot().index) != machine->snapshot().index)
       look_at_snapshot(machine->node(), machine->snapshot());
     look_at_state(*machine);
+    for (const raft::SnapshotPoint& made : stored_.take_snapshots(machine->replica()))
+      look_at_snapshot(machine->node(), made);
   }
   if (const NodeId node = stored_.without_log())
     broken("were node {} to start now, it would find no log, though it has had one", node);
-  for (const StoredReplicas::Snapshot& made : stored_.take_snapshots())
-    look_at_snapshot(made.node, made.point);
 }
 
 // What it held when it crashed it must hold when it is back, and what a leader was told in its own

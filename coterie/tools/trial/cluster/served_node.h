@@ -13,8 +13,10 @@
 #include "coterie/server/connection/hub.h"
 #include "coterie/server/node/node.h"
 #include "coterie/server/shard/sharded_node.h"
+#include "coterie/server/state/sharding/shard_map.h"
 #include "coterie/server/turn/turn_runner.h"
 #include "coterie/server/world/world.h"
+#include "coterie/tools/sim/simulation.h"
 
 namespace coterie::trial {
 
@@ -38,6 +40,10 @@ class ServedNode final : public world::Process {
   node::Node* node() { return node_ ? &node_->control() : nullptr; }
   shard::ShardedNode* sharded() { return node_.get(); }
   const shard::ShardedNode* sharded() const { return node_.get(); }
+  // nullptr: it runs no replica of that group. The map need not have the replica's identity yet.
+  const node::Node* group(GroupId id) const;
+  // All for which group() has an answer. The control group is the last.
+  std::vector<GroupId> groups() const;
   server::Hub& hub() { return hub_; }
 
   void on_frame(NodeId from, Payload frame) override;
@@ -62,5 +68,19 @@ class ServedNode final : public world::Process {
   std::map<ConnectionNumber, std::unique_ptr<Client>> clients_;
   ConnectionNumber last_ = 0;
 };
+
+// nullptr: the node is down, or could not start.
+ServedNode* served_at(sim::Simulation& simulation, NodeId node);
+
+// Names one log. A data group may be bootstrapped twice before the map has its identity. The control
+// group may not, so its name has none.
+struct GroupName {
+  GroupId id = state::control_group;
+  ClusterId identity = {};
+
+  auto operator<=>(const GroupName&) const = default;
+};
+// nullptr: the node runs none of that log.
+const node::Replica* replica_at(sim::Simulation& simulation, NodeId node, const GroupName& group);
 
 }  // namespace coterie::trial

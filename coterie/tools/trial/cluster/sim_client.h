@@ -18,8 +18,8 @@
 #include "coterie/base/time.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/tools/sim/simulation.h"
-#include "coterie/tools/trial/promises.h"
-#include "coterie/tools/trial/served_node.h"
+#include "coterie/tools/trial/cluster/promises.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/workload/script.h"
 
 namespace coterie::trial {

@@ -3,8 +3,7 @@
 
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
-#include "coterie/tools/trial/promises.h"
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/promises.h"
 
 namespace coterie::trial {
 
@@ -16,7 +15,7 @@ bool reads(const std::vector<std::string>& words) {
 }  // namespace
 
 void Promises::look_at_state(const raft::Raft& machine) {
-  const state::State& state = node_of(*simulation_, machine.node())->replica()->state();
+  const state::State& state = replica_at(simulation_, machine.node(), group_)->state();
   Index& seen = applied_[machine.node()];
   if (std::exchange(seen, state.applied()) == state.applied()) return;
   look_at_sessions(machine.node(), state);
@@ -25,10 +24,10 @@ void Promises::look_at_state(const raft::Raft& machine) {
 
 // A node that falls behind finds the replies in a snapshot of any other.
 void Promises::look_at_sessions(NodeId at, const state::State& state) {
-  for (NodeId node : simulation_->nodes()) {
-    const node::Node* served = node_of(*simulation_, node);
-    if (served == nullptr || served->replica() == nullptr) continue;
-    const node::Session& session = served->replica()->session();
+  for (NodeId node : simulation_.nodes()) {
+    const node::Replica* replica = replica_at(simulation_, node, group_);
+    if (replica == nullptr) continue;
+    const node::Session& session = replica->session();
     const auto view = state.session(session.id());
     if (!view) continue;
     const std::vector<uint64_t>& awaited = awaited_[session.id()] = session.awaited();

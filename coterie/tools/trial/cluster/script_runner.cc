@@ -1,5 +1,5 @@
 // See script_runner.h.
-#include "coterie/tools/trial/script_runner.h"
+#include "coterie/tools/trial/cluster/script_runner.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,16 +11,7 @@ namespace coterie::trial {
 ScriptRunner::ScriptRunner(sim::Simulation& simulation, Seen& seen,
                            std::unique_ptr<workload::Script> script, uint32_t number,
                            std::shared_ptr<SimClient> connection)
-    : simulation_(simulation),
-      seen_(seen),
-      script_(std::move(script)),
-      number_(number),
-      connection_(std::move(connection)) {}
-
-void ScriptRunner::start() {
-  started_ = simulation_.now();
-  go_on();
-}
+    : Runner(simulation, number, std::move(connection)), seen_(seen), script_(std::move(script)) {}
 
 std::string ScriptRunner::describe() const {
   return fmt::format("{} at node {}", script_->describe(), connection_->at());
@@ -51,26 +42,12 @@ void ScriptRunner::finish() {
   go_on();
 }
 
-// The first command of a conversation is about to be sent.
-void ScriptRunner::begin(const workload::Step& first) {
-  conversation_ = script_->conversations();
-  const auto planned = planned_.find(conversation_);
-  connection_->begin(conversation_, planned == planned_.end() ? NodeId() : planned->second.node);
-  if (decisions_ == nullptr) return;
-  if (decisions_->conversations.size() >= Decisions::most) {
-    decisions_->complete = false;
-    return;
-  }
-  std::string words;
-  for (const std::string& word : first.words) words += (words.empty() ? "" : " ") + word;
-  constexpr size_t shown_bytes = 60;
-  if (words.size() > shown_bytes) words = words.substr(0, shown_bytes) + "...";
-  decisions_->conversations.push_back(
-      {number_, conversation_, simulation_.now() - started_, connection_->at(), std::move(words)});
-}
-
 void ScriptRunner::send(const workload::Step& step) {
-  if (script_->conversations() != conversation_) begin(step);
+  if (script_->conversations() != conversation_) {
+    conversation_ = script_->conversations();
+    begin_conversation();
+    record_conversation(step.words);
+  }
   asked_at_ = simulation_.now();
   const auto ahead = std::make_shared<std::vector<workload::Answer>>(step.ahead.size());
   for (size_t i = 0; i < step.ahead.size(); ++i) {

@@ -1,5 +1,5 @@
 // See sim_client.h.
-#include "coterie/tools/trial/sim_client.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 
 #include <algorithm>
 #include <utility>

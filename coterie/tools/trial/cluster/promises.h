@@ -31,23 +31,26 @@
 #include "coterie/tools/sim/simulation.h"
 #include "coterie/tools/trial/checks/lock_promises.h"
 #include "coterie/tools/trial/checks/stored_replicas.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 
 namespace coterie::trial {
 
 class Promises {
  public:
-  // `invariants` has observed every machine before this is asked to, and outlives it.
-  explicit Promises(const raft::Invariants& invariants) : invariants_(invariants) {}
+  // For the log of one group. `invariants` has observed every machine before this is asked to. All
+  // that it refers to outlives it.
+  Promises(sim::Simulation& simulation, const GroupName& group, StoredReplicas& stored,
+           const raft::Invariants& invariants)
+      : simulation_(simulation), group_(group), stored_(stored), invariants_(invariants) {}
 
-  // From now on it hears what the nodes of the simulation say, and their disks. Before the first
-  // event. `keys`, if given, open the nodes' encrypted files and outlive this.
-  void listen(sim::Simulation& simulation, const store::Keyring* keys = nullptr);
+  // A message of the group leaves that node.
+  void said(NodeId from, const raft::Message& message);
   // After every event, with the machines that it may have changed.
   void observe(const std::vector<const raft::Raft*>& machines);
   // The first broken promise, in words.
   const std::optional<std::string>& broken() const { return broken_; }
 
-  // What a client may rely on that asks something now.
+  // What a client may rely on that asks something now. Only for a cluster of one group.
   struct Asked {
     Index committed;
     int64_t token = 0;  // of a lock
@@ -71,7 +74,7 @@ class Promises {
     bool damaged = false;    // its log, and it knows
   };
 
-  void said(const raft::Message& message, const raft::Raft* machine);
+  const raft::Raft* machine_at(NodeId node) const;
   void speaks_in_term(const raft::Message& message, const raft::Raft* machine);
   void vouches(const ReplicaId& replica, NodeId node);
   void votes_for(const raft::Message& message, const raft::Raft& voter);
@@ -90,9 +93,10 @@ class Promises {
     if (!broken_) broken_ = fmt::format(text, std::forward<Args>(args)...);
   }
 
+  sim::Simulation& simulation_;
+  const GroupName group_;
+  StoredReplicas& stored_;
   const raft::Invariants& invariants_;
-  sim::Simulation* simulation_ = nullptr;
-  StoredReplicas stored_;
   LockPromises locks_;
   raft::Invariants votes_;
   std::map<ReplicaId, Acknowledged> acknowledged_;

@@ -1,0 +1,198 @@
+// See group_model.h. A state tells no observer of steps, so their replies come from the read with which
+// a coordinator tries them. The keys are compared after the state has applied the steps for good.
+#include "coterie/tools/trial/checks/group_model.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/tools/trial/checks/data_commands.h"
+
+namespace coterie::trial {
+
+namespace model = workload::model;
+
+GroupModel::GroupModel(ModelsOfGroups& others, const state::State& state, model::Model& model,
+                       Judge judge)
+    : others_(others), state_(state), model_(model), judge_(std::move(judge)) {
+  others.all.push_back(this);
+}
+
+std::optional<state::TransactionId> GroupModel::holder_of(const std::string& key) const {
+  const auto* holder =
+      state_.data().shard->locks.holder_of(state::lock_of_key(state::KeyPlace(key)));
+  return holder == nullptr ? std::nullopt : std::optional(holder->id);
+}
+
+bool GroupModel::is_obstructed(const std::string& key) const {
+  const auto& shard = state_.data().shard;
+  return shard != nullptr && (!shard->owned[state::key_slot(key)] || holder_of(key));
+}
+
+void GroupModel::set_time(int64_t now_ms) {
+  std::erase_if(expired_,
+                [&](const auto& one) { return holder_of(one.first.second) != one.second.holder; });
+  if (std::exchange(now_ms_, now_ms) == now_ms) return;
+  auto& keys = model_.data().keys;
+  for (const auto& [key, old] : std::exchange(expired_, {})) keys[key.first][key.second] = old.item;
+  const auto& shard = state_.data().shard;
+  const auto is_due = [&](const auto& field) { return field.second.deadline_ms <= now_ms; };
+  for (size_t db = 0; db < keys.size() && shard != nullptr && shard->locks.holds_any(); ++db) {
+    for (const auto& [key, item] : keys[db]) {
+      if (item->deadline_ms > now_ms && std::ranges::none_of(item->hash, is_due)) continue;
+      if (const auto holder = holder_of(key)) expired_[{db, key}] = {*holder, item};
+    }
+  }
+  model_.advance(now_ms);
+}
+
+void GroupModel::follow(const state::Operation& operation) {
+  const auto* commit = std::get_if<state::Commit>(&operation);
+  const auto* finish = std::get_if<state::Finish>(&operation);
+  if ((commit == nullptr && finish == nullptr) || state_.data().shard == nullptr) return;
+  transaction_ = commit != nullptr ? commit->id : finish->id;
+  const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
+  if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) return;
+  if (finish != nullptr) return follow_part(finish->part);
+  if (known->is_home) follow_part(commit->own);
+}
+
+std::vector<Payload> GroupModel::replies_to(std::vector<state::Step> steps) const {
+  const Payload request =
+      state::encode(state::Rehearse{.id = transaction_, .steps = std::move(steps)});
+  const std::string_view argument = request.view();
+  const Reply reply =
+      state_.read(*state::command_by_number(state::number::rehearse), 0, {&argument, 1});
+  return state::decode_answer<state::Rehearsed>(reply).value().replies;
+}
+
+std::optional<Reply> GroupModel::read_after_step(size_t db, const model::Words& words) const {
+  if (steps_.empty()) return {};
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  const state::CommandDefinition& command = *state::command_table().find(views);
+  PayloadBuilder read;
+  state::encode_command(read, command.number, static_cast<uint8_t>(db),
+                        std::span(views).subspan(command.name_words));
+  std::vector<state::Step> steps = steps_;
+  steps.emplace_back(state::CommandStep{read.take(), now_ms_});
+  return replies_to(std::move(steps)).back();
+}
+
+void GroupModel::follow_part(const state::Part& part) {
+  int64_t end_ms = std::max(now_ms_, part.time_ms);
+  const bool has_commands = std::ranges::any_of(part.steps, [](const state::Step& step) {
+    return std::holds_alternative<state::CommandStep>(step);
+  });
+  const auto replies =
+      has_commands ? replies_to(part.steps) : std::vector<Payload>(part.steps.size());
+  for (size_t i = 0; i < part.steps.size(); ++i) {
+    steps_.push_back(part.steps[i]);
+    follow_step(part.steps[i], replies.at(i));
+    end_ms = std::max(end_ms, now_ms_);
+    for (const auto& follower : others_.followers) follower(part.steps[i], state_, end_ms);
+  }
+  steps_.clear();
+  set_time(end_ms);
+}
+
+void GroupModel::follow_step(const state::Step& step, const Payload& reply) {
+  if (const auto* command = std::get_if<state::CommandStep>(&step)) {
+    follow_command(*command, reply);
+  } else if (const auto* result = std::get_if<state::ResultStep>(&step)) {
+    // The log does not say which command has led to it.
+    set_time(result->time_ms);
+    model_.adopt({result->db, "result", {}, {result->key}});
+    expired_.erase({result->db, result->key});
+  } else if (const auto* once = std::get_if<state::OnceStep>(&step)) {
+    if (!once_.emplace(once->client, once->number).second)
+      judge_.fail(fmt::format("number {} of a client of ONCE is executed again", once->number));
+  } else if (const auto* fence = std::get_if<state::FenceStep>(&step)) {
+    if (fence->token < std::exchange(fences_[fence->resource], fence->token))
+      judge_.fail(
+          fmt::format("{} takes token {} after a higher one", fence->resource, fence->token));
+  } else if (const auto* leaving = std::get_if<state::GiveUpStep>(&step)) {
+    give_up(*leaving);
+  } else if (const auto* arriving = std::get_if<state::AdoptStep>(&step)) {
+    adopt(*arriving);
+  } else if (const auto* rules = std::get_if<state::FeedRulesStep>(&step)) {
+    follow_feed(*rules);
+  }
+}
+
+void GroupModel::follow_command(const state::CommandStep& step, const Payload& reply) {
+  const auto request = state::CommandView::trusted(step.command.view());
+  std::vector<std::string_view> args;
+  request.args(args);
+  const model::Command command =
+      model_command(*state::command_by_number(request.command()), request.db(), args);
+  if (step.time_ms != 0) set_time(step.time_ms);
+  // Its token was chosen in the rehearsal, and other keys may have got higher ones since.
+  const int64_t token = std::exchange(model_.data().token, 0);
+  judge_.command(command, as_received(reply.view()));
+  model_.data().token = std::max(model_.data().token, token);
+  if (step.time_ms == 0) return;  // it concerns no keys
+  std::erase_if(expired_, [&](const auto& one) {
+    return one.second.holder == transaction_ &&
+           (command.keys.empty() || std::ranges::count(command.keys, one.first.second) > 0);
+  });
+}
+
+void GroupModel::follow_feed(const state::FeedRulesStep& step) {
+  const auto& [db, name] = step.feed;
+  if (!state_.data().shard->owned[state::key_slot(name)]) return;
+  if (!step.drops) return judge_.command({db, "feed|create", {name}}, as_received("+OK\r\n"));
+  model_.data().feeds.erase({db, name});
+  model_.data().keys[db].erase(name);
+}
+
+// As they were when they were locked: the target may have an earlier time.
+void GroupModel::copy_slots(const state::SlotSet& slots, ModelsOfGroups::Slots& into) const {
+  const model::Data& data = model_.data();
+  for (size_t db = 0; db < data.keys.size(); ++db) {
+    for (const auto& [key, item] : data.keys[db]) {
+      if (slots[state::key_slot(key)]) into.items[{db, key}] = item;
+    }
+  }
+  for (const auto& [key, old] : expired_) {
+    if (slots[state::key_slot(key.second)] && holder_of(key.second) == old.holder)
+      into.items[key] = old.item;
+  }
+  for (const model::Key& feed : data.feeds) {
+    if (slots[state::key_slot(feed.second)]) into.feeds.insert(feed);
+  }
+}
+
+void GroupModel::give_up(const state::GiveUpStep& step) {
+  ModelsOfGroups::Slots& leaving = others_.given_up[transaction_];
+  copy_slots(state::slot_set_of(step.slots), leaving);
+  for (const auto& [key, item] : leaving.items) {
+    model_.data().keys[key.first].erase(key.second);
+    model_.data().feeds.erase(key);
+    expired_.erase(key);
+    judge_.compare(key);
+  }
+}
+
+// The source has given the slots up, or still holds them locked for this transaction.
+void GroupModel::adopt(const state::AdoptStep& step) {
+  const state::SlotRanges* slots = state::slots_of_import(state_.data(), step.import);
+  if (slots == nullptr) return judge_.fail("slots are adopted that were not imported");
+  ModelsOfGroups::Slots arriving = std::move(others_.given_up[transaction_]);
+  for (const GroupModel* other : others_.all) {
+    const auto& shard = other->state_.data().shard;
+    if (other != this && shard != nullptr && shard->locks.find(transaction_) != nullptr)
+      other->copy_slots(state::slot_set_of(*slots), arriving);
+  }
+  set_time(0);  // so that what has arrived expires at the end of the part
+  model_.data().feeds.merge(arriving.feeds);
+  for (const auto& [key, item] : arriving.items) {
+    model_.data().keys[key.first][key.second] = item;
+    judge_.compare(key);
+  }
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,89 @@
+// What the reference model of one group must follow in addition once the cluster is sharded: the steps
+// of transactions, each at its own time, and keys that come and go with their slots. The keys of a slot
+// pass from model to model, so whatever a move loses or changes shows at its target.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/state.h"
+#include "coterie/tools/workload/model.h"
+
+namespace coterie::trial {
+
+class GroupModel;
+
+// What the models of one cluster share. It outlives them.
+struct ModelsOfGroups {
+  struct Slots {
+    std::map<workload::model::Key, std::shared_ptr<workload::model::Item>> items;
+    std::set<workload::model::Key> feeds;
+  };
+  // Is told each step of any group, with the state before its part and the log time of that part.
+  using Follower = std::function<void(const state::Step&, const state::State&, int64_t now_ms)>;
+
+  std::vector<const GroupModel*> all;
+  std::map<state::TransactionId, Slots> given_up;
+  std::vector<Follower> followers;
+};
+
+class GroupModel {
+ public:
+  struct Judge {
+    std::function<void(const workload::model::Command&, const resp::Value& reply)> command;
+    std::function<void(const workload::model::Key&)> compare;  // at the end of the entry
+    std::function<void(const std::string&)> fail;
+  };
+
+  // `model` is that of `state`. Both outlive it.
+  GroupModel(ModelsOfGroups& others, const state::State& state, workload::model::Model& model,
+             Judge judge);
+  GroupModel(const GroupModel&) = delete;
+  GroupModel& operator=(const GroupModel&) = delete;
+
+  // As Model::advance(). If time goes back, locked keys that have expired since then return.
+  void set_time(int64_t now_ms);
+  // The state is about to execute this operation.
+  void follow(const state::Operation& operation);
+  // While a step is judged: what a read would get just after it. Otherwise none.
+  std::optional<Reply> read_after_step(size_t db, const workload::model::Words& words) const;
+  // A transaction holds the key, or another group has it.
+  bool is_obstructed(const std::string& key) const;
+
+ private:
+  struct Expired {
+    state::TransactionId holder;
+    std::shared_ptr<workload::model::Item> item;  // as it was before
+  };
+
+  std::optional<state::TransactionId> holder_of(const std::string& key) const;
+  std::vector<Payload> replies_to(std::vector<state::Step> steps) const;
+  void follow_part(const state::Part& part);
+  void follow_step(const state::Step& step, const Payload& reply);
+  void follow_command(const state::CommandStep& step, const Payload& reply);
+  void follow_feed(const state::FeedRulesStep& step);
+  void copy_slots(const state::SlotSet& slots, ModelsOfGroups::Slots& into) const;
+  void give_up(const state::GiveUpStep& step);
+  void adopt(const state::AdoptStep& step);
+
+  ModelsOfGroups& others_;
+  const state::State& state_;
+  workload::model::Model& model_;
+  const Judge judge_;
+  int64_t now_ms_ = 0;
+  std::map<workload::model::Key, Expired> expired_;  // wholly or in part, while they were locked
+  state::TransactionId transaction_;                 // whose part is followed
+  std::vector<state::Step> steps_;                   // of that part, up to the one that is judged
+  std::set<std::pair<std::string, uint64_t>> once_;
+  std::map<std::string, uint64_t> fences_;
+};
+
+}  // namespace coterie::trial

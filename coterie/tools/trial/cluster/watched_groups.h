@@ -1,0 +1,71 @@
+// The checks that follow a log, once for each group: Raft's invariants, the promises (promises.h) and
+// the audit (checks/audit.h). An unsharded cluster has only the control group.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/cluster/promises.h"
+
+namespace coterie::trial {
+
+class WatchedGroups {
+ public:
+  struct Checks {
+    Checks(WatchedGroups& all, const GroupName& group)
+        : name(group),
+          promises(all.simulation_, group, all.stored_, invariants),
+          audit(all.models_) {}
+
+    const GroupName name;
+    raft::Invariants invariants;
+    Promises promises;
+    Audit audit;
+    Term newest_led;
+    std::vector<const raft::Raft*> touched;  // by the last event
+  };
+  struct Broken {
+    enum class Kind : uint8_t { invariant, promise, state, judgement };
+    Kind kind;
+    std::string reason;
+  };
+
+  // It hears the frames of the simulation. `keys`, if given, open encrypted files. Both outlive it.
+  WatchedGroups(sim::Simulation& simulation, const store::Keyring* keys);
+
+  // Called with all that takes effect on a disk.
+  void took_effect(NodeId node, const sim::DiskEffect& effect);
+  // After every event: finds the replicas that it may have changed, and returns their groups.
+  const std::vector<Checks*>& find_touched();
+  // Then checks these replicas.
+  std::optional<Broken> look();
+  // What an audit has found, or was told by clients.
+  std::optional<Broken> audits() const;
+  void finish_audits();
+
+  Checks& control() { return control_; }
+  // That of the group which owns all these keys by its committed entries. nullptr: none does.
+  Audit* audit_with(const std::vector<std::string>& keys);
+  CommandCounts counts() const;
+  uint64_t leaders() const { return leaders_; }  // terms in which somebody led
+
+ private:
+  Checks& of(const GroupName& group) { return all_.try_emplace(group, *this, group).first->second; }
+  void heard(NodeId from, const std::vector<Payload>& parts);
+  std::optional<Broken> look_at(Checks& group);
+
+  sim::Simulation& simulation_;
+  StoredReplicas stored_;
+  ModelsOfGroups models_;
+  std::map<GroupName, Checks> all_;
+  Checks& control_ = of({});
+  std::vector<Checks*> touched_;
+  uint64_t leaders_ = 0;
+};
+
+}  // namespace coterie::trial

@@ -1,0 +1,128 @@
+// See sharding.h.
+#include "coterie/tools/trial/shards/sharding.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/shards/lost_majority.h"
+#include "coterie/tools/trial/shards/workloads.h"
+#include "coterie/tools/workload/conversation.h"
+
+namespace coterie::trial {
+
+namespace {
+
+constexpr uint32_t steward_client = 700;
+
+// REQUIRES: kind != lists
+std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
+  constexpr std::unique_ptr<Workload> (*makers[shard_client_kinds - 1])() = {
+      accounts_workload, items_workload,   waiters_workload,   sleepers_workload, tokens_workload,
+      census_workload,   flushes_workload, deadlines_workload, catalog_workload,  order_workload,
+      room_workload,     feeds_workload,   creations_workload, evictions_workload};
+  return makers[static_cast<size_t>(kind)]();
+}
+
+}  // namespace
+
+// Reads leave no trace in a log, so the audit is told of them here.
+class Sharding::Tap final : public Wiretap {
+ public:
+  Tap(Sharding& sharding, bool may_be_refused)
+      : sharding_(sharding), may_be_refused_(may_be_refused) {}
+
+  void sent(const std::vector<std::string>& words) override {
+    if (words[0] == "SELECT") db_ = static_cast<uint8_t>(std::atoi(words[1].c_str()));
+    const std::vector<std::string_view> views(words.begin(), words.end());
+    const state::CommandDefinition* command = state::command_table().find(views);
+    if (command == nullptr || !is_data_command(*command) ||
+        !state::arity_fits(*command, words.size()))
+      return;
+    const auto args = std::span(views).subspan(command->name_words);
+    if (class_of_request(*command, args) != state::CommandClass::read) return;
+    const workload::model::Command read = model_command(*command, db_, args);
+    if (Audit* audit = sharding_.watched_.audit_with(read.keys))
+      audit->begin_read({db_, words, read});
+  }
+  void arrived(Index) override {}
+  void pushed(const resp::Value&) override {}
+  void answered(const resp::Value& value) override {
+    ++sharding_.watched_.control().audit.answers_checked;
+    std::string& surprise = sharding_.setting_.seen.surprise;
+    if (may_be_refused_ || !sharding_.calm_ || !surprise.empty()) return;
+    if (!value.is_error() || value.text.starts_with("OOM")) return;
+    if (workload::says_not_executed(value.text) || value.text.starts_with("UNKNOWN"))
+      surprise = "without any fault, a client is answered: " + value.text;
+  }
+
+ private:
+  Sharding& sharding_;
+  const bool may_be_refused_;
+  uint8_t db_ = 0;
+};
+
+Sharding::Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGroups& watched,
+                   Await await)
+    : setting_(std::move(setting)),
+      groups_(groups),
+      watched_(watched),
+      await_(std::move(await)),
+      steward_(setting_, steward_client),
+      calm_(setting_.plan.faults.empty() && !setting_.plan.ambushes && !setting_.plan.sites &&
+            !setting_.plan.changes_members()) {}
+
+std::unique_ptr<Runner> Sharding::talk(uint32_t number, const PlannedClient& client) {
+  std::unique_ptr<Workload>& workload = workloads_[*client.across];
+  if (workload == nullptr) workload = make_workload(*client.across);
+  return std::make_unique<Talk>(setting_, number, workload.get(), client);
+}
+
+std::unique_ptr<Wiretap> Sharding::tap(uint32_t number) {
+  return std::make_unique<Tap>(*this, number >= ShardOperator::first_client);
+}
+
+void Sharding::move_to(const std::vector<NodeId>& nodes) {
+  operator_.move_to(nodes);
+  steward_.move_to(nodes);
+}
+
+bool Sharding::await_steward() {
+  return await_([&] {
+    return steward_.done() ? std::nullopt : std::optional(steward_.describe() + " waits");
+  });
+}
+
+bool Sharding::for_each_workload(void (Workload::*action)(Talk&)) {
+  for (auto& [kind, workload] : workloads_) {
+    (*workload.*action)(steward_);
+    if (!await_steward()) return false;
+    steward_.insist({{"SELECT", "0"}}, {});
+    if (!await_steward()) return false;
+  }
+  return true;
+}
+
+void Sharding::finish() {
+  operator_.finish();
+  const auto& shard = watched_.control().audit.state().data().shard;
+  slots_have_moved_ = shard != nullptr && !shard->owned.all();
+}
+
+bool Sharding::settle() {
+  return await_([&] {
+    operator_.shard_if_needed();
+    return operator_.idle() ? groups_.unsettled() : "the operator gets no answer";
+  });
+}
+
+void Sharding::lose_a_majority() {
+  calm_ = false;
+  if (stop_a_majority(setting_.simulation, *groups_.map(), steward_)) await_steward();
+}
+
+}  // namespace coterie::trial
