@@ -14,6 +14,7 @@
 #include "coterie/server/shard/groups/groups_test_util.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
 #include "coterie/server/state/catalog.h"
+#include "coterie/tools/trial/trial.h"
 #include "tests/mutants/hunt.h"
 
 namespace coterie::trial {
@@ -23,7 +24,6 @@ struct Trap {
   std::string bug;
   ShardClientKind workload;
   std::set<FaultKind> faults;
-  uint64_t seed;  // the search begins with one that has found it
 };
 void PrintTo(const Trap& trap, std::ostream* out) { *out << trap.bug; }
 
@@ -41,7 +41,7 @@ Plan plan_for(const Trap& trap, uint64_t seed) {
 class ShardMutants : public ::testing::TestWithParam<Trap> {};
 
 TEST_P(ShardMutants, IsFound) {
-  for (uint64_t seed = GetParam().seed; seed < GetParam().seed + 60; ++seed) {
+  for (uint64_t seed = 1; seed <= 80; ++seed) {
     const Plan plan = plan_for(GetParam(), seed);
     const std::optional<Found> found = try_plan(GetParam().bug, plan);
     if (!found) continue;
@@ -56,26 +56,27 @@ TEST_P(ShardMutants, IsFound) {
 std::vector<Trap> traps() {
   using enum ShardClientKind;
   using F = FaultKind;
-  return {{"shard-move-skips-last-round", accounts, {}, 1},
-          {"shard-ownership-unchecked", lists, {}, 1},
-          {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}, 2},
-          {"shard-source-keeps-keys", census, {}, 1},
-          {"shard-restart-keeps-values", accounts, {}, 1},
-          {"shard-read-ignores-locks", lists, {}, 1},
-          {"shard-revision-not-carried", tokens, {}, 8},
-          {"shard-time-not-carried", tokens, {F::step, F::drift}, 3},
-          {"shard-once-not-kept", lists, {F::crash, F::fragile}, 1},
-          {"shard-imported-keys-visible", census, {}, 1},
-          {"shard-move-misses-flush", flushes, {}, 2},
-          {"shard-flush-misses-moved-slots", flushes, {}, 5},
-          {"shard-script-calls-unchecked", accounts, {}, 1},
-          {"shard-step-at-own-time", deadlines, {}, 1},
-          {"shard-locked-key-expires", deadlines, {}, 1},
-          {"shard-locked-key-evicted", evictions, {}, 1},
-          {"shard-snapshot-wants-rising-revisions", creations, {}, 1},
-          {"shard-pipeline-overtakes", order, {}, 1},
-          {"shard-watch-misses-move", creations, {}, 1},
-          {"shard-feed-ends-in-halves", feeds, {}, 1}};
+  return {{"shard-move-skips-last-round", accounts, {}},
+          {"shard-ownership-unchecked", lists, {}},
+          {"shard-replica-deleted-before-removal", lists, {F::crash, F::partition}},
+          {"shard-source-keeps-keys", census, {}},
+          {"shard-restart-keeps-values", accounts, {}},
+          {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},
+          {"shard-revision-not-carried", tokens, {}},
+          {"shard-time-not-carried", tokens, {F::step, F::drift}},
+          {"shard-once-not-kept", lists, {F::crash, F::fragile}},
+          {"shard-imported-keys-visible", census, {}},
+          {"shard-move-misses-flush", flushes, {}},
+          {"shard-flush-misses-moved-slots", flushes, {}},
+          {"shard-script-calls-unchecked", accounts, {}},
+          {"shard-step-at-own-time", deadlines, {}},
+          {"shard-locked-key-expires", deadlines, {}},
+          {"shard-locked-key-evicted", evictions, {}},
+          {"shard-snapshot-wants-rising-revisions", creations, {}},
+          {"shard-pipeline-overtakes", order, {}},
+          {"shard-watch-misses-move", creations, {}},
+          {"shard-feed-ends-in-halves", feeds, {}},
+          {"rename-drops-deadline", crossings, {}}};
 }
 
 INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), [](const auto& one) {
@@ -83,6 +84,38 @@ INSTANTIATE_TEST_SUITE_P(Planted, ShardMutants, ::testing::ValuesIn(traps()), []
   std::ranges::replace(name, '-', '_');
   return name;
 });
+
+// The first failure in a data group. The control group would show the bug before there is one, so the
+// bug begins halfway through each run. These runs have no faults: nothing is lost, and replicas agree.
+TrialReport failure_in_a_data_group(const std::string& bug, const PlannedClient& client) {
+  TrialOptions options;
+  options.watch = [&](sim::Simulation& simulation) {
+    simulation.after(milliseconds(1'500), [&] { EXPECT_TRUE(choose_mutant(bug)); });
+  };
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Plan plan = plan_for({bug, ShardClientKind::lists, {}}, seed);
+    for (auto& [number, planned] : plan.clients) planned = client;
+    TrialReport report = run_trial(plan, options);
+    choose_mutant("");
+    if (!report.reason.starts_with("group ")) continue;
+    fmt::print("{}, seed {}: {}\n", bug, seed, report.reason);
+    EXPECT_TRUE(run_trial(plan).passed()) << "the run also fails without " << bug;
+    return report;
+  }
+  return {};
+}
+
+TEST(DataGroups, AreHeldToThePromises) {
+  for (const char* bug : {"reply-before-sync", "commit-when-appended", "fsync-skipped"})
+    EXPECT_TRUE(failure_in_a_data_group(bug, {}).promise) << bug;
+}
+
+TEST(DataGroups, AreJudgedByTheModel) {
+  PlannedClient client;
+  client.kind = workload::Kind::priorities;
+  const TrialReport report = failure_in_a_data_group("bzpopmin-takes-highest", client);
+  EXPECT_NE(report.reason.find("the model expects"), std::string::npos) << report.reason;
+}
 
 // Random runs rarely meet the moments that these two need. Each is true of a correct cluster.
 bool a_failed_transaction_leaves_nothing() {

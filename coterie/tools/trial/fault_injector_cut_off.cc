@@ -16,7 +16,7 @@ namespace coterie::trial {
 
 namespace {
 constexpr uint32_t writer = 902;  // the number of the client that writes in vain
-constexpr int writes = 300;
+constexpr int writes_in_vain = 300;
 constexpr Duration between_writes = milliseconds(1);
 
 uint32_t side_of(NodeId node) { return uint32_t{1} << (node.value - 1); }
@@ -117,7 +117,7 @@ void FaultInjector::write_in_vain(const PlannedFault& fault, NodeId node) {
   workload::Step write;
   write.words = {"SET", "written-in-vain", "x"};
   write.patience = seconds(1);
-  for (int i = 0; i < writes; ++i)
+  for (int i = 0; i < writes_in_vain; ++i)
     simulation_.after(between_writes * i, [client, write] { client->command(write, [](auto) {}); });
 }
 

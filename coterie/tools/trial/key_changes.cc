@@ -172,8 +172,9 @@ void KeyChanges::change(NodeId node, std::optional<size_t> key) {
   keys.current = key;
   keys.checked_in.reset();
   simulation_.poke(node, [this, node] {
-    node::Node* served = static_cast<ServedNode*>(simulation_.process(node))->node();
-    if (served != nullptr && served->status().encryption) served->set_keys(keyring_of(node));
+    ServedNode* served = served_at(simulation_, node);
+    if (served != nullptr && served->node()->status().encryption)
+      served->sharded()->set_keys(keyring_of(node));
   });
 }
 
@@ -183,7 +184,9 @@ bool KeyChanges::reports_up_to_date(NodeId node) const {
   const auto& reencryption = served->replica()->reencryption();
   if (!reencryption) return false;
   const node::EncryptionStatus status = reencryption->status();
-  return status.up_to_date && status.key_id == id_of(nodes_.at(node).current);
+  if (!status.up_to_date || status.key_id != id_of(nodes_.at(node).current)) return false;
+  return plan_.shards == 0 ||
+         served_at(simulation_, node)->sharded()->status().encryption->up_to_date;
 }
 
 NodeId KeyChanges::behind(const std::vector<NodeId>& members) const {

@@ -39,7 +39,7 @@ bool was_without_effect(const resp::Value& reply) {
 
 RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audit& audit,
                              const std::function<void(std::string&)>& edit)
-    : audit_(audit) {
+    : audit_(audit), judged_(plan.shards == 0) {
   std::vector<NodeId> nodes(plan.founders());
   for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
   clients_.reserve(plan.recipes);
@@ -48,6 +48,7 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audi
                                                       mix_seed(mix_seed(plan.seed, 3'701), i),
                                                       plan.dependent_jobs, edit));
   }
+  if (!judged_) return;
   audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
                        int64_t now_ms) { executed(command, reply, now_ms); });
 }
@@ -93,6 +94,7 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
 }
 
 std::optional<std::string> RecipeClients::check(const state::State& state) const {
+  if (!judged_) return std::nullopt;
   const resp::Value counter =
       as_received(read_from(state, 0, {"GET", RecipeClient::jobs_counter}).view());
   const std::string writes = counter.is_null() ? "0" : counter.text;

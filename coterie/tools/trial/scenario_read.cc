@@ -10,6 +10,7 @@
 #include "coterie/base/written_number.h"
 #include "coterie/base/written_text.h"
 #include "coterie/tools/trial/plan/mutants.h"
+#include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 #include "coterie/tools/trial/scenario.h"
 
@@ -306,21 +307,13 @@ class Reader {
     for (const auto& [number, client] : plan.clients) {
       if (client.across && plan.shards == 0)
         return bad(fmt::format("client {} needs a sharded cluster: add a line `shards 3`", number));
-      if (workload::is_generated(client.kind) && plan.shards != 0)
-        return bad(fmt::format("client {} does not work in a sharded cluster", number));
+      if (client.across && has_generated_clients(plan))
+        return bad(fmt::format("client {} does not go with generated commands", number));
     }
     if (plan.shards == 0 && !plan.shard_changes.empty())
       return bad("changes of shards need a sharded cluster: add a line `shards 3`");
-    if (plan.shards != 0 &&
-        (plan.ambushes || plan.readers || plan.logins || plan.replays || plan.many_names))
-      return bad(
-          "`shards` does not go with `ambushes`, `readers`, `logins`, `replays` or `many-names`");
-    const bool others = plan.restricted + plan.eventual + plan.recipes + plan.feeds > 0;
-    if (plan.shards != 0 &&
-        (others || plan.changes_members() || plan.sites || plan.encryption || plan.early))
-      return bad(
-          "`shards` does not go with changes of members, `spares`, `restricted`, `eventual`, "
-          "`recipes`, `feeds`, `sites`, `encryption` or `early`");
+    if (plan.shards != 0 && (plan.eventual > 0 || plan.readers || plan.many_names || plan.early))
+      return bad("`shards` does not go with `eventual`, `readers`, `many-names` or `early`");
     return {};
   }
 

@@ -72,7 +72,8 @@ void FeedFollower::read_view(const Words& command, int attempts, const Then& the
   send_(short_pause(), moves, command, [=, this](const resp::Value& reply) {
     if (!reply.is_error()) return then(reply);
     const bool has_ended = is_refusal(reply, "NOVIEW");
-    if (is_refusal(reply, "ERR") || (has_ended && judge_.find(view_) != nullptr))
+    if (is_refusal(reply, "ERR") ||
+        (has_ended && !judge_.is_sharded() && judge_.find(view_) != nullptr))
       report("it is refused although its lease is running: " + reply.text, "a view");
     if (!has_ended && attempts > 1) return read_view(command, attempts - 1, then);
     if (command[1] == "GET") position_.clear();  // the mirror has half of that key
@@ -118,7 +119,7 @@ void FeedFollower::take_entry(const resp::Value& fields) {
   if (!is_inside_transaction_) revision_before_ = revision_;
   const std::string type = field_named(fields, "type");
   const uint64_t revision = revision_in(fields);
-  if (!type.empty() && type != "stream" && revision <= revision_before_)
+  if (!type.empty() && type != "stream" && revision <= revision_before_ && !judge_.is_sharded())
     report("an entry tells of no change: " + readable(resp::describe(fields)), "the stream");
   revision_ = std::max(revision_, revision);
   report(mirror_.apply_entry(fields), "the mirror");

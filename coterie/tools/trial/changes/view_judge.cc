@@ -1,7 +1,9 @@
 // See view_judge.h.
 #include "coterie/tools/trial/changes/view_judge.h"
 
+#include <algorithm>
 #include <cstdlib>
+#include <functional>
 
 #include <fmt/format.h>
 
@@ -13,6 +15,27 @@ namespace coterie::trial {
 ViewJudge::ViewJudge(Audit& audit) : audit_(audit) {
   audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
                        int64_t now_ms) { executed(command, reply, now_ms); });
+  audit_.follow_steps(std::bind_front(&ViewJudge::stepped, this));
+}
+
+bool ViewJudge::is_sharded() const { return audit_.state().data().shard != nullptr; }
+
+// Each group adds its own keys to a view, as they are at the time of that view.
+void ViewJudge::stepped(const state::Step& step, const state::State& group, int64_t now_ms) {
+  const auto* opening = std::get_if<state::OpenViewStep>(&step);
+  if (opening == nullptr) return;
+  state::StateData data = group.data();
+  data.now_ms = opening->time_ms;
+  state::State then(std::move(data));
+  then.observe_by(nullptr);
+  then.report_to(nullptr);
+  const auto ask = [&](const MirroredValue::Words& words) {
+    return as_received(read_from(then, opening->db, words).view());
+  };
+  Opened& opened = views_[opening->id];
+  opened.keys.merge(read_keys(ask, opening->prefixes));
+  opened.has_backlog |= then.data().keyspace.next_deadline_ms() <= opening->time_ms;
+  opened.deadline_ms = std::max(opened.deadline_ms, now_ms + opening->ttl_ms);
 }
 
 state::State ViewJudge::unobserved_state() const {

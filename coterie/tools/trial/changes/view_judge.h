@@ -30,12 +30,15 @@ class ViewJudge {
   const Opened* find(const std::string& id) const;
   // Whether a reader at this position still has its last entry in the feed's stream.
   bool has_entry_at(const std::string& feed, const std::string& position) const;
+  // Then leases end at another time in each group, and revisions rise only for each key.
+  bool is_sharded() const;
   void fail(std::string reason) { audit_.fail(std::move(reason)); }
 
   uint64_t comparisons = 0;  // of a mirror that has followed a feed
 
  private:
   void executed(const workload::model::Command& command, const resp::Value& reply, int64_t now_ms);
+  void stepped(const state::Step& step, const state::State& group, int64_t now_ms);
   state::State unobserved_state() const;
 
   Audit& audit_;

@@ -131,7 +131,9 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   effects_.clear();
   replies_seen_ = closed_seen_ = 0;
   last_request_ = {};
-  group_.set_time(std::max(state_.now_ms(), entry.stamp_ms));
+  // A transaction may raise the time further. What falls due by that waits for the next entry.
+  const int64_t now_ms = std::max(state_.now_ms(), entry.stamp_ms);
+  group_.set_time(now_ms);
   follow_eviction(entry);
   note_requests(entry);
   report_changes();
@@ -148,9 +150,9 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
   for (const model::Key& key : std::exchange(named_, {})) fail(model_.compare(key));
   for (const Waiter& waiter : waiters_) {
     const state::Offer* offer = offer_to(waiter);
-    if (offer == nullptr && waiter.deadline_ms < state_.now_ms())
+    if (offer == nullptr && waiter.deadline_ms < now_ms)
       fail(fmt::format("{} waits beyond its timeout", describe(waiter.command)));
-    if (offer != nullptr && offer->until_ms < state_.now_ms())
+    if (offer != nullptr && offer->until_ms < now_ms)
       fail(fmt::format("the offer to {} does not lapse", describe(waiter.command)));
   }
   if (is_sharded() && state_.data().shard->mismatches != 0)
@@ -200,6 +202,8 @@ void JudgedState::follow_operation(uint64_t number) {
     coming_.pop_front();
     const auto session = state_.session(next.request.first);
     if (next.request.second != number || !session || session->last_applied + 1 != number) continue;
+    // It may serve waiters before it has its own reply.
+    if (is_sharded()) last_request_ = next.request;
     if (next.operation) group_.follow(*next.operation);
     return;
   }

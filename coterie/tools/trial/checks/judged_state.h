@@ -152,7 +152,7 @@ class JudgedState final : private state::Observer {
   std::map<Request, uint32_t> users_;               // of this entry
   std::deque<Coming> coming_;                       // likewise
   std::set<Request> cancellations_;                 // likewise
-  Request last_request_;                            // of this entry, that has a reply
+  Request last_request_;                            // of this entry, that was executed
   std::vector<Waiter> waiters_;                     // in the order in which they came
   size_t replies_seen_ = 0, closed_seen_ = 0;       // of effects_
   std::set<workload::model::Key> named_;            // by the writes of this entry

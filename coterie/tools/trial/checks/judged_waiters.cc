@@ -74,7 +74,7 @@ void JudgedState::catch_up() {
       if (waiter != waiters_.end()) waiter->offered = true;
       continue;
     }
-    if (waiter == waiters_.end()) last_request_ = request;
+    if (waiter == waiters_.end() && !is_sharded()) last_request_ = request;
     listener_.replied(request, given.reply.view());
     if (replies_seen_ + 1 == effects_.replies.size())
       fail(wrongly_refused(state_, given.reply.view()));

@@ -241,7 +241,6 @@ PlanOptions sharded_plan_options(uint32_t shards) {
 }
 
 Plan draw_plan(const PlanOptions& options) {
-  if (options.everything) return draw_everything(options);
   if (options.shards > 0) {
     PlanOptions one_group = options;
     one_group.shards = 0;
@@ -252,6 +251,7 @@ Plan draw_plan(const PlanOptions& options) {
     draw_shards(plan, options);
     return plan;
   }
+  if (options.everything) return draw_everything(options);
   if (options.members) {
     PlanOptions with_spares = options;
     with_spares.members = false;

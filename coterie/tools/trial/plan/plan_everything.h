@@ -13,7 +13,8 @@ namespace coterie::trial {
 
 // The usual size of such a run. Its number of nodes is 0, which leaves it to the seed.
 PlanOptions everything_plan_options();
-// A feature that `options` asks for is in every plan. REQUIRES: options.shards == 0
+// A feature that `options` asks for is in every plan.
+// REQUIRES: options.shards == 0; draw_plan() adds the shards afterwards
 Plan draw_everything(const PlanOptions& options);
 // The names of the features that a plan has, in a fixed order.
 std::vector<std::string_view> features_of(const Plan& plan);

@@ -8,6 +8,7 @@
 
 #include "coterie/server/state/format/slot.h"
 #include "coterie/tools/trial/plan/plan.h"
+#include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/plan/scenario_syntax.h"
 
 namespace coterie::trial {
@@ -15,8 +16,8 @@ namespace coterie::trial {
 namespace {
 
 constexpr std::array<std::string_view, shard_client_kinds> shard_client_names = {
-    "accounts", "items", "waiters", "sleepers", "tokens",    "census",    "flushes", "deadlines",
-    "catalog",  "order", "room",    "feeds",    "creations", "evictions", "lists"};
+    "accounts", "items", "waiters", "sleepers", "tokens",    "census",    "flushes",   "deadlines",
+    "catalog",  "order", "room",    "feeds",    "creations", "crossings", "evictions", "lists"};
 
 struct ShardChangeSyntax {
   std::string_view name, takes;
@@ -33,9 +34,6 @@ bool destroys_data(const PlannedFault& fault) {
 }
 
 void fit_faults_to_shards(Random& random, Plan& plan, bool may_drop_faults) {
-  // Whether a write that went astray is noticed depends on what follows it in its own log, which the
-  // injector cannot tell among several.
-  std::erase_if(plan.faults, [](const auto& fault) { return fault.kind == FaultKind::misdirect; });
   // Without faults no client may see an error, which only such a run can show.
   if (random.chance(0.1) && may_drop_faults) plan.faults.clear();
   // A client waits as soon as one of its groups does, so long faults leave little to check.
@@ -80,8 +78,9 @@ PlannedShardChange draw_shard_change(Random& random, const Plan& plan, uint32_t 
   const uint32_t group = some(0, 11), tag = some(0, shared_tags - 1);
   const uint32_t copies = some(std::min(copies_least, plan.nodes), std::min(5u, plan.nodes));
   const uint32_t slot = state::key_slot(shared_tag(tag)), what = some(0, 99);
-  if (what < 45) return {{}, Kind::move, {group, slot, slot}};
-  if (what < 70) return {{}, Kind::move_used, {group}};
+  const bool by_ranges = has_generated_clients(plan);  // their keys have no tags and no history
+  if (what < 45 && !by_ranges) return {{}, Kind::move, {group, slot, slot}};
+  if (what < 70 && !by_ranges) return {{}, Kind::move_used, {group}};
   if (what < 78) {
     const uint32_t first = some(0, state::slots - 1);
     return {{}, Kind::move, {group, first, std::min(first + some(0, 4'000), state::slots - 1)}};
@@ -90,7 +89,7 @@ PlannedShardChange draw_shard_change(Random& random, const Plan& plan, uint32_t 
   if (what < 86) return {{}, Kind::remove, {group}};
   if (what < 90) return {{}, Kind::rebalance, {random.chance(0.5) ? 0 : some(50'000, 500'000)}};
   if (what < 94) return {{}, Kind::copies, {group, copies}};
-  if (what < 95) return {{}, Kind::zone, {group}};
+  if (what < 95 && !plan.sites) return {{}, Kind::zone, {group}};
   if (what < 98) return {{}, Kind::pin, {group, tag}};
   if (what < 99) return {{}, Kind::unpin, {tag}};
   return {{}, Kind::replace_after, {1}};
@@ -145,7 +144,10 @@ Result<PlannedShardChange> parse_shard_change(std::string_view line) {
 void draw_shards(Plan& plan, const PlanOptions& options) {
   Random random(mix_seed(plan.seed, 85));
   plan.shards = options.shards;
-  plan.early = false;
+  plan.early = plan.readers = plan.many_names = false;
+  plan.eventual = 0;
+  // The workload `feeds` has a stream that mirrors would take for data.
+  if (!has_generated_clients(plan)) plan.feeds = 0;
   plan.freeze = random.chance(0.1);
   plan.frozen_ms = 0;
   if (plan.freeze) plan.knobs.request_timeout_ms = 1'000;  // that check waits for two timeouts
@@ -154,9 +156,12 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   // Their checks are about one group.
   plan.knobs.long_work_ms = plan.knobs.catch_up_log_kib = plan.knobs.slow_apply_ms = 0;
   fit_faults_to_shards(random, plan, options.only.empty());
-  draw_shard_clients(random, plan);
+  // Generated commands would destroy the keys of the workloads.
+  const bool generated = has_generated_clients(plan) && !options.workload;
+  if (!generated) draw_shard_clients(random, plan);
+  const bool may_evict = !generated && !options.everything && !plan.sites && plan.recipes == 0;
   std::optional<ShardClientKind> only = options.workload;
-  if (random.chance(0.03) && !only) only = ShardClientKind::evictions;
+  if (random.chance(0.03) && !only && may_evict) only = ShardClientKind::evictions;
   for (auto& [number, client] : plan.clients) {
     if (only) {
       client.across = only;

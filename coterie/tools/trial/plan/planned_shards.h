@@ -31,6 +31,7 @@ enum class ShardClientKind : uint8_t {
   room,
   feeds,
   creations,
+  crossings,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

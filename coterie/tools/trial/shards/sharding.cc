@@ -9,6 +9,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/shards/lost_majority.h"
 #include "coterie/tools/trial/shards/workloads.h"
 #include "coterie/tools/workload/conversation.h"
@@ -22,9 +23,10 @@ constexpr uint32_t steward_client = 700;
 // REQUIRES: kind != lists
 std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
   constexpr std::unique_ptr<Workload> (*makers[shard_client_kinds - 1])() = {
-      accounts_workload, items_workload,   waiters_workload,   sleepers_workload, tokens_workload,
-      census_workload,   flushes_workload, deadlines_workload, catalog_workload,  order_workload,
-      room_workload,     feeds_workload,   creations_workload, evictions_workload};
+      accounts_workload,  items_workload,     waiters_workload,  sleepers_workload,
+      tokens_workload,    census_workload,    flushes_workload,  deadlines_workload,
+      catalog_workload,   order_workload,     room_workload,     feeds_workload,
+      creations_workload, crossings_workload, evictions_workload};
   return makers[static_cast<size_t>(kind)]();
 }
 
@@ -114,6 +116,10 @@ void Sharding::finish() {
 }
 
 bool Sharding::settle() {
+  // Slots do not move to a group that has no room for them.
+  if (has_generated_clients(setting_.plan))
+    steward_.insist({{"CONFIG", "SET", "maxmemory", "0"}}, {});
+  if (!await_steward()) return false;
   return await_([&] {
     operator_.shard_if_needed();
     return operator_.idle() ? groups_.unsettled() : "the operator gets no answer";
@@ -121,6 +127,7 @@ bool Sharding::settle() {
 }
 
 void Sharding::lose_a_majority() {
+  if (setting_.plan.changes_members()) return;  // the control group may be left with few voters
   calm_ = false;
   if (stop_a_majority(setting_.simulation, *groups_.map(), steward_)) await_steward();
 }

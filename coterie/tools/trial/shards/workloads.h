@@ -25,6 +25,8 @@ std::unique_ptr<Workload> flushes_workload();
 std::unique_ptr<Workload> catalog_workload();
 // creations_workload.cc
 std::unique_ptr<Workload> creations_workload();
+// crossings_workload.cc
+std::unique_ptr<Workload> crossings_workload();
 // feed_workload.cc
 std::unique_ptr<Workload> feeds_workload();
 
