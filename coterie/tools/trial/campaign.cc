@@ -44,6 +44,7 @@ std::string in_words(const CampaignOptions& options) {
                   nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
   if (options.plan.everything) text += ", everything";
   if (options.plan.shards > 0) text += fmt::format(", {} groups", options.plan.shards);
+  if (options.plan.shard_first) text += ", sharded first";
   if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
   if (options.plan.quotas) text += ", quotas";
   if (options.plan.documents) text += ", documents";
@@ -111,7 +112,7 @@ CampaignResults run_campaign(const CampaignOptions& options, const AfterSeed& af
   for (uint64_t seed = options.first_seed; seed <= options.last_seed; ++seed) {
     if ((seed - options.first_seed) % options.shards != options.shard - 1) continue;
     const Plan plan = plan_of_seed(options, seed);
-    const TrialReport report = run_trial(plan, {});
+    const TrialReport report = options.run(plan, {});
     add(results, options, plan, report);
     auto now = reached_now(options.plan);
     for (const auto& [name, count] : now) results.in_seeds[name] += count > before[name] ? 1 : 0;

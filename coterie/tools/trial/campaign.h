@@ -23,6 +23,7 @@ struct CampaignOptions {
   PlanOptions plan;                // its seed is set to each
   std::string mutant;              // for the record
   std::string flags;               // the command line's besides the seeds, for who replays one
+  TrialReport (*run)(const Plan&, const TrialOptions&) = run_trial;
 };
 
 struct SeedOutcome {

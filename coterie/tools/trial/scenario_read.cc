@@ -152,6 +152,7 @@ const std::vector<Setting>& scenario_settings() {
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
+      {"shard-first", "yes or no", read_plan_switch<&Plan::shard_first>},
       {"sites", "yes or no", read_plan_switch<&Plan::sites>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };

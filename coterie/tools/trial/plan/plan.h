@@ -129,6 +129,7 @@ struct Plan {
   bool many_names = false;      // ONCE gets more names than it keeps; the same
   bool ambushes = false;        // nodes lose power just after rare steps: ambushes.h
   bool dependent_jobs = false;  // the clients of `recipes` also add jobs that wait for others
+  bool shard_first = false;     // the cluster is sharded before clients and faults begin
 
   uint32_t founders() const { return nodes - spares; }
   bool changes_members() const { return spares != 0 || !changes.empty(); }
@@ -158,6 +159,7 @@ struct PlanOptions {
   bool leases = false;
   bool everything = false;  // the seed adds further features: plan_everything.h
   bool dependent_jobs = false;
+  bool shard_first = false;
 };
 
 // The usual size of a sharded run: more nodes than copies, so that clients use nodes without a replica.

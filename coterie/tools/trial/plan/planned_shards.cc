@@ -146,6 +146,7 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   plan.shards = options.shards;
   plan.early = plan.readers = plan.many_names = false;
   plan.eventual = 0;
+  plan.shard_first = options.shard_first;
   // The workload `feeds` has a stream that mirrors would take for data.
   if (!has_generated_clients(plan)) plan.feeds = 0;
   plan.freeze = random.chance(0.1);

@@ -109,6 +109,10 @@ bool Sharding::for_each_workload(void (Workload::*action)(Talk&)) {
   return true;
 }
 
+bool Sharding::set_up() {
+  return for_each_workload(&Workload::set_up) && (!setting_.plan.shard_first || settle());
+}
+
 void Sharding::finish() {
   operator_.finish();
   const auto& shard = watched_.control().audit.state().data().shard;

@@ -34,7 +34,7 @@ class Sharding {
   void move_to(const std::vector<NodeId>& nodes);
 
   // In this order.
-  bool set_up() { return for_each_workload(&Workload::set_up); }
+  bool set_up();
   void start() { operator_.start(); }
   void finish();
   bool settle();
