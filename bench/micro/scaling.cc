@@ -14,9 +14,9 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/written_number.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan_settings.h"
-#include "coterie/tools/trial/shards/group_replicas.h"
-#include "coterie/tools/trial/sim_client.h"
 
 namespace coterie::bench {
 namespace {

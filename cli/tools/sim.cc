@@ -20,7 +20,7 @@
 #include "coterie/tools/trial/key_changes.h"
 #include "coterie/tools/trial/plan/mutants.h"
 #include "coterie/tools/trial/plan/plan_everything.h"
-#include "coterie/tools/trial/shards/shard_trial.h"
+#include "coterie/tools/trial/trial.h"
 
 namespace coterie::cli {
 
@@ -86,6 +86,7 @@ struct SimFlags {
   bool quotas = false;
   bool documents = false;
   bool sites = false;
+  bool shard_first = false;
   bool leases = false;
   bool members = false;
   bool everything = false;
@@ -136,6 +137,7 @@ struct SimFlags {
         "--shards", "N", shards,
         "shard the cluster into N groups, 0 to 16, and keep moving their slots and replicas; "
         "the defaults are then 5 nodes, 12 clients and 3 seconds");
+    flags.on("--shard-first", shard_first, "shard the cluster before the clients begin");
     flags.text("--workload", "KIND", workload,
                "with --shards: all clients are of this kind, instead of a mix");
     flags.text("--mutant", "NAME", mutant,
@@ -174,10 +176,10 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
                     "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
-      {"--seed",   "--nodes",      "--clients",       "--restricted", "--eventual", "--recipes",
-       "--feeds",  "--shards",     "--workload",      "--duration",   "--pause",    "--faults",
-       "--limits", "--everything", "--quotas",        "--documents",  "--members",  "--encryption",
-       "--sites",  "--leases",     "--dependent-jobs"},
+      {"--seed",   "--nodes",      "--clients",        "--restricted", "--eventual", "--recipes",
+       "--feeds",  "--shards",     "--workload",       "--duration",   "--pause",    "--faults",
+       "--limits", "--everything", "--quotas",         "--documents",  "--members",  "--encryption",
+       "--sites",  "--leases",     "--dependent-jobs", "--shard-first"},
       "with --scenario");
 }
 
@@ -248,13 +250,14 @@ const char* plan_flags_error(const SimFlags& given) {
   if (apart && given.feeds > 0 &&
       (given.recipes + given.eventual + given.restricted > 0 || given.sites))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
+  if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
   if (given.shards > 16) return "--shards takes 0 to 16";
-  if (given.shards > 0 && given.everything) return "--shards does not go with --everything";
-  if (given.shards > 0 &&
-      (given.restricted + given.eventual + given.recipes + given.feeds > 0 || given.quotas ||
-       given.documents || given.sites || given.members || given.encryption))
-    return "--shards does not go with --restricted, --eventual, --recipes, --feeds, --quotas, "
-           "--documents, --sites, --members or --encryption";
+  if (given.shards > 0 && given.eventual > 0) return "--shards does not go with --eventual";
+  if (!given.workload.empty() &&
+      (given.everything || given.feeds > 0 || given.quotas || given.documents))
+    return "--workload does not go with --everything, --feeds, --quotas or --documents";
+  if (given.workload == "evictions" && given.sites)
+    return "--workload evictions does not go with --sites";
   if (!given.workload.empty() && given.shards == 0) return "--workload needs --shards";
   if (!given.workload.empty() && !trial::shard_client_of(given.workload))
     return "there is no such workload: --help lists them";
@@ -266,8 +269,9 @@ const char* plan_flags_error(const SimFlags& given) {
 // Without the seed and the kinds of faults.
 trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   trial::PlanOptions plan;
-  if (given.shards > 0) plan = trial::sharded_plan_options(static_cast<uint32_t>(given.shards));
   if (given.everything) plan = trial::everything_plan_options();
+  if (given.shards > 0) plan = trial::sharded_plan_options(static_cast<uint32_t>(given.shards));
+  plan.everything = given.everything;
   const auto counts = [&](const char* name) {
     return (given.shards == 0 && !given.everything) || flags.given(name);
   };
@@ -287,6 +291,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.faults = given.faults != "none";
   plan.encryption = given.encryption;
   plan.sites = given.sites;
+  plan.shard_first = given.shard_first;
   plan.leases = given.leases;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
@@ -317,7 +322,6 @@ int sim(Arguments arguments) {
 
   trial::CampaignOptions campaign;
   campaign.mutant = given.mutant;
-  campaign.run = trial::run_any_trial;
   const std::string& range = given.seed.empty() ? given.seeds : given.seed;
   if (!parse_pair(range, {"..", "\xe2\x80\xa6", "-", "\xe2\x80\x93"}, campaign.first_seed,
                   campaign.last_seed))
@@ -345,6 +349,7 @@ int sim(Arguments arguments) {
   }
   if (given.encryption) campaign.flags += " --encryption";
   if (given.sites) campaign.flags += " --sites";
+  if (given.shard_first) campaign.flags += " --shard-first";
   if (given.leases) campaign.flags += " --leases";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;

@@ -11,8 +11,8 @@
 #include "coterie/base/random.h"
 #include "coterie/server/resp/value.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/recording.h"
-#include "coterie/tools/trial/served_node.h"
 
 namespace coterie::picture {
 

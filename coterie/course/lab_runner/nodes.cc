@@ -10,9 +10,9 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/tools/picture/layout.h"
+#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/plan_settings.h"
-#include "coterie/tools/trial/served_node.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::lab {
 

@@ -44,6 +44,7 @@ std::string in_words(const CampaignOptions& options) {
                   nodes, options.plan.clients, options.plan.duration.ms() / 1'000);
   if (options.plan.everything) text += ", everything";
   if (options.plan.shards > 0) text += fmt::format(", {} groups", options.plan.shards);
+  if (options.plan.shard_first) text += ", sharded first";
   if (options.plan.workload) text += fmt::format(", {}", shard_client_name(*options.plan.workload));
   if (options.plan.quotas) text += ", quotas";
   if (options.plan.documents) text += ", documents";

@@ -8,15 +8,15 @@
 //   and what its clients wait for has been decided meanwhile. If it led, it has entries that are
 //   nobody else's, and they are still being written when the snapshot takes their place.
 #include "coterie/base/coverage_mark.h"
+#include "coterie/tools/trial/cluster/sim_client.h"
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/fault_injector.h"
-#include "coterie/tools/trial/sim_client.h"
-#include "coterie/tools/trial/stall.h"
 
 namespace coterie::trial {
 
 namespace {
 constexpr uint32_t writer = 902;  // the number of the client that writes in vain
-constexpr int writes = 300;
+constexpr int writes_in_vain = 300;
 constexpr Duration between_writes = milliseconds(1);
 
 uint32_t side_of(NodeId node) { return uint32_t{1} << (node.value - 1); }
@@ -117,7 +117,7 @@ void FaultInjector::write_in_vain(const PlannedFault& fault, NodeId node) {
   workload::Step write;
   write.words = {"SET", "written-in-vain", "x"};
   write.patience = seconds(1);
-  for (int i = 0; i < writes; ++i)
+  for (int i = 0; i < writes_in_vain; ++i)
     simulation_.after(between_writes * i, [client, write] { client->command(write, [](auto) {}); });
 }
 

@@ -11,8 +11,8 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot.h"
 #include "coterie/server/log/snapshot_format.h"
-#include "coterie/tools/trial/served_node.h"
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/served_node.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
 
@@ -172,26 +172,29 @@ void KeyChanges::change(NodeId node, std::optional<size_t> key) {
   keys.current = key;
   keys.checked_in.reset();
   simulation_.poke(node, [this, node] {
-    node::ControlGroup* served = static_cast<ServedNode*>(simulation_.process(node))->node();
-    if (served != nullptr && served->status().encryption) served->set_keys(keyring_of(node));
+    ServedNode* served = served_at(simulation_, node);
+    if (served != nullptr && served->node()->status().encryption)
+      served->sharded()->set_keys(keyring_of(node));
   });
 }
 
 bool KeyChanges::reports_up_to_date(NodeId node) const {
   const node::ControlGroup* served = node_of(simulation_, node);
   if (served == nullptr || served->replica() == nullptr) return false;
-  const auto& reencryption = served->replica()->reencryption();
+  const auto& reencryption = served->replica()->snapshotter().reencryption();
   if (!reencryption) return false;
   const node::EncryptionStatus status = reencryption->status();
-  return status.up_to_date && status.key_id == id_of(nodes_.at(node).current);
+  if (!status.up_to_date || status.key_id != id_of(nodes_.at(node).current)) return false;
+  return plan_.shards == 0 ||
+         served_at(simulation_, node)->sharded()->status().encryption->up_to_date;
 }
 
 NodeId KeyChanges::behind(const std::vector<NodeId>& members) const {
   if (!plan_.encryption) return {};
   for (const NodeId node : members) {
     const node::ControlGroup* served = node_of(simulation_, node);
-    const bool without_setting =
-        served != nullptr && served->replica() != nullptr && !served->replica()->reencryption();
+    const bool without_setting = served != nullptr && served->replica() != nullptr &&
+                                 !served->replica()->snapshotter().reencryption();
     if (!without_setting && !reports_up_to_date(node)) return node;
   }
   return {};

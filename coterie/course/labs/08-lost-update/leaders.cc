@@ -7,7 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/course/lab_runner/nodes.h"
-#include "coterie/tools/trial/stall.h"
+#include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::labs::lost {
 

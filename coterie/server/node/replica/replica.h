@@ -104,6 +104,7 @@ class Replica {
   Copies& copies() { return copies_; }
   BackupReaders& backup_readers() { return backup_readers_; }
   Snapshotter& snapshotter() { return snapshotter_; }
+  const Snapshotter& snapshotter() const { return snapshotter_; }
   Copies::Committed last_applied() const;
   uint16_t level_of_next_write() const { return levels_.of_next_write(); }
   uint16_t level_held_at() const { return levels_.held_at(); }

@@ -48,6 +48,7 @@ class Snapshotter {
   Saves& saves() { return saves_; }
   const Saves& saves() const { return saves_; }
   std::optional<Reencryption>& reencryption() { return reencryption_; }  // none: no keyring
+  const std::optional<Reencryption>& reencryption() const { return reencryption_; }
 
  private:
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
