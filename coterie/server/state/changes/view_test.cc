@@ -271,6 +271,12 @@ TEST_F(Views, HaveTheirLeasesInSnapshotsButNotTheirCopies) {
   EXPECT_EQ(view_figures(older.data()).copies, 2u);
 }
 
+TEST_F(Views, MayBeOverdueInASnapshot) {
+  open_view();
+  const_cast<StateData&>(state.data()).now_ms += 86'400'000;  // as a transaction can
+  EXPECT_EQ(reloaded().digest(), state.digest());
+}
+
 TEST_F(Views, ShowWhatTheirUserMayReadNow) {
   create({"prefix", ""});
   fill("a", 1), fill("b", 1), fill("c", 1);

@@ -132,6 +132,8 @@ void write_views(const StateData& state, snapshot::FrameWriter& frame) {
   frame.end();
 }
 
+// A lease may be overdue: a transaction can bring a later time from another group, and only the next
+// entry ends the lease.
 bool read_views(StateData& state, snapshot::FrameReader& in) {
   if (!state.has(Feature::views) || state.views != nullptr) return false;
   std::vector<ViewLease> all;
@@ -140,7 +142,7 @@ bool read_views(StateData& state, snapshot::FrameReader& in) {
     const ViewLease& lease = all.emplace_back(read_lease(in));
     if (!in.ok() || all.size() > ViewLeases::views_max || !ids.insert(lease.id).second ||
         lease.db >= databases || lease.ttl_ms < ViewLease::ttl_ms_least ||
-        lease.ttl_ms > ViewLease::ttl_ms_max || lease.deadline_ms <= state.now_ms)
+        lease.ttl_ms > ViewLease::ttl_ms_max || lease.deadline_ms <= 0)
       return false;
   } while (!in.at_end());
   replace_leases(state, std::move(all));
