@@ -48,8 +48,8 @@ TEST_P(ShardMutants, IsFound) {
     if (!found) continue;
     fmt::print("{}, seed {}: {}\n", GetParam().bug, seed, found->reason);
     const std::optional<Found> anyway = try_plan("", plan);
-    if (!anyway) return;
-    fmt::print("the run also fails without the bug: {}\n", anyway->reason);
+    ASSERT_FALSE(anyway) << "the run also fails without the bug: " << anyway->reason;
+    return;
   }
   FAIL() << "no run has found it";
 }

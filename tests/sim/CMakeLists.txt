@@ -39,15 +39,12 @@ add_test(NAME sim.quick COMMAND coterie sim --seeds 2001..2040 --duration 5)
 add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --encryption)
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)
 set_tests_properties(sim.five_nodes sim.encryption sim.members PROPERTIES LABELS slow TIMEOUT 900)
-# docs/internals/testing/shards.md#open-faults says why these have --shard-first and no --feeds.
-add_test(NAME sim.sharded COMMAND coterie sim --seeds 1..20 --shards 3 --shard-first)
+add_test(NAME sim.sharded COMMAND coterie sim --seeds 1..20 --shards 3)
 add_test(NAME sim.shards_and_features COMMAND coterie sim --seeds 1..10 --shards 3 --shard-first --clients 6
          --members --encryption --recipes 2)
-# When this fault is repaired, expect a pass here and drop --shard-first from the other tests.
-add_test(NAME sim.open_fault.read_overtakes_write COMMAND coterie sim --seeds 1..8 --shards 3 --workload order --duration 1
+add_test(NAME sim.pipelines_at_first_map COMMAND coterie sim --seeds 1..8 --shards 3 --workload order --duration 1
          --pause 3000 --faults none)
-set_tests_properties(sim.open_fault.read_overtakes_write PROPERTIES PASS_REGULAR_EXPRESSION "a pipeline reads [0-9]+ after")
-set_tests_properties(sim.sharded sim.shards_and_features sim.open_fault.read_overtakes_write PROPERTIES LABELS slow TIMEOUT 900)
+set_tests_properties(sim.sharded sim.shards_and_features sim.pipelines_at_first_map PROPERTIES LABELS slow TIMEOUT 900)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3
@@ -55,7 +52,7 @@ add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --durat
 set_tests_properties(sim.sites sim.members_and_features PROPERTIES TIMEOUT 300)
 add_test(NAME sim.leases COMMAND coterie sim --seeds 1..30 --duration 5 --leases)
 add_test(NAME sim.leases_and_members COMMAND coterie sim --seeds 1..12 --duration 5 --leases --members)
-add_test(NAME sim.leases_and_shards COMMAND coterie sim --seeds 1..10 --leases --shards 3 --shard-first)
+add_test(NAME sim.leases_and_shards COMMAND coterie sim --seeds 1..10 --leases --shards 3)
 set_tests_properties(sim.leases sim.leases_and_members sim.leases_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)
 add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --documents)
@@ -67,7 +64,7 @@ set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.quick, and the campaigns that mix features.
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything
-                     sim.shards_and_features sim.open_fault.read_overtakes_write)
+                     sim.shards_and_features sim.pipelines_at_first_map)
 
 # Runs that once failed, as they were written down: docs/formats/scenario.md.
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/golden/sim/*.txt)

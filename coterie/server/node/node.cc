@@ -2,6 +2,7 @@
 #include "coterie/server/node/node.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "coterie/base/features.h"
@@ -216,14 +217,16 @@ void Node::end_turn_of_control() {
   Group::Answers replies = control_.run_turn();
   follow_map();  // it may have come in the entries that these replies are from
   if (groups_->in_use()) {
+    std::map<Ticket, Reply> unrouted;  // reads and writes, in the order in which they were asked
     for (auto& [ticket, reply] : replies) {
       if (groups_->take_control_reply(ticket, reply)) continue;
       if (sharding_ && state::is_shard_answer(reply)) {
-        sharding_->router.adopt(ticket, reply);
+        unrouted.emplace(ticket, std::move(reply));
       } else {
         answers_.emplace_back(ticket, std::move(reply));
       }
     }
+    for (const auto& [ticket, refusal] : unrouted) sharding_->router.adopt(ticket, refusal);
   } else if (!replies.empty()) {
     clients_.on_replies(replies);
   }

@@ -252,6 +252,13 @@ void Reads::pop_pipelined() {
 void Reads::serve_pipelined_before(Ticket ticket, const state::State& state) {
   for (; !pipelined_.empty() && pipelined_.front().ticket < ticket; pop_pipelined()) {
     if (pipelined_served_++ % state::State::prefetch_commands_max == 0) prefetch(pipelined_, state);
+    // The cluster has just been sharded. The writes before it go to the router, so it must follow them.
+    if (Read& read = pipelined_.front(); state.data().shard != nullptr && read.wanted) {
+      read.wanted = false;
+      pending_bytes_ -= bytes_of(read);
+      answers_.emplace_back(read.ticket,
+                            state::refusal_answer(state::Refusal::unrouted, read.command.view()));
+    }
     // The keys have grown far beyond the estimates since the reads arrived.
     if (pipelined_bytes_of_turn_ > reply_bytes_a_turn &&
         pipelined_bytes_of_turn_ > state::working_bytes(state.data()))
