@@ -60,7 +60,8 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
         if (words[0] != "RECORD")
           return node.read_backup(reader_, {words[0] == "NEXT" ? next : snapshot});
         const std::string_view args[] = {words[1], words[2]};
-        return node.write(*state::command_by_number(state::record_backup_number), 0, args);
+        return node.control().write(*state::command_by_number(state::record_backup_number), 0,
+                                    args);
       }));
       auto value = parser.next();
       if (!value || !*value) return fail(Fault::io, "no answer");
