@@ -1,4 +1,5 @@
 // coterie certs: the flags of coterie/operate/certs.
+#include <algorithm>
 #include <cstdio>
 
 #include <fmt/format.h>

@@ -68,6 +68,8 @@ class Sharding::Tap final : public Wiretap {
   uint8_t db_ = 0;
 };
 
+Sharding::~Sharding() = default;
+
 Sharding::Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGroups& watched,
                    Await await)
     : setting_(std::move(setting)),

@@ -25,6 +25,7 @@ class Sharding {
 
   // All that it refers to outlives it.
   Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGroups& watched, Await await);
+  ~Sharding();  // not inline, because the labs in the browser are linked without this module
 
   // REQUIRES: client.across is not `lists`, whose clients have scripts
   std::unique_ptr<Runner> talk(uint32_t number, const PlannedClient& client);
