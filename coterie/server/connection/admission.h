@@ -15,6 +15,8 @@
 
 namespace coterie::server {
 
+class Services;
+
 enum class Verdict : uint8_t {
   execute,
   queue,    // in the client's transaction

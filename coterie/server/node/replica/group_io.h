@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/node/messages/wire.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::node {
