@@ -213,13 +213,14 @@ bool Group::transfer_leadership(NodeId to) {
 
 // Turns -------------------------------------------------------------------------------------------
 
-void Group::run_replica() {
+void Group::run_replica(uint16_t level_limit) {
   if (closing_) {
     log_.flush(now());
     return early_.give_up();
   }
   if (replica_ && replica_->was_busy()) excuse_own_work();
-  if (enrollment_->is_empty()) enrollment_->try_bootstrap(parameters_.feature_level_max);
+  if (enrollment_->is_empty())
+    enrollment_->try_bootstrap(allowed_level(level_limit, parameters_.feature_level_max));
   if (!replica_) early_.tick(now());
   if (replica_ && disks_.check_own_disk(*replica_)) say_hello_soon();
   if (!awake()) {
@@ -233,6 +234,7 @@ void Group::run_replica() {
       transfer_leadership(heir);
   }
   member_changes_->end_turn();
+  replica_->levels().limit_to(level_limit);
   replica_->end_turn();
   if (!replica_->state_checks().idle() || has_diverged()) compare_replicas();
 }

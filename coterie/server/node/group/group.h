@@ -95,8 +95,9 @@ class Group {
   // Reads the files; before all else. Errors tell the user what to do.
   Result<void> open();
 
-  // The steps that end a turn, in their order.
-  void run_replica();
+  // The steps that end a turn, in their order. This node neither founds the group at a feature level
+  // above `level_limit`, nor raises it to one.
+  void run_replica(uint16_t level_limit = UINT16_MAX);
   void talk_to_peers();
   Answers take_answers();
   void finish_turn();

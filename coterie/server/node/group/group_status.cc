@@ -80,7 +80,7 @@ NodeStatus Group::status() const {
   status.disk_full = disk_is_full();
   status.feature_level = {replica_ ? replica_->state().feature_level() : uint16_t{0},
                           options_.replica.feature_level,
-                          replica_ ? replica_->level_held_at() : parameters_.feature_level_max};
+                          replica_ ? replica_->levels().held_at() : parameters_.feature_level_max};
   if (const store::Keyring* keys = log_.keys()) {
     status.encryption = replica_ ? replica_->snapshotter().reencryption()->status()
                                  : EncryptionStatus{.key_id = keys->current()};

@@ -25,13 +25,18 @@ uint16_t FeatureLevels::held_at() const {
 // have. So a member that has not been heard from is taken to know the bootstrap level.
 uint16_t FeatureLevels::known_to_all() const {
   const uint16_t unheard = std::max<uint16_t>(bootstrap_level_, 1);
-  uint16_t level = allowed_level(own_, held_at());
+  uint16_t level = allowed_level(allowed_level(own_, limit_), held_at());
   for (const raft::Member& member : raft_.membership().members) {
     if (member.node == self_) continue;
     const auto known = announced_.find(member.node);
     level = std::min<uint16_t>(level, known == announced_.end() ? unheard : known->second);
   }
   return level;
+}
+
+uint16_t FeatureLevels::agreed() const {
+  const uint16_t level = state_.feature_level();
+  return level >= own_ ? level : std::max(level, known_to_all());
 }
 
 uint16_t FeatureLevels::of_next_write() const {

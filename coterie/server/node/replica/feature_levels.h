@@ -36,8 +36,11 @@ class FeatureLevels {
   // Notes the feature-level-max of a node, which may be this one. 0: it has none.
   void hold(NodeId node, uint16_t level) { held_[node] = level; }
   uint16_t held_at() const;  // the lowest of the members; 0: none has one
+  // Like a hold by this node, but nobody is told of it.
+  void limit_to(uint16_t level) { limit_ = level; }
   // The highest level that all members know and allow.
   uint16_t known_to_all() const;
+  uint16_t agreed() const;  // the level of the state, or the one that it is about to get
   // A lower bound. In a new cluster it is briefly higher than the level of the state.
   uint16_t of_next_write() const;
 
@@ -55,6 +58,7 @@ class FeatureLevels {
   const NodeId self_;
   const uint16_t own_;
   const uint16_t bootstrap_level_;
+  uint16_t limit_ = 0;
   uint16_t of_proposals_ = 1;
   std::map<NodeId, uint16_t> announced_;
   std::map<NodeId, uint16_t> held_;

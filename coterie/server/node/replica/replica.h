@@ -107,7 +107,8 @@ class Replica {
   const Snapshotter& snapshotter() const { return snapshotter_; }
   Copies::Committed last_applied() const;
   uint16_t level_of_next_write() const { return levels_.of_next_write(); }
-  uint16_t level_held_at() const { return levels_.held_at(); }
+  FeatureLevels& levels() { return levels_; }
+  const FeatureLevels& levels() const { return levels_; }
 
   const raft::Raft& raft() const { return core_.raft; }
   const state::State& state() const { return core_.state; }

@@ -41,12 +41,19 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.replica.keep_log_bytes = share_of_log(control.replica.keep_log_bytes);
   return options;
 }
+
+// Any node may send requests to a group or get a replica of it, so the group waits for all of them.
+uint16_t level_of_cluster(const node::ControlGroup& control) {
+  const uint16_t lowest = first_level_of(Feature::shards);
+  const node::Replica* replica = control.replica();
+  return replica == nullptr ? lowest : std::max(lowest, replica->levels().agreed());
+}
 }  // namespace
 
 DataGroup::DataGroup(const GroupHost& host, GroupId id, GroupFiles& files,
                      const state::GroupRecord* record)
     : Group({host.world, id, files}, options_of_data_group(host.control.options(), record), *this),
-      answers_(host.answers),
+      host_(host),
       files_(files),
       service_(host.transport, host.control, *this, id) {
   options_.replica.remote_sessions = &service_;
@@ -130,12 +137,12 @@ void DataGroup::send_callers_away() {
   service_.end_streams();
   const state::RoutedOutcome moved{.refusal = state::Refusal::moved};
   for (const auto& [ticket, call] : std::exchange(local_reads_, {}))
-    answers_.emplace_back(call, state::encode_answer(moved));
+    host_.answers.emplace_back(call, state::encode_answer(moved));
 }
 
 void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
   if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
-    answers_.emplace_back(found->second, std::move(reply));
+    host_.answers.emplace_back(found->second, std::move(reply));
     local_reads_.erase(found);
   } else {
     service_.on_read_reply(ticket, std::move(reply));
@@ -153,7 +160,7 @@ void DataGroup::end_turn(Instant now) {
   if (is_due) {
     touched_ = false;
     io_.begin_turn();
-    run_replica();
+    run_replica(level_of_cluster(host_.control));
     talk_to_peers();
     on_key_accesses();
     for (auto& [ticket, reply] : take_answers()) on_reply(ticket, std::move(reply));

@@ -63,7 +63,7 @@ class DataGroup final : private node::ClientSink, public node::Group {
   state::Observer* observer() override { return &service_.observer(); }
   void on_key_accesses() override;
 
-  GroupLink::Answers& answers_;
+  const GroupHost host_;
   GroupFiles& files_;
   GroupService service_;
   std::map<node::Ticket, CallId> local_reads_;  // both rise

@@ -78,8 +78,10 @@ class GroupsCluster {
   static constexpr GroupId group{2};  // the first that is added
   using Answer = std::shared_ptr<std::optional<std::string>>;
 
-  explicit GroupsCluster(uint64_t nodes, uint64_t seed = 1) : simulation(seeded(seed)) {
+  explicit GroupsCluster(uint64_t nodes, uint64_t seed = 1, uint16_t level = feature_level_known)
+      : simulation(seeded(seed)) {
     state::reclaim_all();
+    options.replica.feature_level = level;
     options.log.segment_bytes = 64u << 10;
     options.replica.snapshot_log_bytes = 16u << 10;
     options.replica.keep_log_bytes = 2u << 10;

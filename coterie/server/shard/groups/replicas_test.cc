@@ -27,6 +27,33 @@ TEST(Replicas, AGroupIsFoundedAndItsFirstNodeLeads) {
   EXPECT_EQ(cluster.lines_with("group 2: bootstrapping"), 1);
 }
 
+TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
+  constexpr uint16_t released = 9;
+  const GroupId first = GroupsCluster::group, second = first.next();
+  GroupsCluster cluster(4, 1, released);
+  const auto level_of = [&](GroupId id) {
+    return cluster.at(1)->groups.local_state(id)->feature_level();
+  };
+  const auto upgrade = [&](uint64_t id) {
+    cluster.options.replica.feature_level = feature_level_known;
+    cluster.simulation.crash(NodeId(id));
+    cluster.simulation.start(NodeId(id));
+    cluster.simulation.run_for(seconds(5));
+  };
+  cluster.add_group({1, 2, 3});
+  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  for (const uint64_t id : {1, 2, 3}) upgrade(id);
+  cluster.add_group({1, 2, 3});
+  ASSERT_TRUE(cluster.settles_on({1, 2, 3}, second));
+  EXPECT_EQ(level_of(first), released);
+  EXPECT_EQ(level_of(second), released);
+  cluster.move_group({1, 2, 4}, 1);
+  EXPECT_TRUE(cluster.settles_on({1, 2, 4}));
+  upgrade(4);
+  EXPECT_EQ(level_of(first), feature_level_known);
+  EXPECT_EQ(level_of(second), feature_level_known);
+}
+
 TEST(Replicas, AllMoveAwayUnderWritesAndComeBack) {
   GroupsCluster cluster(6);
   cluster.add_group({1, 2, 3});
