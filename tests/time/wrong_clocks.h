@@ -41,12 +41,13 @@ class WrongClocks : public ShardedProcesses {
   }
   std::string run_subcommand(const std::vector<std::string_view>& words) {
     return await([&](node::Node& node) {
-      return node.write({1}, *state::command_table().find(words), 0, std::span(words).subspan(2),
-                        {});
+      return node.router().write({1}, *state::command_table().find(words), 0,
+                                 std::span(words).subspan(2), {});
     });
   }
   static node::Ticket send_reset(node::Node& node) {
-    return node.write({1}, *state::command_by_number(state::ask_time_reset_number), 0, {}, {});
+    return node.router().write({1}, *state::command_by_number(state::ask_time_reset_number), 0, {},
+                               {});
   }
   std::string ask_for_reset() { return await(send_reset); }
   int64_t number(const std::vector<std::string>& words) {

@@ -2,13 +2,10 @@
 #include "coterie/server/node/node.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
-#include "coterie/base/features.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
-#include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::node {
 
@@ -42,18 +39,20 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
   COTERIE_TRY(control, ControlGroup::start(world, std::move(options), clients));
   std::unique_ptr<Node> node(new Node(world, std::move(control), clients));
   COTERIE_CHECK(node->groups_->open());
-  if (node->groups_->map() != nullptr)
-    node->sharding_ = std::make_unique<shard::Sharding>(world, *node->groups_, clients, false);
+  node->start_sharding(false);
   return node;
+}
+
+void Node::start_sharding(bool was_running) {
+  if (sharding_ || groups_->map() == nullptr) return;
+  sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, was_running);
+  router_.use(sharding_->lanes);
 }
 
 void Node::follow_map() {
   groups_->follow_map();
-  if (!sharding_ && groups_->map() != nullptr)
-    sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, true);
+  start_sharding(true);
 }
-
-const shard::Router* Node::router() const { return sharding_ ? &sharding_->router : nullptr; }
 
 Shards* Node::shards() { return placement_.get(); }
 
@@ -63,46 +62,6 @@ void Node::set_parameters(const NodeParameters& parameters) {
 
 void Node::set_keys(const std::shared_ptr<const store::Keyring>& keys) {
   for (const auto& [id, group] : held_) group->set_keys(keys);
-}
-
-// Requests ----------------------------------------------------------------------------------------
-
-// The control group says why a node that was removed, or has diverged, serves nobody.
-bool Node::routes() const { return sharding_ && !control_.removed() && !control_.has_diverged(); }
-
-Ticket Node::write(Asker asker, const state::CommandDefinition& definition, uint8_t db, Words args,
-                   state::Caller caller) {
-  if (!routes() || asker.connection == 0) return control_.write(definition, db, args, caller);
-  const Ticket ticket = control_.take_ticket();
-  sharding_->router.write(ticket, asker, definition, db, args, caller);
-  return ticket;
-}
-
-Ticket Node::read(Asker asker, const state::CommandDefinition& definition, uint8_t db, Words args,
-                  bool stale, state::Caller caller) {
-  if (!routes() || asker.connection == 0) return control_.read(definition, db, args, stale, caller);
-  const Ticket ticket = control_.take_ticket();
-  sharding_->router.read(ticket, asker, definition, db, args, stale, caller);
-  return ticket;
-}
-
-void Node::cancel(Ticket ticket) {
-  if (!sharding_ || !sharding_->router.cancel(ticket)) control_.cancel(ticket);
-}
-
-bool Node::unblock(Ticket ticket) {
-  return (sharding_ && sharding_->router.unblock(ticket)) || control_.unblock(ticket);
-}
-
-uint64_t Node::pending_bytes() const {
-  return control_.pending_bytes() + (sharding_ ? sharding_->router.pending_bytes() : 0);
-}
-
-size_t Node::arguments_max() const {
-  const Replica* replica = control_.replica();
-  const bool raised =
-      replica != nullptr && level_has(replica->level_of_next_write(), Feature::many_arguments);
-  return raised ? state::batch_arguments_max : state::batch_arguments_max_level_1;
 }
 
 // Copies of the data ------------------------------------------------------------------------------
@@ -144,7 +103,8 @@ Ticket Node::read_backup(uint64_t reader, const BackupRequest& request) {
   using enum BackupRequest::Kind;
   if (!sharding_) return control_.read_backup(reader, request);
   if (request.kind != next) end_backup(reader);
-  const bool begins = request.kind == snapshot && routes() && control_.local_state() != nullptr;
+  const bool begins =
+      request.kind == snapshot && router_.uses_lanes() && control_.local_state() != nullptr;
   if (!begins && !sharding_->backups.serves(reader)) return control_.read_backup(reader, request);
   const Ticket ticket = control_.take_ticket();
   begins ? sharding_->backups.begin(ticket, reader, cluster())
@@ -217,16 +177,9 @@ void Node::end_turn_of_control() {
   Group::Answers replies = control_.run_turn();
   follow_map();  // it may have come in the entries that these replies are from
   if (groups_->in_use()) {
-    std::map<Ticket, Reply> unrouted;  // reads and writes, in the order in which they were asked
-    for (auto& [ticket, reply] : replies) {
-      if (groups_->take_control_reply(ticket, reply)) continue;
-      if (sharding_ && state::is_shard_answer(reply)) {
-        unrouted.emplace(ticket, std::move(reply));
-      } else {
-        answers_.emplace_back(ticket, std::move(reply));
-      }
-    }
-    for (const auto& [ticket, refusal] : unrouted) sharding_->router.adopt(ticket, refusal);
+    groups_->take_control_replies(replies);
+    router_.take_back_refused(replies);
+    for (auto& reply : replies) answers_.push_back(std::move(reply));
   } else if (!replies.empty()) {
     clients_.on_replies(replies);
   }

@@ -1,51 +1,46 @@
 // A Node is one process of a cluster. It holds a map of groups (group/group.h), gives each its frames and
-// its turns, and takes the requests of the node's connections. In an unsharded cluster the map has only
+// its turns, and has the router for its clients' requests. In an unsharded cluster the map has only
 // the control group, which owns every key.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/node/messages/interfaces.h"
+#include "coterie/server/shard/router/router.h"
 
 namespace coterie::shard {
 class NodeGroups;
 class Placement;
-class Router;
 struct Sharding;
 }  // namespace coterie::shard
 
 namespace coterie::node {
 
 class Node final : public world::Process,
-                   public Gateway,
                    public NodeView,
                    public Administration,
                    public Durability {
  public:
-  using Words = std::span<const std::string_view>;
-
   // Reads the directory. Errors tell the user what to do (another node's directory, an unknown
   // format ...). `world` and `clients` outlive the node.
   static Result<std::unique_ptr<Node>> start(world::World& world, NodeOptions options,
                                              ClientSink& clients);
   ~Node() override;
 
-  Interfaces interfaces() { return {this, this, this, this, &control_}; }
+  Interfaces interfaces() { return {&router_, this, this, this, &control_}; }
   const GroupMap& held_groups() const { return held_; }
   ControlGroup& control() { return control_; }
   const ControlGroup& control() const { return control_; }
   // The way to all groups of the cluster, whether this node holds them or not.
   shard::NodeGroups& groups() { return *groups_; }
   const shard::NodeGroups& groups() const { return *groups_; }
-  const shard::Router* router() const;  // nullptr: the cluster is not sharded
-  size_t frozen_copies() const;         // of its replicas, for backups of a sharded cluster
+  shard::Router& router() { return router_; }
+  size_t frozen_copies() const;  // of its replicas, for backups of a sharded cluster
 
   // As the control group's. After a start it also waits, once, until its replicas of data groups have
   // caught up, so that a rolling restart takes no second copy from a group.
@@ -63,19 +58,6 @@ class Node final : public world::Process,
   void on_link(NodeId peer, world::LinkChange change) override;
   void on_wake() override {}
   void end_turn() override;
-
-  // Gateway
-  Ticket write(Asker asker, const state::CommandDefinition& definition, uint8_t db, Words args,
-               state::Caller caller) override;
-  Ticket read(Asker asker, const state::CommandDefinition& definition, uint8_t db, Words args,
-              bool stale, state::Caller caller) override;
-  void cancel(Ticket ticket) override;
-  bool unblock(Ticket ticket) override;
-  Ticket ticket_of(uint64_t number) const override {
-    return control_.replica()->session().ticket_of(number);
-  }
-  uint64_t pending_bytes() const override;
-  size_t arguments_max() const override;
 
   // NodeView
   const state::State* local_state() const override { return control_.local_state(); }
@@ -112,7 +94,7 @@ class Node final : public world::Process,
   Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSink& clients);
 
   void follow_map();
-  bool routes() const;
+  void start_sharding(bool was_running);
   bool only_control_works() const;
   void work_across_groups();
   void end_turn_of_control();
@@ -123,6 +105,7 @@ class Node final : public world::Process,
   ClientSink& clients_;
   GroupMap held_;
   ControlGroup& control_;
+  shard::Router router_{control_};
   std::unique_ptr<shard::NodeGroups> groups_;
   std::unique_ptr<shard::Placement> placement_;
   std::unique_ptr<shard::Sharding> sharding_;  // null: the cluster is not sharded

@@ -68,7 +68,7 @@ NodeStatus Node::status() const {
   if (!sharding_) return status;
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
-  status.waiting += sharding_->router.waiting();
+  status.waiting += sharding_->lanes.waiting();
   for (const state::GroupRecord& record : groups_->map()->groups) {
     if (const shard::HeardStatus* heard = groups_->status_of(record.id))
       add_group(status, heard->status);

@@ -83,7 +83,7 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
     }
     health.moves.push_back(std::move(move));
   }
-  health.routing = router_.counters();
+  health.routing = lanes_.counters();
   return health;
 }
 

@@ -68,12 +68,13 @@ class WholeNodes : public ::testing::Test {
   std::string ask(uint64_t id, const Request& request) { return await(id, send(id, request)); }
 
   static Request write(const std::string& name, const std::vector<std::string_view>& args) {
-    return
-        [=](node::Node& node) { return node.write({1}, *state::find_command(name), 0, args, {}); };
+    return [=](node::Node& node) {
+      return node.router().write({1}, *state::find_command(name), 0, args, {});
+    };
   }
   static Request get(std::string_view key, bool stale = false) {
     return [=](node::Node& node) {
-      return node.read({2}, *state::find_command("get"), 0, {&key, 1}, stale, {});
+      return node.router().read({2}, *state::find_command("get"), 0, {&key, 1}, stale, {});
     };
   }
   // One data group, so one node has no replica.

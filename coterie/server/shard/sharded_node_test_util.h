@@ -27,7 +27,7 @@ class ShardedProcess final : public world::Process, public node::ClientSink {
 
   void write(uint64_t connection, const std::vector<std::string>& words, Then then) {
     const std::vector<std::string_view> args(words.begin() + 1, words.end());
-    waiting[node->write({connection}, *state::find_command(words[0]), 0, args, {})] =
+    waiting[node->router().write({connection}, *state::find_command(words[0]), 0, args, {})] =
         std::move(then);
     world_.want_turn();
   }
@@ -95,7 +95,7 @@ class ShardedProcesses {
   std::string run(const std::vector<std::string>& words) {
     return await([&](node::Node& node) {
       const std::vector<std::string_view> args(words.begin() + 1, words.end());
-      return node.write({1}, *state::find_command(words[0]), 0, args, {});
+      return node.router().write({1}, *state::find_command(words[0]), 0, args, {});
     });
   }
   void change(const node::ShardChange& change) {

@@ -39,26 +39,26 @@ Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
 Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients,
                    bool was_running)
     : options(router_options(world, groups.control().options().replica, clients, was_running)),
-      router(groups, options),
-      mover(groups, router.coordinator(), mover_options(world, groups)),
-      backups(groups, router.coordinator(), options,
+      lanes(groups, options),
+      mover(groups, lanes.coordinator(), mover_options(world, groups)),
+      backups(groups, lanes.coordinator(), options,
               groups.control().options().replica.snapshot_step_bytes_max),
-      watch(groups, router, mover) {}
+      watch(groups, lanes, mover) {}
 
 void Sharding::turn(Instant now) {
   mover.turn();
   backups.turn();
   watch.turn(now);
-  router.turn();
+  lanes.turn();
 }
 
 Instant Sharding::next_deadline() const {
-  if (router.has_work()) return Instant{INT64_MIN};
-  return std::min({router.next_deadline(), mover.next_deadline(), backups.next_deadline()});
+  if (lanes.has_work()) return Instant{INT64_MIN};
+  return std::min({lanes.next_deadline(), mover.next_deadline(), backups.next_deadline()});
 }
 
 void Sharding::take_answers(node::Group::Answers& answers) {
-  for (auto& answer : router.take_answers()) answers.push_back(std::move(answer));
+  for (auto& answer : lanes.take_answers()) answers.push_back(std::move(answer));
   for (auto& answer : backups.take_answers()) answers.push_back(std::move(answer));
 }
 

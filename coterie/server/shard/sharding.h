@@ -5,22 +5,22 @@
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/health_watch.h"
 #include "coterie/server/shard/moves/mover.h"
-#include "coterie/server/shard/router/router.h"
+#include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
 
 struct Sharding {
   // `was_running`: the node has served clients without a map. All references outlive it.
   Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients, bool was_running);
-  ~Sharding() { router.coordinator().close(); }
+  ~Sharding() { lanes.coordinator().close(); }
 
   void turn(Instant now);
   Instant next_deadline() const;
   void take_answers(node::Group::Answers& answers);  // appends them
-  bool idle() const { return router.idle() && mover.idle(); }
+  bool idle() const { return lanes.idle() && mover.idle(); }
 
   const RouterOptions options;
-  Router router;
+  Lanes lanes;
   Mover mover;
   ClusterBackups backups;
   HealthWatch watch;

@@ -11,7 +11,7 @@
 
 #include "coterie/server/shard/backups/frozen_copies.h"
 #include "coterie/server/shard/router/coordinator.h"
-#include "coterie/server/shard/router/router.h"
+#include "coterie/server/shard/router/routing.h"
 
 namespace coterie::shard {
 

@@ -87,23 +87,27 @@ bool GroupLink::unblock(CallId call, Now now) {
   return session_.unblock(call, now);
 }
 
-void GroupLink::give_up(std::string_view error) {
+std::vector<CallId> GroupLink::give_up() {
   touch();
-  session_.answer_unsent(error);
+  for (auto& answer : session_.take_answers()) answers_.push_back(std::move(answer));
+  session_.answer_unsent("CLUSTERDOWN not executed");
+  std::vector<CallId> calls;
+  for (const auto& [call, error] : session_.take_answers()) calls.push_back(call);
   for (const Read& read : std::exchange(reads_, {})) {
-    if (read.wanted) read_answers_.emplace_back(read.call, reply_error(error));
+    if (read.wanted) calls.push_back(read.call);
   }
   reads_sent_ = 0;
+  return calls;
 }
 
 void GroupLink::hand_out_reads(Instant now) {
   while (!reads_.empty()) {
     Read& read = reads_.front();
     if (read.reply) {
-      read_answers_.emplace_back(read.call, *std::move(read.reply));
+      answers_.emplace_back(read.call, *std::move(read.reply));
     } else if (read.wanted) {
       if (now < read.deadline) return;
-      read_answers_.emplace_back(read.call, reply_error("CLUSTERDOWN not executed: no majority"));
+      answers_.emplace_back(read.call, reply_error("CLUSTERDOWN not executed: no majority"));
     }
     reads_.pop_front();
     if (reads_sent_ > 0) --reads_sent_;
@@ -343,8 +347,8 @@ void GroupLink::send_requests(Now now) {
 
 void GroupLink::take_answers(Answers& answers) {
   for (auto& answer : session_.take_answers()) answers.push_back(std::move(answer));
-  for (auto& answer : read_answers_) answers.push_back(std::move(answer));
-  read_answers_.clear();
+  for (auto& answer : answers_) answers.push_back(std::move(answer));
+  answers_.clear();
 }
 
 void GroupLink::end_turn(Now now, Answers& answers) {

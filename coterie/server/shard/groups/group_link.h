@@ -60,8 +60,8 @@ class GroupLink {
   void cancel(CallId call, Now now);
   bool unblock(CallId call, Now now);
 
-  // Answers all reads, and the writes that were never sent.
-  void give_up(std::string_view error);
+  // Withdraws all reads, and the writes that were never sent. The caller answers them.
+  std::vector<CallId> give_up();
 
   // Of a node whose envelope had identity().
   void on_status(NodeId from, GroupStatus&& status, Now now);
@@ -144,7 +144,7 @@ class GroupLink {
   std::deque<Read> reads_;
   size_t reads_sent_ = 0;  // from the front, in this stream
   std::vector<CallId> cancelled_reads_;
-  Answers read_answers_;
+  Answers answers_;  // beside those in the session
 };
 
 }  // namespace coterie::shard

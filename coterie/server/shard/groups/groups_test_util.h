@@ -30,9 +30,7 @@ class GroupsNode final : public world::Process, public node::ClientSink {
     if (const Result<void> opened = groups.open(); !opened) world.stop(opened.error().message);
   }
 
-  void on_reply(node::Ticket ticket, Reply reply) override {
-    groups.take_control_reply(ticket, reply);
-  }
+  void on_reply(node::Ticket, Reply) override {}
   void on_published(const Payload&, const Payload& message) override {
     published.push_back(message.text());
   }
@@ -49,7 +47,8 @@ class GroupsNode final : public world::Process, public node::ClientSink {
     groups.follow_map();
     groups.begin_turn();
     groups.run_replicas();
-    for (auto& [ticket, reply] : control->run_turn()) on_reply(ticket, std::move(reply));
+    node::Group::Answers replies = control->run_turn();
+    groups.take_control_replies(replies);
     control->end_turn();
     groups.take_replies();
     const Instant next = groups.finish_turn();

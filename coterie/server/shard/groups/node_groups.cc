@@ -17,8 +17,6 @@ constexpr Duration tend_interval = milliseconds(100);
 constexpr Duration usual_fresh_within = seconds(1);  // an idle node asks the leader every 300 ms
 constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link for the groups' logs
 
-constexpr std::string_view group_was_removed = "CLUSTERDOWN not executed: the group was removed";
-
 // A group leaves the map only without slots, so the router may look for the keys elsewhere.
 Reply answer_of_removed_group(uint16_t command) {
   if (command == state::number::shard_operation || command == state::number::rehearse)
@@ -78,7 +76,11 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     if (record.id != state::control_group) link_to(record.id).follow(record);
   }
   for (const auto& [group, link] : links_) {
-    if (has_left(group)) link->give_up(group_was_removed);
+    if (!has_left(group)) continue;
+    for (const CallId id : link->give_up()) {
+      if (const auto call = calls_.find(id); call != calls_.end())
+        answers_.emplace_back(id, answer_of_removed_group(call->second.command));
+    }
   }
   replicas_.follow(*map_);
   control_.note_sharding();
@@ -121,8 +123,8 @@ CallId NodeGroups::expect(CallId id, Call call) {
   return id;
 }
 
-CallId NodeGroups::refuse(Call call, std::string_view error) {
-  answers_.emplace_back(control_.take_ticket(), reply_error(error));
+CallId NodeGroups::refuse(Call call, Reply reply) {
+  answers_.emplace_back(control_.take_ticket(), std::move(reply));
   return expect(answers_.back().first, std::move(call));
 }
 
@@ -137,15 +139,15 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
   uint64_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size() + sizeof(uint32_t);
   if (bytes > write_bytes_max) {
-    return refuse(
-        std::move(call),
-        fmt::format("ERR not executed: the request for group {} has {} bytes, and at most "
-                    "{} fit into its log: write less at a time",
-                    group, bytes, write_bytes_max));
+    return refuse(std::move(call),
+                  reply_error(fmt::format(
+                      "ERR not executed: the request for group {} has {} bytes, and at most "
+                      "{} fit into its log: write less at a time",
+                      group, bytes, write_bytes_max)));
   }
   if (group == state::control_group)
     return expect(control_.write(command, 0, args), std::move(call));
-  if (has_left(group)) return refuse(std::move(call), group_was_removed);
+  if (has_left(group)) return refuse(std::move(call), answer_of_removed_group(command.number));
   const CallId id = control_.take_ticket();
   link_to(group).write(id, command, args, time_of_calls());
   return expect(id, std::move(call));
@@ -157,7 +159,8 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
     return expect(control_.read(*read.command, read.db, read.args, read.stale, read.caller),
                   std::move(call));
   }
-  if (has_left(group)) return refuse(std::move(call), group_was_removed);
+  if (has_left(group))
+    return refuse(std::move(call), answer_of_removed_group(read.command->number));
   const CallId id = control_.take_ticket();
   // Only the leader's stream has reads and later changes in their order, as tracking needs them.
   const state::Activity* activity = clients_.key_activity();
@@ -224,10 +227,9 @@ bool NodeGroups::unblock(CallId call) {
   return link != nullptr && link->unblock(call, time_of_calls());
 }
 
-bool NodeGroups::take_control_reply(node::Ticket ticket, Reply& reply) {
-  if (!calls_.contains(ticket)) return false;
-  answers_.emplace_back(ticket, std::move(reply));
-  return true;
+void NodeGroups::take_control_replies(node::Group::Answers& replies) {
+  for (auto& reply : std::exchange(replies, {}))
+    (calls_.contains(reply.first) ? answers_ : replies).push_back(std::move(reply));
 }
 
 void NodeGroups::call_back() {
@@ -237,8 +239,6 @@ void NodeGroups::call_back() {
     if (found == calls_.end()) continue;
     const Call call = std::move(found->second);
     calls_.erase(found);
-    if (is_error(reply) && reply.view().substr(1).starts_with(group_was_removed))
-      reply = answer_of_removed_group(call.command);
     if (call.done) call.done(map_ ? name_group(call.group, std::move(reply)) : std::move(reply));
   }
 }

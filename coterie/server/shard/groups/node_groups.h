@@ -73,8 +73,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void on_frame(NodeId from, Payload frame);  // REQUIRES: node::has_envelope(frame)
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer);
-  // False: the ticket is no call.
-  bool take_control_reply(node::Ticket ticket, Reply& reply);
+  void take_control_replies(node::Group::Answers& replies);  // leaves those that answer no call
 
   // Takes in what has arrived, runs the timers, and calls those who wait.
   void begin_turn();
@@ -120,7 +119,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   GroupLink& link_to(GroupId group);
   GroupLink* find_link(GroupId group) const;
   CallId expect(CallId id, Call call);
-  CallId refuse(Call call, std::string_view error);
+  CallId refuse(Call call, Reply reply);
   Now time_of_calls();
   void deliver_inbox();
   void deliver(Received&& received, Now now);

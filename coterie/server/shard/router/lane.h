@@ -1,4 +1,4 @@
-// A Lane carries the commands of one connection to their groups, in their order (router.h). It works in
+// A Lane carries the commands of one connection to their groups, in their order (lanes.h). It works in
 // rounds: it sends what can go together, waits for all of it, and keeps what was refused for the next round.
 #pragma once
 

@@ -107,7 +107,7 @@ class Comparison {
     }
     cluster_.expect_clean();
   }
-  uint64_t transactions() { return cluster_.node(2).router->counters().transactions; }
+  uint64_t transactions() { return cluster_.node(2).lanes->counters().transactions; }
 
  private:
   void draw(std::vector<Words>& commands) {

@@ -7,10 +7,23 @@
 #include <string>
 #include <vector>
 
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/node/messages/router_counters.h"
 #include "coterie/server/shard/router/coordinator.h"
-#include "coterie/server/shard/router/router.h"
 
 namespace coterie::shard {
+
+struct RouterOptions {
+  uint64_t run = 0;  // a random number of this process
+  Duration request_timeout = seconds(10);
+  // For how long a coordinator may be silent before others abort its transactions.
+  Duration patience = seconds(1);
+  node::ClientSink* clients = nullptr;  // is told what transactions execute; outlives the router
+  // Requests of this node's clients have gone straight to the control group, and are not answered yet.
+  bool follows_direct_requests = false;
+};
+
+using node::RouterCounters;
 
 class Routing {
  public:

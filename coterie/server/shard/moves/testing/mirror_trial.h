@@ -114,7 +114,7 @@ class MirrorTrial {
   }
   void begin_move(const state::SlotSet& slots, GroupId from, GroupId to) {
     batch_ =
-        std::make_unique<SlotBatch>(cluster.node(), cluster.node().router->coordinator(), source_,
+        std::make_unique<SlotBatch>(cluster.node(), cluster.node().lanes->coordinator(), source_,
                                     BatchPlan{from, to, slots}, BatchLimits(), seconds(1));
   }
   // Accounts ("k:a") sum to zero, counters ("k:n") count up, and the others ("k:e") expire.

@@ -1,5 +1,5 @@
 // For tests: a sharded cluster without Raft or a network. Each group is one State, and each node has a real
-// Router. Requests are delivered one at a time, in a random order that keeps that of each node and group.
+// Lanes. Requests are delivered one at a time, in a random order that keeps that of each node and group.
 #pragma once
 
 #include <deque>
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "coterie/server/shard/router/coordinator.h"
-#include "coterie/server/shard/router/router.h"
+#include "coterie/server/shard/router/lanes.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/testing/log_driver.h"
@@ -63,7 +63,7 @@ class MemoryCluster {
     NodeId self() const override { return id_; }
     Now now() const override { return {cluster_.now_ - paused_for_, {}}; }
 
-    std::unique_ptr<Router> router;
+    std::unique_ptr<Lanes> lanes;
 
    private:
     friend class MemoryCluster;
@@ -116,7 +116,7 @@ class MemoryCluster {
     for (uint64_t id = 1; id <= nodes; ++id) {
       Node& node = *(nodes_[NodeId(id)] = std::make_unique<Node>(*this, NodeId(id)));
       for (auto& [group, log] : groups_) node.sessions_[group] = log.open(id);
-      node.router = std::make_unique<Router>(
+      node.lanes = std::make_unique<Lanes>(
           node, RouterOptions{.run = id, .clients = id == 1 ? clients : nullptr});
     }
     map.version = 1;
@@ -155,12 +155,12 @@ class MemoryCluster {
     const state::CommandDefinition& command = *state::command_by_number(view.command());
     std::vector<std::string_view> args;
     view.args(args);
-    Router& router = *node(at_node).router;
+    Lanes& lanes = *node(at_node).lanes;
     if (!through_log && (class_of_request(command, args) == state::CommandClass::read ||
                          command.number == state::number::revisions)) {
-      router.read(++last_ticket_, {connection}, command, view.db(), args, false, {});
+      lanes.read(++last_ticket_, {connection}, command, view.db(), args, false, {});
     } else {
-      router.write(++last_ticket_, {connection}, command, view.db(), args, {});
+      lanes.write(++last_ticket_, {connection}, command, view.db(), args, {});
     }
     return last_ticket_;
   }
@@ -180,8 +180,8 @@ class MemoryCluster {
     std::vector<std::pair<Node*, GroupId>> ready;
     for (auto& [id, node] : nodes_) {
       if (id == paused) continue;
-      node->router->turn();
-      for (auto& [ticket, answer] : node->router->take_answers()) replies_[ticket] = answer.text();
+      node->lanes->turn();
+      for (auto& [ticket, answer] : node->lanes->take_answers()) replies_[ticket] = answer.text();
       for (auto& [group, queue] : node->queues_) {
         if (!queue.empty() && (group != down || now_ - queue.front().asked >= seconds(10)))
           ready.emplace_back(node.get(), group);
@@ -217,7 +217,7 @@ class MemoryCluster {
     const GroupId from = state::slot_owners(*node().map())[slots[0].first];
     const uint64_t import = (from.value << 40) + ++imports_;
     send_operation(node(), to, state::BeginImport{import, from, slots}, [](const Reply&) {});
-    Attempt attempt(node().router->coordinator(), to, seconds(1));
+    Attempt attempt(node().lanes->coordinator(), to, seconds(1));
     std::map<GroupId, state::Lock> locks;
     locks[state::control_group];
     locks[from].slots = slots;
