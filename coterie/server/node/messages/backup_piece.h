@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -11,6 +13,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/state/snapshot/partial_digest.h"
+#include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
 
@@ -48,5 +51,23 @@ struct BackupPiece {
 
 // Reads the whole state, in the order in which a snapshot does.
 state::PartialDigest digest_for_backup(const state::State& state);
+
+Reply reply_with_piece(const BackupPiece& piece, std::span<const std::string_view> data);
+
+// A frozen copy of one group's state, from which a backup reads a snapshot and its digest.
+class BackupCopy {
+ public:
+  explicit BackupCopy(const state::State& state)
+      : source_(state), partial_(digest_for_backup(state)) {}
+
+  Payload next(size_t bytes);  // may be empty, while the digest catches up
+  bool is_read() const { return !source_ && !partial_; }
+  uint64_t digest() const { return digest_; }  // once it is read
+
+ private:
+  std::optional<state::SnapshotSource> source_;
+  std::optional<state::PartialDigest> partial_;
+  uint64_t digest_ = 0;
+};
 
 }  // namespace coterie::node

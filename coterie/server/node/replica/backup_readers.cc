@@ -6,12 +6,10 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/log/entry_reader.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
 
@@ -21,20 +19,7 @@ namespace {
 constexpr uint64_t backup_piece_bytes_min = 256u << 10;
 constexpr uint64_t backup_piece_bytes_max = 2u << 20;
 constexpr uint64_t backup_bytes_per_log_byte = 4;
-// The digest counts more for each element than a snapshot holds, and must not fall behind.
-constexpr uint64_t digest_bytes_per_piece_byte = 2;
 }  // namespace
-
-LogPosition LogPosition::of(const Entry& entry) {
-  return {entry.index, entry.term, load_le<uint32_t>(entry.bytes.data() + 4), entry.stamp_ms};
-}
-
-state::PartialDigest digest_for_backup(const state::State& state) {
-  std::vector<unsigned> parts(state::state_parts);
-  // A PartialDigest reads its last part first.
-  for (unsigned i = 0; i < state::state_parts; ++i) parts[i] = state::state_parts - 1 - i;
-  return {state, parts};
-}
 
 struct BackupReaders::Reader {
   bool of_snapshot = false;
@@ -45,8 +30,7 @@ struct BackupReaders::Reader {
   uint64_t applied_bytes = 0;  // at its last piece
   bool failed = false;
 
-  std::optional<state::SnapshotSource> source;
-  std::optional<state::PartialDigest> digest;
+  std::optional<BackupCopy> copy;
 
   Index next;  // the first entry that it has not been sent; 0: not known yet
   std::optional<store::EntryReader> disk;
@@ -180,8 +164,7 @@ bool BackupReaders::begin(Reader& reader) {
   if (!reader.next) reader.next = state_.applied().next();
   if (!reader.of_snapshot) return true;
   piece.keys = state_.keys();
-  reader.source.emplace(state_);
-  reader.digest = digest_for_backup(state_);
+  reader.copy.emplace(state_);
   return true;
 }
 
@@ -193,21 +176,10 @@ size_t BackupReaders::piece_bytes(Reader& reader) const {
 }
 
 void BackupReaders::serve_snapshot(Reader& reader) {
-  const size_t bytes = piece_bytes(reader);
-  std::optional<Payload> data;
-  if (reader.source) {
-    data = reader.source->next(bytes);
-    data ? reader.source->release_sent_keys() : reader.source.reset();
-  }
-  if (reader.digest) {
-    // It may run ahead, which costs nothing. It is the slower of the two that keeps old values alive.
-    if (const auto digest = reader.digest->step(bytes * digest_bytes_per_piece_byte)) {
-      reader.piece.digest = *digest;
-      reader.digest.reset();
-    }
-  }
-  reader.piece.last = !reader.source && !reader.digest;
-  const std::string_view view = data ? data->view() : std::string_view();
+  const Payload data = reader.copy->next(piece_bytes(reader));
+  reader.piece.digest = reader.copy->digest();
+  reader.piece.last = reader.copy->is_read();
+  const std::string_view view = data.view();
   answer(reader, {&view, 1});
 }
 
@@ -261,14 +233,7 @@ void BackupReaders::read_disk(Reader& reader) {
 }
 
 void BackupReaders::answer(Reader& reader, std::span<const std::string_view> data) {
-  const Payload about = to_wire(reader.piece);
-  size_t bytes = about.size() + 128;
-  for (const std::string_view part : data) bytes += part.size();
-  ReplyBuilder reply(bytes);
-  reply.array(2);
-  reply.bulk(about.view());
-  reply.bulk_of_pieces(data);
-  answers_.emplace_back(std::exchange(reader.ticket, 0), reply.take());
+  answers_.emplace_back(std::exchange(reader.ticket, 0), reply_with_piece(reader.piece, data));
   reader.deadline = io_.now().monotonic + idle_limit;
 }
 

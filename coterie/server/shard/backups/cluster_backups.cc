@@ -133,12 +133,8 @@ Instant ClusterBackups::next_deadline() const {
 }
 
 void ClusterBackups::answer(Reader& reader, std::string_view data) {
-  const Payload about = to_wire(reader.about);
-  ReplyBuilder reply(about.size() + data.size() + 128);
-  reply.array(2);
-  reply.bulk(about.view());
-  reply.bulk(data);
-  answers_.emplace_back(std::exchange(reader.ticket, 0), reply.take());
+  answers_.emplace_back(std::exchange(reader.ticket, 0),
+                        node::reply_with_piece(reader.about, {&data, 1}));
   reader.ask_at = Instant::never();
   reader.deadline = groups_.now().monotonic + node::BackupReaders::idle_limit;
 }

@@ -5,7 +5,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::shard {
@@ -30,7 +29,6 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
     const state::State& state = *groups_.local_state(request.group);
     Copy& copy = copies_[key];
     copy.source.emplace(state);
-    copy.digest = node::digest_for_backup(state);
     copy.keys = state.keys();
     copy.newest.group = request.group;
   }
@@ -51,18 +49,9 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
 
 void FrozenCopies::make_piece(Copy& copy) const {
   ++copy.pieces;
-  std::optional<Payload> data;
-  if (copy.source) {
-    data = copy.source->next(piece_bytes_);
-    data ? copy.source->release_sent_keys() : copy.source.reset();
-  }
-  // The digest counts more for each element than a snapshot holds, and must not fall behind.
-  if (const auto digest = copy.digest ? copy.digest->step(2 * piece_bytes_) : std::nullopt) {
-    copy.newest.digest = *digest;
-    copy.digest.reset();
-  }
-  copy.newest.data = data.value_or(Payload());
-  copy.newest.last = !copy.source && !copy.digest;
+  copy.newest.data = copy.source->next(piece_bytes_);
+  copy.newest.digest = copy.source->digest();
+  copy.newest.last = copy.source->is_read();
 }
 
 void FrozenCopies::turn(Instant now) {

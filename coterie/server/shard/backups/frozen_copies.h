@@ -9,10 +9,9 @@
 #include <utility>
 
 #include "coterie/server/node/messages/backup_groups.h"
+#include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/shard/groups/groups.h"
 #include "coterie/server/state/sharding/operations.h"
-#include "coterie/server/state/snapshot/partial_digest.h"
-#include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::shard {
 
@@ -52,8 +51,7 @@ class FrozenCopies {
 
  private:
   struct Copy {
-    std::optional<state::SnapshotSource> source;
-    std::optional<state::PartialDigest> digest;
+    std::optional<node::BackupCopy> source;
     uint64_t keys = 0;
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;
