@@ -148,6 +148,50 @@ TEST_F(WholeNodes, DoNotBelieveALeaderThatWasCutOffTogetherWithThem) {
   EXPECT_EQ(ask(leader_, get("key", true)), "$5\r\nvalue\r\n");
 }
 
+TEST_F(WholeNodes, ReadFromTheirOwnReplicaAndCountIt) {
+  shard();
+  simulation_.run_for(seconds(1));
+  const auto hits_at = [&](uint64_t id) {
+    return at(id).node->groups().local_state(group)->data().activity->counters.hits;
+  };
+  const uint64_t before = hits_at(leader_);
+  for (const std::string_view value : {"1", "2", "3"}) {
+    ASSERT_EQ(ask(leader_, write("set", {"key", value})), "+OK\r\n");
+    EXPECT_EQ(ask(follower_, get("key")), fmt::format("$1\r\n{}\r\n", value));
+  }
+  EXPECT_EQ(ask(follower_, get("key", true)), "$1\r\n3\r\n");
+  EXPECT_EQ(hits_at(leader_), before);
+  EXPECT_EQ(at(follower_).activity.counters.hits, 4);
+}
+
+TEST_F(WholeNodes, DoNotReadFromAReplicaThatHasJustBeenCutOff) {
+  shard();
+  simulation_.run_for(seconds(1));
+  simulation_.partition({NodeId(follower_)});
+  ASSERT_EQ(ask(leader_, write("set", {"key", "newer"})), "+OK\r\n");
+  const node::Ticket read = send(follower_, get("key"));
+  simulation_.run_for(seconds(2));
+  EXPECT_EQ(at(follower_).node->groups().find(group)->pending_bytes(), 0)
+      << "it waits for the leader instead";
+  simulation_.heal();
+  EXPECT_EQ(await(follower_, read), "$5\r\nnewer\r\n");
+}
+
+TEST_F(WholeNodes, UseTheLeasesOfFollowers) {
+  shard();
+  for (uint64_t id = 1; id <= nodes; ++id) {
+    node::NodeParameters parameters;
+    parameters.read_leases = node::NodeParameters::ReadLeases::all;
+    at(id).node->set_parameters(parameters);
+  }
+  simulation_.run_for(seconds(1));
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_EQ(ask(follower_, get("key")), "$5\r\nvalue\r\n");
+    simulation_.run_for(milliseconds(5));
+  }
+  EXPECT_GT(at(follower_).node->groups().find(group)->replica()->leased_rounds(), 100);
+}
+
 TEST_F(WholeNodes, RefuseAReadThatNamesANewerCatalog) {
   shard();
   for (const bool stale : {false, true}) {

@@ -14,6 +14,7 @@ namespace {
 // A node holds several replicas, so each keeps a part of the log that a lone one would.
 constexpr uint64_t log_share = 4;
 constexpr uint64_t log_part_bytes_min = 1u << 20;
+constexpr Duration usual_lag_max = seconds(1);  // an idle replica asks the leader every 300 ms
 
 uint64_t share_of_log(uint64_t bytes) {
   return bytes / log_share >= log_part_bytes_min ? bytes / log_share : bytes;
@@ -44,6 +45,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
 
 // Any node may send requests to a group or get a replica of it, so the group waits for all of them.
 uint16_t level_of_cluster(const node::ControlGroup& control) {
+  if (COTERIE_MUTANT("shard-level-above-cluster")) return UINT16_MAX;
   const uint16_t lowest = first_level_of(Feature::shards);
   const node::Replica* replica = control.replica();
   return replica == nullptr ? lowest : std::max(lowest, replica->levels().agreed());
@@ -109,25 +111,45 @@ void DataGroup::on_peer_busy(NodeId peer) {
   on_busy(peer, {.term = raft.term(), .leads = raft.leader() == peer, .commit = {}});
 }
 
-bool DataGroup::read_locally(CallId call, const GroupRead& read) {
-  const state::State* state = local_state();
-  if (state == nullptr || removed() || has_diverged() || !has_catalog(*state, read.catalog))
-    return false;
-  local_reads_.emplace(Group::read(*read.command, read.db, read.args, true, read.caller), call);
-  io_.want_turn();
-  return true;
+bool DataGroup::can_read(uint64_t catalog) const {
+  return replica_ && !removed() && !has_diverged() && has_catalog(replica_->state(), catalog);
+}
+
+bool DataGroup::keeps_up(Instant now) const {
+  const std::optional<Now> complete_at = freshness().complete_at;
+  return complete_at && !removed() && !closing_ && !disk_is_full() &&
+         now - complete_at->monotonic <= node::in_proportion(usual_lag_max, election_timeout());
+}
+
+void DataGroup::read_for(CallId call, const GroupRead& read) {
+  touch();
+  if (const state::Observer* observer = host_.clients.observer())
+    service_.keep_own_words_from(observer->wants_words_from());
+  const bool stale = read.stale || COTERIE_MUTANT("shard-replica-reads-unconfirmed");
+  local_reads_.emplace_hint(local_reads_.end(),
+                            Group::read(*read.command, read.db, read.args, stale, read.caller),
+                            LocalCall{call, read.ticket, !stale});
+}
+
+// The router asks again, and then reaches the leader.
+void DataGroup::give_reads_back() {
+  std::erase_if(local_reads_, [this](const auto& one) {
+    if (!one.second.linearizable) return false;
+    cancel(one.first);
+    host_.answers.emplace_back(one.second.call, state::encode_answer(state::RoutedOutcome{}));
+    return true;
+  });
 }
 
 bool DataGroup::save_for(CallId call) {
   const std::optional<node::Ticket> ticket = save();
-  if (ticket) local_reads_.emplace(*ticket, call);
+  if (ticket) local_reads_.emplace(*ticket, LocalCall{call});
   return ticket.has_value();
 }
 
 void DataGroup::cancel_read(CallId call) {
-  // They are answered in their turn unless they are long, so the search is short.
   const auto found =
-      std::ranges::find_if(local_reads_, [&](auto one) { return one.second == call; });
+      std::ranges::find_if(local_reads_, [&](auto one) { return one.second.call == call; });
   if (found == local_reads_.end()) return;
   cancel(found->first);
   local_reads_.erase(found);
@@ -136,13 +158,13 @@ void DataGroup::cancel_read(CallId call) {
 void DataGroup::send_callers_away() {
   service_.end_streams();
   const state::RoutedOutcome moved{.refusal = state::Refusal::moved};
-  for (const auto& [ticket, call] : std::exchange(local_reads_, {}))
-    host_.answers.emplace_back(call, state::encode_answer(moved));
+  for (const auto& [ticket, local] : std::exchange(local_reads_, {}))
+    host_.answers.emplace_back(local.call, state::encode_answer(moved));
 }
 
 void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
   if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
-    host_.answers.emplace_back(found->second, std::move(reply));
+    host_.answers.emplace_back(found->second.call, std::move(reply));
     local_reads_.erase(found);
   } else {
     service_.on_read_reply(ticket, std::move(reply));
@@ -151,6 +173,10 @@ void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
 
 void DataGroup::on_key_accesses() {
   service_.report_executed();
+  for (const CallTrace& trace : service_.take_own_traces()) {
+    if (const auto found = local_reads_.find(trace.number); found != local_reads_.end())
+      replay(trace, found->second.ticket, host_.clients.observer(), host_.clients.key_activity());
+  }
   std::vector<state::Published>& published = service_.activity().published;
   if (!published.empty()) service_.publish({{}, std::exchange(published, {})});
 }
@@ -164,6 +190,7 @@ void DataGroup::end_turn(Instant now) {
     talk_to_peers();
     on_key_accesses();
     for (auto& [ticket, reply] : take_answers()) on_reply(ticket, std::move(reply));
+    if (!local_reads_.empty() && !keeps_up(now)) give_reads_back();
     finish_turn();
     files_.set_joining(replica_ == nullptr);
     // Its first Hello is due, but must wait for the disk.

@@ -19,6 +19,7 @@ struct GroupHost {
   world::World& world;
   Transport& transport;
   const node::ControlGroup& control;
+  node::ClientSink& clients;
   GroupLink::Answers& answers;  // to the calls below
 };
 
@@ -39,8 +40,11 @@ class DataGroup final : private node::ClientSink, public node::Group {
   bool serves() const { return service_.serves(); }
   bool changes_members() const { return member_changes_ && !member_changes_->idle(); }
 
-  // A stale read from this replica's state. False: it cannot serve that now.
-  bool read_locally(CallId call, const GroupRead& read);
+  bool can_read(uint64_t catalog) const;  // as in GroupRead
+  // It has lately had all that was committed, so a linearizable read will not wait long.
+  bool keeps_up(Instant now) const;
+  // From this replica's state, as in the control group. REQUIRES: can_read()
+  void read_for(CallId call, const GroupRead& read);
   // As Group::save. False: it has nothing to save yet.
   bool save_for(CallId call);
   void cancel_read(CallId call);
@@ -55,6 +59,12 @@ class DataGroup final : private node::ClientSink, public node::Group {
   bool has_ended() const override { return Group::has_ended() || files_.waits_for_room(); }
 
  private:
+  struct LocalCall {
+    CallId call = 0;
+    node::Ticket ticket = 0;  // as in GroupRead
+    bool linearizable = false;
+  };
+
   DataGroup(const GroupHost& host, GroupId id, GroupFiles& files, const state::GroupRecord* record);
 
   void on_reply(node::Ticket ticket, Reply reply) override;
@@ -62,11 +72,12 @@ class DataGroup final : private node::ClientSink, public node::Group {
   state::Activity* key_activity() override { return &service_.activity(); }
   state::Observer* observer() override { return &service_.observer(); }
   void on_key_accesses() override;
+  void give_reads_back();
 
   const GroupHost host_;
   GroupFiles& files_;
   GroupService service_;
-  std::map<node::Ticket, CallId> local_reads_;  // both rise
+  std::map<node::Ticket, LocalCall> local_reads_;  // both rise
   bool touched_ = false;
 };
 

@@ -248,7 +248,7 @@ void GroupService::publish(Notices notices) {
 }
 
 void GroupService::follow_interests() {
-  Interests all;
+  Interests all = own_interests_;
   for (const auto& [node, stream] : streams_) {
     all.accesses |= stream.interests.accesses;
     all.words_from = std::min(all.words_from, stream.interests.words_from);
@@ -272,6 +272,10 @@ void GroupService::report_executed() {
   for (CallTrace& trace : traces) {
     const auto [node, name] = trace.node ? std::pair(trace.node, RequestName{false, trace.number})
                                          : asker_of_read(trace.number);
+    if (!node) {
+      own_traces_.push_back(std::move(trace));
+      continue;
+    }
     std::vector<Executed::Trace>& own = news[node].traces;
     if (own.empty() && node == self_) own.reserve(traces.size());
     own.push_back({name, std::move(trace)});

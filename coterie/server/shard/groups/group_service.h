@@ -41,6 +41,11 @@ class GroupService final : public node::RemoteSessions {
   state::Activity& activity() { return activity_; }
   state::Observer& observer() { return tracer_; }
   void report_executed();
+  // Of the reads that this node has given to its replica without a link.
+  std::vector<CallTrace> take_own_traces() { return std::exchange(own_traces_, {}); }
+  void keep_own_words_from(Duration spent) {
+    if (std::exchange(own_interests_.words_from, spent) != spent) follow_interests();
+  }
   // After each turn of the group. Returns true if it has given the group more to do.
   bool flush(Instant now);
   void end_streams();
@@ -100,6 +105,8 @@ class GroupService final : public node::RemoteSessions {
   node::Group& group_;
   state::Activity activity_;
   CallTracer tracer_{[this] { return control_.now().monotonic; }, activity_};
+  Interests own_interests_;
+  std::vector<CallTrace> own_traces_;
   Term term_;  // in which it serves; 0: it does not
   uint64_t streams_made_ = 0;
   std::map<NodeId, Stream> streams_;

@@ -35,6 +35,7 @@ struct GroupRead {
   bool stale = false;    // any replica may answer from the state that it has
   uint64_t catalog = 0;  // a group with an older one refuses it as Refusal::behind
   uint64_t ticket = 0;   // of the client's request, for tracking and statistics; 0: there is none
+  bool at_any_replica = false;  // a linearizable one needs nothing that only the leader has
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.
@@ -55,8 +56,9 @@ class Groups {
   virtual CallId write(GroupId group, const state::CommandDefinition& command,
                        std::span<const std::string_view> args, Done done,
                        std::span<const uint64_t> tickets = {}) = 0;
-  // Linearizable unless it is stale. Of two reads of one group, the later call never sees an older state.
-  // It is repeated at other replicas until the request timeout, and then fails with CLUSTERDOWN.
+  // Linearizable unless it is stale. Of reads that are asked together, a later one never sees an older
+  // state. It is repeated at new leaders until the request timeout, and then fails with CLUSTERDOWN. If this
+  // node's replica takes it and then cannot serve it, the reply is a RoutedOutcome: ask again.
   virtual CallId read(GroupId group, const GroupRead& read, Done done) = 0;
   // As in node::Gateway. After cancel(), `done` is not called.
   virtual void cancel(CallId call) = 0;

@@ -7,6 +7,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -43,7 +44,7 @@ NodeGroups::NodeGroups(world::World& world, node::GroupMap& held, node::ControlG
       held_(held),
       control_(control),
       clients_(clients),
-      replicas_(held, {world, *this, control, answers_}) {}
+      replicas_(held, {world, *this, control, clients, answers_}) {}
 
 Result<void> NodeGroups::open() {
   listen(Topic::disks, [this](NodeId from, const Payload& message) {
@@ -153,6 +154,21 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
   return expect(id, std::move(call));
 }
 
+// nullptr: the read goes to the leader.
+DataGroup* NodeGroups::replica_for(GroupId group, const GroupRead& read) {
+  DataGroup* replica = find(group) != nullptr ? replicas_.find(group) : nullptr;
+  if (replica == nullptr || !replica->can_read(read.catalog)) return nullptr;
+  // Only the leader's stream has reads and later changes in their order, as tracking needs them.
+  const state::Activity* activity = clients_.key_activity();
+  if (activity != nullptr && activity->lists_accesses) return nullptr;
+  // A replica that is still catching up serves only if there is no leader.
+  if (read.stale) return replica->freshness().complete_at || !leader(group) ? replica : nullptr;
+  // Only the leader can publish to all nodes that a key was missed.
+  const int64_t events = replica->local_state()->data().settings.notify_keyspace_events;
+  if (!read.at_any_replica || includes(events, state::EventClass::key_miss)) return nullptr;
+  return replica->keeps_up(time_of_calls().monotonic) ? replica : nullptr;
+}
+
 CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   Call call{group, read.command->number, std::move(done), read.ticket};
   if (group == state::control_group) {
@@ -162,14 +178,9 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
   if (has_left(group))
     return refuse(std::move(call), answer_of_removed_group(read.command->number));
   const CallId id = control_.take_ticket();
-  // Only the leader's stream has reads and later changes in their order, as tracking needs them.
-  const state::Activity* activity = clients_.key_activity();
-  const bool may_be_local = read.stale && (activity == nullptr || !activity->lists_accesses);
-  // A replica that is still catching up serves only if there is no leader.
-  const node::Group* local = may_be_local ? find(group) : nullptr;
-  const bool is_local = local != nullptr && (local->freshness().complete_at || !leader(group)) &&
-                        replicas_.find(group)->read_locally(id, read);
-  if (!is_local) {
+  if (DataGroup* replica = replica_for(group, read)) {
+    replica->read_for(id, read);
+  } else {
     PayloadBuilder command;
     state::encode_command(command, read.command->number, read.db, read.args, read.caller);
     link_to(group).read(id, command.take(), read.catalog, time_of_calls());

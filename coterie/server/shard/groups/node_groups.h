@@ -118,6 +118,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   node::Ticket ticket_of(CallId call, uint64_t position) const;
   GroupLink& link_to(GroupId group);
   GroupLink* find_link(GroupId group) const;
+  DataGroup* replica_for(GroupId group, const GroupRead& read);
   CallId expect(CallId id, Call call);
   CallId refuse(Call call, Reply reply);
   Now time_of_calls();

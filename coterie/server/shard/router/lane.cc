@@ -342,16 +342,21 @@ void Lane::answer_after_catalog(uint64_t catalog_before,
 
 void Lane::send_reads(size_t number) {
   const Batch& batch = batches_[number];
+  // A replica that was made after a view was opened has no copy for it.
+  const bool at_any_replica = std::ranges::none_of(batch.requests, [](const Request* request) {
+    return request->command->has(state::trait_of_views);
+  });
   std::vector<std::string_view> args;
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const Request& request = *batch.requests[i];
     const state::CommandView view = request.view();
     view.args(args);
-    routing_.groups.read(
-        batch.group,
-        {request.command, view.db(), args, view.caller(), request.stale, catalog_, request.ticket},
-        of_round(
-            [this, number, i](Reply reply) { on_read(batches_[number], i, std::move(reply)); }));
+    routing_.groups.read(batch.group,
+                         {request.command, view.db(), args, view.caller(), request.stale, catalog_,
+                          request.ticket, at_any_replica},
+                         of_round([this, number, i](Reply reply) {
+                           on_read(batches_[number], i, std::move(reply));
+                         }));
   }
 }
 
