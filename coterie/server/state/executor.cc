@@ -63,7 +63,8 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
   // A rehearsal does not have the large values, which stay with their owners.
-  if (state.rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply")) return true;
+  if (x.context().rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply"))
+    return true;
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
@@ -112,12 +113,14 @@ Execution::Context reading_context(const StateData& state) {
 }
 
 void run_function(Execution& execution) {
+  Rehearsal* rehearsal = execution.context().rehearsal;
+  rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
+}
+
+void run_handler(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
   const CommandDefinition& command = execution.command();
-  if (const StateData* state = execution.context().state;
-      state != nullptr && state->rehearsal != nullptr && state->rehearsal->intercept(execution))
-    return;
   if (execution.context().journal != nullptr && refuse_write_to_feed(execution)) return;
   const Keyspace* changed = execution.context().writable;
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
@@ -166,14 +169,16 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   if (chance) context.chance = *chance;
   context.large = large;
   context.executor = executor;
+  if (executor != nullptr) context.rehearsal = executor->rehearsal();
   context.user = user;
   if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   run_function(execution);
 }
 
-Executor::Executor(StateData& state, ApplyEffects& effects)
+Executor::Executor(StateData& state, ApplyEffects& effects, Rehearsal* rehearsal)
     : state_(state),
       effects_(effects),
+      rehearsal_(rehearsal),
       entry_seed_(mix_seed(state.applied.value, static_cast<uint64_t>(state.now_ms))) {}
 
 const CommandDefinition* Executor::known(uint16_t number) const {
@@ -190,6 +195,7 @@ Execution::Context Executor::context(const CommandDefinition& command) {
 void Executor::fill_context(Execution::Context& context, const CommandDefinition& command) {
   fill_for_reading(context, state_);
   context.user = user_;
+  context.rehearsal = rehearsal_;
   context.holds_expiry = in_import_;
   if (command.kind == CommandClass::read) return;
   context.executor = this;
@@ -251,7 +257,7 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
-    with_leave.may_block = state_.rehearsal == nullptr;
+    with_leave.may_block = rehearsal_ == nullptr;
     Execution execution(with_leave, *command, request.db(), args_, reply);
     run_write(execution);
     const auto& asked = execution.block_request();
@@ -272,8 +278,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
   const Observation observation(state_.observer, command, db, args, reply);
   if (state_.shard != nullptr) [[unlikely]]
     GroupExecutor(*this).note_command(command);
-  if (state_.rehearsal != nullptr && command.kind == CommandClass::internal) [[unlikely]]
-    state_.rehearsal->note_control_command(command, args);
+  if (rehearsal_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
+    rehearsal_->note_control_command(command, args);
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);
@@ -346,12 +352,12 @@ void Executor::run_write(Execution& x) {
 
 void Executor::begin_undo(std::optional<Undo>& undo) {
   undo.emplace(state_, effects_, pushed_, feeds_.journal(),
-               state_.rehearsal != nullptr ? state_.rehearsal->steps() : 0);
+               rehearsal_ != nullptr ? rehearsal_->steps() : 0);
 }
 
 void Executor::roll_back(Undo& undo) {
   undo.roll_back();
-  if (state_.rehearsal != nullptr) state_.rehearsal->keep_steps(undo.steps_count());
+  if (rehearsal_ != nullptr) rehearsal_->keep_steps(undo.steps_count());
   const size_t messages = effects_.published.size() - published_before_;
   published_sums_.resize(std::min(published_sums_.size(), messages));
 }

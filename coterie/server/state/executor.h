@@ -27,8 +27,9 @@ struct Supply;
 
 class Executor {
  public:
+  // `rehearsal`: it executes the data commands, and outlives the executor.
   // REQUIRES: `state` has the index and the time of the entry
-  Executor(StateData& state, ApplyEffects& effects);
+  Executor(StateData& state, ApplyEffects& effects, Rehearsal* rehearsal = nullptr);
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
@@ -60,6 +61,7 @@ class Executor {
   Execution::Context context(const CommandDefinition& command);
   void begin_undo(std::optional<Undo>& undo);
   void roll_back(Undo& undo);  // instead of Undo::roll_back()
+  Rehearsal* rehearsal() const { return rehearsal_; }
   ScriptCache& scripts() { return state_.scripts; }
   Libraries& libraries() { return state_.libraries; }
   ScriptBudget& script_budget() { return script_budget_; }
@@ -128,6 +130,7 @@ class Executor {
   StateData& state_;
   Revision swap_served_ = state_.creations.last_swap();
   ApplyEffects& effects_;
+  Rehearsal* const rehearsal_;
   std::vector<std::string_view> args_;
   std::vector<std::pair<uint8_t, Bytes>> pushed_;
   FeedWriter feeds_{state_, effects_, pushed_};
@@ -161,6 +164,8 @@ Execution::Context reading_context(const StateData& state);
 extern const Execution::Context blank_context;
 
 // Calls the handler of a command whose arity fits.
+void run_handler(Execution& execution);
+// The same, unless the command is part of a rehearsal, which then executes it.
 void run_function(Execution& execution);
 
 // Serves a command of class read, and number::revisions. `large`: for a reply that is not to be

@@ -331,8 +331,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
-  if (state_.rehearsal != nullptr)
-    state_.rehearsal->note_control_step(OnceStep{std::string(client), *number, kept});
+  if (rehearsal_ != nullptr)
+    rehearsal_->note_control_step(OnceStep{std::string(client), *number, kept});
   state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention);
 }
 
@@ -367,8 +367,8 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
         fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
                     Limits::fence_resources_max));
   }
-  if (state_.rehearsal != nullptr)
-    state_.rehearsal->note_control_step(FenceStep{std::string(resource), *token});
+  if (rehearsal_ != nullptr)
+    rehearsal_->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
 }
 

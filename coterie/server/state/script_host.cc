@@ -74,6 +74,7 @@ class StateHost final : public script::Host {
   StateHost(Execution& execution, bool may_write, bool may_grow)
       : state_(execution.state()),
         executor_(may_write ? execution.executor() : nullptr),
+        rehearsal_(execution.context().rehearsal),
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
         may_grow_(may_grow),
@@ -94,7 +95,7 @@ class StateHost final : public script::Host {
     } else if (&checked_as(*command, words) != command) {
       // Only the control group counts subscribers.
       if (state_.shard != nullptr && state_.shard->map == nullptr) return leave_group();
-      if (state_.rehearsal != nullptr) state_.rehearsal->need_control();
+      if (rehearsal_ != nullptr) rehearsal_->need_control();
       const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
       steps = steps_of(state_, db_, *command, words) +
               answer_pubsub(state_.subscribers, checked_as(*command, words), words.subspan(2),
@@ -109,7 +110,7 @@ class StateHost final : public script::Host {
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left) steps += execute(*command, words, reply);
-      if (state_.rehearsal != nullptr && state_.rehearsal->must_stop()) return leave_group();
+      if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
       if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
@@ -244,6 +245,7 @@ class StateHost final : public script::Host {
     if (changes && !undo_) executor_->begin_undo(undo_);
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
     context.user = user_;
+    context.rehearsal = rehearsal_;
     context.chance = mix_seed(chance_, ++calls_);
     context.undo = changes ? &*undo_ : nullptr;
     // As in Redis, a script that has begun to write is not stopped half way.
@@ -304,6 +306,7 @@ class StateHost final : public script::Host {
 
   const StateData& state_;
   Executor* executor_;  // nullptr: it may only read
+  Rehearsal* rehearsal_;
   uint8_t db_;
   uint64_t chance_;
   uint64_t counted_before_ = counted_bytes(state_);

@@ -136,7 +136,7 @@ Result<void> view_open(Execution& x) {
   }
   StateData& state = x.state_for_write();
   // In a sharded cluster this is a rehearsal, and the groups open the view with a step each.
-  const bool is_rehearsal = state.rehearsal != nullptr;
+  const bool is_rehearsal = x.context().rehearsal != nullptr;
   lease.id = new_view_id(is_rehearsal ? Index() : state.applied, *x.chance());
   lease.db = x.db();
   lease.revision = state.revision;

@@ -49,7 +49,7 @@ class Rehearser final : public state::Rehearsal {
             const Reporting& reporting);
   Rehearsed run(std::span<const Payload> requests);
 
-  bool intercept(Execution& x) override;
+  void execute(Execution& x) override;
   void note_control_command(const CommandDefinition& command, Args args) override;
   void note_control_step(state::Step step) override;
   size_t steps() const override { return order_.size(); }
@@ -109,7 +109,6 @@ class Rehearser final : public state::Rehearsal {
   // Small keys that a command has changed at their owner, together with these large ones.
   std::set<std::string, std::less<>> outdated_, outdated_by_;
   uint64_t feeds_version_ = 0;
-  bool in_handler_ = false;
   bool guessing_ = false;
   bool may_wait_ = false;  // the request is a blocking command
   uint64_t parts_ = 0, guesses_ = 0, fruitless_guesses_ = 0;
@@ -138,7 +137,6 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
   scratch_.last_feed_epoch = control.last_feed_epoch;
   scratch_.views = control.views;
   if (control.shard != nullptr) feeds_version_ = control.shard->feeds_version;
-  scratch_.rehearsal = this;
   if (!knowledge.has_control) return;
   scratch_.once = control.once;
   scratch_.fences = control.fences;
@@ -147,7 +145,7 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
 
 Rehearsed Rehearser::run(std::span<const Payload> requests) {
   state::ApplyEffects effects;
-  state::Executor executor(scratch_, effects);
+  state::Executor executor(scratch_, effects, this);
   for (const Payload& bytes : requests) {
     const auto request = state::CommandView::trusted(bytes.view());
     may_wait_ = state::command_by_number(request.command())->kind == state::CommandClass::blocking;
@@ -175,12 +173,14 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   return std::move(result_);
 }
 
-bool Rehearser::intercept(Execution& x) {
+void Rehearser::execute(Execution& x) {
   const Reach reach = x.command().reach;
-  if (reach == Reach::script) fruitless_guesses_ = 0;  // each script of a MULTI gets its chance
-  if (in_handler_ || reach == Reach::script) return false;
+  if (reach == Reach::script) {
+    fruitless_guesses_ = 0;  // each script of a MULTI gets its chance
+    return state::run_handler(x);
+  }
   // Before the command is split by its keys.
-  if (x.context().journal != nullptr && state::refuse_write_to_feed(x)) return true;
+  if (x.context().journal != nullptr && state::refuse_write_to_feed(x)) return;
   if (guessing_) ++guesses_, ++fruitless_guesses_;
   const Call call{x, x.command(), x.args(), x.chance().value_or(0), scratch_.now_ms};
   if (may_wait_) {
@@ -195,7 +195,6 @@ bool Rehearser::intercept(Execution& x) {
                           ? reply_error(state::unsupported_error(call.command))
                           : run_on_all_keys(call);
   x.reply().raw(reply.view());
-  return true;
 }
 
 Reply Rehearser::run_part(Execution& outer, const std::vector<std::string_view>& words) {
@@ -486,9 +485,7 @@ Reply Rehearser::run_here(const Call& call, std::vector<state::Published>* event
   }
   ReplyBuilder reply(64, call.outer.reply().bytes_max());
   Execution x(context, call.command, call.outer.db(), call.args, reply);
-  in_handler_ = true;
-  state::run_function(x);
-  in_handler_ = false;
+  state::run_handler(x);
   call.outer.note_work(x.work());
   return reply.take();
 }

@@ -26,7 +26,6 @@ class Activity;
 class EventualMarks;  // eventual_marks.h
 class Feeds;          // feeds.h
 class Observer;
-class Rehearsal;    // rehearsal.h
 struct ShardState;  // shard_state.h
 class Users;
 class Quotas;      // quotas.h
@@ -63,7 +62,6 @@ struct StateData {
   std::shared_ptr<const ViewLeases> views;
   std::shared_ptr<ViewCopies> view_copies;  // the node's own; not replicated
   std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
-  Rehearsal* rehearsal = nullptr;     // set only in the scratch state of a transaction
 
   bool has(Feature feature) const { return level_has(feature_level, feature); }
   // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.

@@ -36,6 +36,7 @@ namespace coterie::state {
 class Activity;
 class ChangeJournal;
 class Executor;
+class Rehearsal;
 class Undo;
 struct ClusterSettings;
 struct StateData;
@@ -96,6 +97,7 @@ class Execution {
     Executor* executor = nullptr;      // nullptr: it is not in an entry
     Undo* undo = nullptr;              // nullptr: changes are final
     ChangeJournal* journal = nullptr;  // nullptr: there are no feeds
+    Rehearsal* rehearsal = nullptr;    // that of the executor, if it has one
   };
 
   Execution(const Context& context, const CommandDefinition& command, uint8_t db,

@@ -1,7 +1,7 @@
-// A transaction across groups is rehearsed by the ordinary executor, on a scratch state whose `rehearsal`
-// is set. The executor then hands every command to this interface, which finds out what it answers and
-// notes it as a step for the group that owns its keys. server/shard/rehearsal implements it, as a pure
-// function of what the router has fetched: no call leads from the executor to the router or a group.
+// A transaction across groups is rehearsed on a scratch state, by an Executor that is given a Rehearsal.
+// The commands of a script are known only as it runs, so the executor hands each command to this
+// interface, which finds out what it answers and notes it as a step for the group that owns its keys.
+// server/shard/rehearsal implements it, as a pure function of what the router has fetched.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +17,8 @@ struct CommandDefinition;
 
 class Rehearsal {
  public:
-  // True: it has written the reply. False: the command's handler is to run.
-  virtual bool intercept(Execution& execution) = 0;
+  // Writes the reply, in place of run_handler() or by calling it.
+  virtual void execute(Execution& execution) = 0;
   // For what the executor has done itself to the data of the control group.
   virtual void note_control_command(const CommandDefinition& command,
                                     std::span<const std::string_view> args) = 0;
