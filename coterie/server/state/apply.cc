@@ -26,7 +26,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
-#include "coterie/server/state/executor.h"
+#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -166,7 +166,7 @@ class Application {
     }
     if (effects_.current_command != nullptr) *effects_.current_command = command.command();
     executor_.set_sender(session_id_);
-    const Reply& reply = session_->applied(executor_.execute(session_id_, number, command));
+    const Reply& reply = session_->applied(group_.execute(session_id_, number, command));
     if (!reply.empty() && effects_.wants_replies_of(session_id_))
       effects_.replies.push_back({session_id_, number, reply});
     executor_.serve_waiters();
@@ -179,7 +179,7 @@ class Application {
     return definition != nullptr && definition->kind == CommandClass::blocking;
   }
   void apply_again(uint64_t number, const CommandView& command) {
-    executor_.execute(session_id_, number, command);
+    group_.execute(session_id_, number, command);
     executor_.serve_waiters();
   }
 
@@ -256,6 +256,7 @@ class Application {
   const State::BeforeRequest& before_;
   const int64_t stamp_ms_;
   Executor executor_;
+  GroupExecutor group_{state_, executor_};
   SessionId session_id_;
   Session* session_ = nullptr;
   uint64_t window_bytes_ = 0;

@@ -27,9 +27,9 @@
 #include "coterie/server/state/feed_commands.h"
 #include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/offers.h"
-#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/time_reset.h"
@@ -99,6 +99,13 @@ bool has_room_to_wait(const StateData& state, const CommandView& request, size_t
   return bytes <= working_bytes(state);
 }
 
+void count_catalog_change(StateData& state, const CommandDefinition& command) {
+  if (state.shard->map == nullptr || !command.has(trait_changes_catalog)) return;
+  ShardState& shard = shard_for_write(state);
+  ++shard.catalog_version;
+  if (command.has(trait_flushes_scripts)) ++shard.script_flushes;
+}
+
 bool answers_with_data(const CommandDefinition& command) {
   const auto is_read = [](const KeySpecification& keys) { return (keys.flags & key_access) != 0; };
   return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
@@ -151,10 +158,6 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     return;
   }
   if (command.number == number::keys_in_slot) return reply_keys_in_slot(state, db, args, reply);
-  if (command.number == number::rehearse)
-    return reply.share(GroupExecutor::rehearse(state, args[0]));
-  if (command.number == number::key_usage)
-    return GroupExecutor::tell_usage(state, db, args[0], reply);
   if (class_of_request(command, args) != CommandClass::read) {
     return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
   }
@@ -217,16 +220,6 @@ std::optional<uint64_t> Executor::next_chance() {
 }
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
-  if (state_.shard != nullptr || request.command() >= number::routed) [[unlikely]] {
-    if (const CommandDefinition* command = known(request.command())) {
-      if (auto reply = GroupExecutor(*this).execute(session, number, request, *command))
-        return *std::move(reply);
-    }
-  }
-  return execute_command(session, number, request);
-}
-
-Reply Executor::execute_command(SessionId session, uint64_t number, const CommandView& request) {
   request.args(args_);
   ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
@@ -272,12 +265,22 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
   return reply.take();
 }
 
+void Executor::execute_step(const CommandDefinition& command, const CommandView& request,
+                            uint64_t chance, ReplyBuilder& reply) {
+  std::vector<std::string_view> args;
+  request.args(args);
+  user_ = request.caller().user;
+  fixed_chance_ = chance;
+  run(command, request.db(), args, reply);
+  fixed_chance_.reset();
+}
+
 void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
   const Observation observation(state_.observer, command, db, args, reply);
   if (state_.shard != nullptr) [[unlikely]]
-    GroupExecutor(*this).note_command(command);
+    count_catalog_change(state_, command);
   if (rehearsal_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
     rehearsal_->note_control_command(command, args);
   switch (command.number) {

@@ -21,8 +21,6 @@
 
 namespace coterie::state {
 
-struct RoutedScratch;  // group_executor.cc
-
 struct Supply;
 
 class Executor {
@@ -69,15 +67,22 @@ class Executor {
   // kept until the entry is applied, and a script can make any number of them.
   bool has_published_too_much();
 
- private:
-  friend class GroupExecutor;
-
-  // As execute(), without regard to groups.
-  Reply execute_command(SessionId session, uint64_t number, const CommandView& request);
-  // As answer(), for a waiter that has left its lines.
-  void deliver(const Waiter& waiter, Reply reply);
+  // For the groups of a sharded cluster (group_executor.h).
   // nullptr: unknown, or of a higher feature level than the state's.
   const CommandDefinition* known(uint16_t number) const;
+  // Executes a command of a committed transaction, which was admitted when it was rehearsed.
+  void execute_step(const CommandDefinition& command, const CommandView& request, uint64_t chance,
+                    ReplyBuilder& reply);
+  // As answer(), for a waiter that has left its lines.
+  void deliver(const Waiter& waiter, Reply reply);
+  // Hands a blocking command back to its router if a key is locked or has moved. False: none is.
+  bool interrupt_if_obstructed(const Waiter& waiter);
+  // Both take effect in the next serve_waiters().
+  void note_pushed(uint8_t db, std::string_view key) { pushed_.emplace_back(db, Bytes(key)); }
+  void note_users_changed() { users_changed_ = true; }
+  FeedWriter& feeds() { return feeds_; }
+
+ private:
   void fill_context(Execution::Context& context, const CommandDefinition& command);
   void run(const CommandDefinition& command, uint8_t db, std::span<const std::string_view> args,
            ReplyBuilder& reply);
@@ -120,6 +125,7 @@ class Executor {
   void serve_key(uint8_t db, std::string_view key);
   void serve_removed(const Keyspace::RemovedStream& removed);
   void serve_accepted(uint64_t waiter_id);
+  // In a sharded cluster, before a waiter is asked again. True: it has been dealt with.
   bool is_intercepted(const Waiter& waiter, std::string_view key);
   // Serves the waiter if it may be served now, or makes it an offer.
   void ask_again(Waiter waiter, std::string_view key);
@@ -145,10 +151,8 @@ class Executor {
   SessionId sender_;
   uint64_t accepted_ = 0;  // the waiter whose offer this request has accepted
   // In a sharded cluster (group_executor.h).
-  std::optional<uint64_t> fixed_chance_;   // of the step that is being executed
-  uint64_t awaiters_woken_ = 0;            // for the key that is being served
-  std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
-  bool slots_left_ = false;                // since the waiters were last checked
+  std::optional<uint64_t> fixed_chance_;                       // of the step that is being executed
+  uint64_t awaiters_woken_ = 0;                                // for the key that is being served
   const size_t published_before_ = effects_.published.size();  // by earlier entries
   std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
 };

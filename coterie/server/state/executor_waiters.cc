@@ -14,8 +14,8 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/format/cancellation.h"
-#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/offers.h"
+#include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
@@ -254,8 +254,38 @@ void Executor::serve_key(uint8_t db, std::string_view key) {
   }
 }
 
+bool Executor::interrupt_if_obstructed(const Waiter& waiter) {
+  const auto request = CommandView::trusted(waiter.command.view());
+  std::vector<std::string_view> args, keys;
+  request.args(args);
+  add_named_keys(*command_by_number(request.command()), args, keys);
+  if (!obstacle_to_keys(state_, keys)) return false;
+  RoutedOutcome outcome{.refusal = Refusal::interrupted, .command = waiter.command};
+  // The deadline of a consumer that claims idle entries is that of its next look.
+  if (!waits_to_claim(waiter)) outcome.deadline_ms = waiter.deadline_ms;
+  answer(waiter, encode_answer(outcome));
+  return true;
+}
+
 bool Executor::is_intercepted(const Waiter& waiter, std::string_view key) {
-  return state_.shard != nullptr && GroupExecutor(*this).intercept_waiter(waiter, key);
+  if (state_.shard == nullptr) return false;
+  const auto request = CommandView::trusted(waiter.command.view());
+  if (request.command() < number::routed) return interrupt_if_obstructed(waiter);
+  const std::optional<Operation> operation = operation_of(request);
+  const Await* await = operation ? std::get_if<Await>(&*operation) : nullptr;
+  if (await == nullptr) return true;
+  // No more are woken than can be served. Each one wakes the next when it unlocks the key.
+  const Record* record = state_.keyspace.find(waiter.db, KeyPlace(key), state_.now_ms);
+  if (record == nullptr ||
+      (!record->value.is(ValueType::stream) && awaiters_woken_ >= record->value.elements()))
+    return true;
+  const std::vector<Guard> guards = *decode_guards(await->guards.view());
+  if (std::ranges::all_of(
+          guards, [&](const Guard& one) { return one.key != key || unchanged(state_, one); }))
+    return true;
+  ++awaiters_woken_;
+  answer(waiter, reply_ok());
+  return true;
 }
 
 void Executor::ask_again(Waiter waiter, std::string_view key) {

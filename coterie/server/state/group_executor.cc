@@ -104,15 +104,16 @@ struct RoutedScratch {
 
 std::span<const CommandDefinition> shard_commands() { return shard_definitions; }
 
-std::optional<Reply> GroupExecutor::execute(SessionId session, uint64_t number,
-                                            const CommandView& request,
-                                            const CommandDefinition& command) {
-  const Origin origin{session, number, request};
-  if (command.number == number::routed) return run_routed(origin, true);
-  if (command.number == number::shard_operation) return run_operation(origin);
-  if (command.kind == CommandClass::internal && command.reach == Reach::control)
-    return std::nullopt;
-  return refusal_answer(Refusal::unrouted, request.bytes());
+Reply GroupExecutor::execute_in_group(const Origin& origin) {
+  const CommandDefinition* command = executor_.known(origin.request.command());
+  if (command != nullptr) {
+    if (command->number == number::routed) return run_routed(origin, true);
+    if (command->number == number::shard_operation) return run_operation(origin);
+    // Only the node's own requests come without the router.
+    if (command->kind != CommandClass::internal || command->reach != Reach::control)
+      return refusal_answer(Refusal::unrouted, origin.request.bytes());
+  }
+  return executor_.execute(origin.session, origin.number, origin.request);
 }
 
 void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_view key,
@@ -123,13 +124,6 @@ void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_v
   reply.array(2);
   reply.bulk(std::to_string(std::max<int64_t>(now_ms / 1'000 - usage->last_ms() / 1'000, 0)));
   reply.bulk(std::to_string(usage->frequency(now_ms, state.settings.lfu_decay_time)));
-}
-
-void GroupExecutor::note_command(const CommandDefinition& command) {
-  if (state_.shard->map == nullptr || !command.has(trait_changes_catalog)) return;
-  ShardState& shard = shard_for_write(state_);
-  ++shard.catalog_version;
-  if (command.has(trait_flushes_scripts)) ++shard.script_flushes;
 }
 
 void GroupExecutor::load_scripts(const RoutedHeader& header) {
@@ -144,8 +138,8 @@ void GroupExecutor::load_scripts(const RoutedHeader& header) {
 Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
   if (origin.request.argc() != 2) return reply_error(malformed_routed);
   // It is in use if this request has waited, and is served within another.
-  if (executor_.routed_.use_count() != 1) executor_.routed_ = std::make_shared<RoutedScratch>();
-  const std::shared_ptr<RoutedScratch> scratch = executor_.routed_;
+  if (routed_.use_count() != 1) routed_ = std::make_shared<RoutedScratch>();
+  const std::shared_ptr<RoutedScratch> scratch = routed_;
   auto& [encoded, header, scope, args] = *scratch;
   if (!header || encoded.view() != origin.request.arg(0)) {
     encoded = Payload::copy_of(origin.request.arg(0));
@@ -171,7 +165,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     const bool first = outcome.replies.empty(), alone = first && rest.empty();
     const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
     if (blocks && !alone) return reply_error(malformed_routed);
-    scope.assign(executor_.commands_, *command, args);
+    scope.assign(command_table(), *command, args);
     const Obstacle obstacle = obstacle_to(state_, scope, header->scripts_complete);
     if (obstacle.refusal == Refusal::locked && first && may_wait) {
       wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
@@ -184,7 +178,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
       break;
     }
     saved.restore(outcome.replies.size(), inner->caller().user);
-    Reply reply = executor_.execute_command(origin.session, origin.number, *inner);
+    Reply reply = executor_.execute(origin.session, origin.number, *inner);
     if (is_shard_answer(reply)) {  // a script has come upon a key that it cannot have here
       outcome.refusal = Refusal::spans;
       break;
@@ -205,11 +199,6 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
 
 std::string GroupExecutor::line_of(std::string_view kind, const TransactionId& id) {
   return fmt::format("\xff\xfe{} {} {} {}", kind, id.node, id.run, id.number);
-}
-
-std::optional<Operation> GroupExecutor::operation_of(const CommandView& request) {
-  if (request.command() != number::shard_operation || request.argc() != 1) return std::nullopt;
-  return decode_request<Operation>(Payload::copy_of(request.arg(0)));
 }
 
 uint8_t GroupExecutor::database_of_waiter(const CommandView& request) {
@@ -271,45 +260,12 @@ Reply GroupExecutor::await(const Origin& origin, const Await& await) {
   return {};
 }
 
-bool GroupExecutor::interrupt_if_obstructed(const Waiter& waiter) {
-  const auto request = CommandView::trusted(waiter.command.view());
-  std::vector<std::string_view> args, keys;
-  request.args(args);
-  add_named_keys(*command_by_number(request.command()), args, keys);
-  if (!obstacle_to_keys(state_, keys)) return false;
-  RoutedOutcome outcome{.refusal = Refusal::interrupted, .command = waiter.command};
-  // The deadline of a consumer that claims idle entries is that of its next look.
-  if (!waits_to_claim(waiter)) outcome.deadline_ms = waiter.deadline_ms;
-  executor_.answer(waiter, encode_answer(outcome));
-  return true;
-}
-
-bool GroupExecutor::intercept_waiter(const Waiter& waiter, std::string_view key) {
-  const auto request = CommandView::trusted(waiter.command.view());
-  if (request.command() < number::routed) return interrupt_if_obstructed(waiter);
-  const std::optional<Operation> operation = operation_of(request);
-  const Await* await = operation ? std::get_if<Await>(&*operation) : nullptr;
-  if (await == nullptr) return true;
-  // No more are woken than can be served. Each one wakes the next when it unlocks the key.
-  const Record* record = state_.keyspace.find(waiter.db, KeyPlace(key), state_.now_ms);
-  if (record == nullptr || (!record->value.is(ValueType::stream) &&
-                            executor_.awaiters_woken_ >= record->value.elements()))
-    return true;
-  const std::vector<Guard> guards = *decode_guards(await->guards.view());
-  if (std::ranges::all_of(
-          guards, [&](const Guard& one) { return one.key != key || unchanged(state_, one); }))
-    return true;
-  ++executor_.awaiters_woken_;
-  executor_.answer(waiter, reply_ok());
-  return true;
-}
-
 void GroupExecutor::wake_awaiters(const LockSet& released) {
   if (state_.waiters.empty()) return;
   for (const std::string& key : released.awaited) {
     for (uint8_t db = 0; db < databases; ++db) {
       if (state_.keyspace.records(db) > 0 && state_.waiters.next(db, key, 0) != nullptr)
-        executor_.pushed_.emplace_back(db, Bytes(key));
+        executor_.note_pushed(db, key);
     }
   }
 }
@@ -327,7 +283,7 @@ void GroupExecutor::interrupt_waiters_of_moved_keys() {
   for (const Waiter& waiter : all) {
     const auto request = CommandView::trusted(waiter.command.view());
     if (request.command() < number::routed) {
-      interrupt_if_obstructed(waiter);
+      executor_.interrupt_if_obstructed(waiter);
     } else if (waiter.deadline_ms != no_deadline && std::ranges::any_of(waiter.keys, has_moved)) {
       executor_.answer(waiter, reply_ok());  // an Await: the others have no deadline
     }

@@ -1,13 +1,14 @@
 // What the executor of a group does in a sharded cluster (sharding/operations.h): it executes routed
 // commands as far as their keys are here and not locked, and takes part in transactions across groups.
-// It works on behalf of an Executor, for one request. The routed commands are in group_executor.cc, the
-// locks and decisions in group_executor_locks.cc, and the steps in group_executor_steps.cc and
-// group_executor_changes.cc.
+// It gets the requests of one entry first, and passes their commands on to the Executor, which never
+// calls it. The routed commands are in group_executor.cc, the locks and decisions in
+// group_executor_locks.cc, and the steps in group_executor_steps.cc and group_executor_changes.cc.
 //
 // A request that meets a lock waits as BLPOP does, in the line of a key that stands for the holder. So
 // snapshots, cancellation and closed sessions need nothing new.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -18,17 +19,19 @@
 
 namespace coterie::state {
 
+struct RoutedScratch;
+
 class GroupExecutor {
  public:
-  explicit GroupExecutor(Executor& executor) : executor_(executor), state_(executor.state_) {}
+  // REQUIRES: `executor` works on `state`
+  GroupExecutor(StateData& state, Executor& executor) : executor_(executor), state_(state) {}
 
-  // As Executor::execute. None: the request is the node's own, and is executed as in any cluster.
-  std::optional<Reply> execute(SessionId session, uint64_t number, const CommandView& request,
-                               const CommandDefinition& command);
-  // Before a waiter is asked again because of `key`. True: it has been dealt with.
-  bool intercept_waiter(const Waiter& waiter, std::string_view key);
-  // Before a command is executed.
-  void note_command(const CommandDefinition& command);
+  // As Executor::execute, whether the cluster is sharded or not.
+  Reply execute(SessionId session, uint64_t number, const CommandView& request) {
+    if (state_.shard == nullptr && request.command() < number::routed)
+      return executor_.execute(session, number, request);
+    return execute_in_group({session, number, request});
+  }
 
   // Serves number::rehearse.
   static Reply rehearse(const StateData& state, std::string_view request);
@@ -46,15 +49,14 @@ class GroupExecutor {
     CommandView request;
   };
 
+  Reply execute_in_group(const Origin& origin);
   Reply run_routed(const Origin& origin, bool may_wait);
   void load_scripts(const RoutedHeader& header);
   void wait(const Origin& origin, std::vector<std::string_view> keys, int64_t deadline_ms);
   void serve_line_of(const TransactionId& holder);
   Reply await(const Origin& origin, const Await& await);
-  bool interrupt_if_obstructed(const Waiter& waiter);
   void interrupt_waiters_of_moved_keys();
   static std::string line_of(std::string_view kind, const TransactionId& id);
-  static std::optional<Operation> operation_of(const CommandView& request);
 
   Reply run_operation(const Origin& origin);
   Reply lock(const Origin& origin, const Lock& lock);
@@ -83,6 +85,8 @@ class GroupExecutor {
 
   Executor& executor_;
   StateData& state_;
+  std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
+  bool slots_left_ = false;                // since the waiters were last checked
 };
 
 }  // namespace coterie::state

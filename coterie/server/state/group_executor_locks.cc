@@ -176,7 +176,7 @@ void GroupExecutor::end_transaction(const TransactionId& id, Payload parts_to_ke
   if (!state_.waiters.empty()) {
     if (const Waiter* waiter = state_.waiters.next(0, line_of("lock", id), 0))
       executor_.answer(Waiter(*waiter), refuse_lock(Locked::Outcome::aborted));
-    if (has_slots && std::exchange(executor_.slots_left_, false)) interrupt_waiters_of_moved_keys();
+    if (has_slots && std::exchange(slots_left_, false)) interrupt_waiters_of_moved_keys();
     executor_.serve_waiters();
     serve_line_of(id);
   }
@@ -236,7 +236,7 @@ Reply GroupExecutor::set_catalog(const SetCatalog& catalog) {
   shard_for_write(state_).group = catalog.group;
   if (!install_catalog(state_, catalog.contents)) return reply_error(malformed_operation);
   shard_for_write(state_).catalog_version = catalog.version;
-  executor_.users_changed_ = true;
+  executor_.note_users_changed();
   return reply_ok();
 }
 

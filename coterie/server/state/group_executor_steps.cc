@@ -66,7 +66,7 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
         command->reply_hash != hash_of(reply.view()))
       ++shard_for_write(state_).mismatches;
   }
-  executor_.feeds_.end_part(id, part.clock);
+  executor_.feeds().end_part(id, part.clock);
 }
 
 Reply GroupExecutor::run_step(const Step& step) {
@@ -88,7 +88,7 @@ Reply GroupExecutor::run_step(const Step& step) {
     give_up_slots(state_, slot_set_of(leaving->slots));
     shard_for_write(state_).data_groups = leaving->data_groups;
     share_maxmemory(state_);
-    executor_.slots_left_ = true;
+    slots_left_ = true;
     // News of their next changes would come from another group, and could overtake that of a read here.
     if (state_.activity != nullptr) state_.activity->list(KeyAccess::Kind::all_changed);
   } else if (const auto* arriving = std::get_if<AdoptStep>(&step)) {
@@ -101,7 +101,7 @@ Reply GroupExecutor::run_step(const Step& step) {
   } else if (const auto* rules = std::get_if<FeedRulesStep>(&step)) {
     run_feed_rules_step(*rules);
   } else if (const auto* collected = std::get_if<AppendStep>(&step)) {
-    executor_.feeds_.append_collected(*collected);
+    executor_.feeds().append_collected(*collected);
   } else if (const auto* drained = std::get_if<DrainStep>(&step)) {
     drain_outbox(state_, *drained);
   } else if (const auto* opening = std::get_if<OpenViewStep>(&step)) {
@@ -121,15 +121,10 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   const CommandDefinition* command = request ? executor_.known(request->command()) : nullptr;
   if (command == nullptr || command->number >= number::routed)
     return reply_error("ERR malformed step");
-  std::vector<std::string_view> args;
-  request->args(args);
   ReplyBuilder reply;
   std::optional<StepConditions> conditions;
   if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
-  executor_.user_ = request->caller().user;
-  executor_.fixed_chance_ = step.chance;
-  executor_.run(*command, request->db(), args, reply);
-  executor_.fixed_chance_.reset();
+  executor_.execute_step(*command, *request, step.chance, reply);
   return reply.take();
 }
 
@@ -194,7 +189,7 @@ Reply GroupExecutor::rehearse(const StateData& state, std::string_view request) 
   copy.view_copies = nullptr;
   ApplyEffects effects;
   Executor executor(copy, effects);
-  GroupExecutor group(executor);
+  GroupExecutor group(copy, executor);
   rehearsed.replies.reserve(asked->steps.size());
   for (const Step& step : asked->steps) rehearsed.replies.push_back(group.run_step(step));
   return encode_answer(rehearsed);

@@ -15,7 +15,7 @@
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
-#include "coterie/server/state/executor.h"
+#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/users.h"
 
@@ -40,7 +40,13 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
   ReplyBuilder reply(0);  // its first element tells the size
   {
     const Observation observation(impl_->observer, definition, db, args, reply);
-    run_read(*impl_, chance, definition, db, args, reply, nullptr, nullptr, user);
+    if (definition.number == number::rehearse && args.size() == 1) {
+      reply.share(GroupExecutor::rehearse(*impl_, args[0]));
+    } else if (definition.number == number::key_usage && args.size() == 1) {
+      GroupExecutor::tell_usage(*impl_, db, args[0], reply);
+    } else {
+      run_read(*impl_, chance, definition, db, args, reply, nullptr, nullptr, user);
+    }
   }
   return reply.take();
 }

@@ -8,8 +8,8 @@
 #include "coterie/server/shard/rehearsal/reply_parts.h"
 #include "coterie/server/shard/rehearsal/split_commands.h"
 #include "coterie/server/state/data/view_leases.h"
-#include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_commands.h"
+#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/scope.h"
@@ -146,12 +146,13 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
 Rehearsed Rehearser::run(std::span<const Payload> requests) {
   state::ApplyEffects effects;
   state::Executor executor(scratch_, effects, this);
+  state::GroupExecutor of_group(scratch_, executor);
   for (const Payload& bytes : requests) {
     const auto request = state::CommandView::trusted(bytes.view());
     may_wait_ = state::command_by_number(request.command())->kind == state::CommandClass::blocking;
     activity_.origin = {{}, result_.replies.size() + 1};
     tracer_.set_origin({{}, result_.replies.size() + 1, true, request.caller().user});
-    result_.replies.push_back(executor.execute(SessionId(), 0, request));
+    result_.replies.push_back(of_group.execute(SessionId(), 0, request));
   }
   result_.traces = tracer_.take();
   result_.reads = std::move(activity_.accesses);

@@ -20,6 +20,11 @@ template std::optional<Operation> decode_request(const Payload&);
 template std::optional<Rehearse> decode_request(const Payload&);
 template std::optional<ShardMap> decode_request(const Payload&);
 
+std::optional<Operation> operation_of(const CommandView& request) {
+  if (request.command() != number::shard_operation || request.argc() != 1) return std::nullopt;
+  return decode_request<Operation>(Payload::copy_of(request.arg(0)));
+}
+
 template <class Answer>
 Reply encode_answer(const Answer& answer) {
   PayloadBuilder out(128);

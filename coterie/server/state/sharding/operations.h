@@ -13,6 +13,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::state {
@@ -367,6 +368,8 @@ Payload encode(const Rehearse& rehearse);
 Payload encode(const ShardMap& map);
 template <class Request>  // one of these four
 std::optional<Request> decode_request(const Payload& bytes);
+// None: it is another command, or malformed.
+std::optional<Operation> operation_of(const CommandView& request);
 
 inline bool is_shard_answer(const Reply& reply) { return !reply.empty() && reply.data()[0] == '@'; }
 template <class Answer>  // RoutedOutcome, Locked, Decision or Rehearsed
