@@ -5,6 +5,7 @@
 
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -42,12 +43,13 @@ bool could_accept(const state::CommandDefinition& command, const std::vector<std
 }
 
 audit::Outcome outcome_of_reply(std::string_view reply) {
-  if (!reply.starts_with('-')) return audit::Outcome::ok;
-  return reply.starts_with("-UNKNOWN") ? audit::Outcome::unknown : audit::Outcome::failed;
+  if (!state::has_failed(reply)) return audit::Outcome::ok;
+  return state::failure_of(reply) == state::Failure::unknown ? audit::Outcome::unknown
+                                                             : audit::Outcome::failed;
 }
 
 std::string_view error_code_of(std::string_view reply) {
-  if (!reply.starts_with('-')) return {};
+  if (!state::has_failed(reply)) return {};
   reply.remove_prefix(1);
   return reply.substr(0, reply.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
 }

@@ -11,6 +11,7 @@
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::server {
@@ -194,13 +195,14 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
 
 void NodeAudit::record_transaction(const std::vector<Command>& commands, std::string_view reply) {
   skip_protocol_marks(reply);
-  if (!reply.starts_with('*') || reply.starts_with("*-1")) {
+  const auto elements = state::array_elements(reply);
+  if (!elements) {
     const bool unknown = outcome_of_reply(reply) == audit::Outcome::unknown;
     for (const Command& command : commands)
       record(command, unknown ? audit::Outcome::unknown : audit::Outcome::failed, reply);
     return;
   }
-  reply.remove_prefix(reply.find('\n') + 1);
+  reply = *elements;
   size_t place = 0;
   for (const Command& command : commands) {
     std::string_view element;

@@ -66,10 +66,13 @@ class Executor {
   // Whether the messages and notifications of this entry take more than working_bytes(). They are
   // kept until the entry is applied, and a script can make any number of them.
   bool has_published_too_much();
+  void note_script_left_group() { script_left_group_ = true; }
 
   // For the groups of a sharded cluster (group_executor.h).
   // nullptr: unknown, or of a higher feature level than the state's.
   const CommandDefinition* known(uint16_t number) const;
+  // A script of the last request came upon a key that it cannot have here, and was undone.
+  bool script_left_group() const { return script_left_group_; }
   // Executes a command of a committed transaction, which was admitted when it was rehearsed.
   void execute_step(const CommandDefinition& command, const CommandView& request, uint64_t chance,
                     ReplyBuilder& reply);
@@ -151,8 +154,9 @@ class Executor {
   SessionId sender_;
   uint64_t accepted_ = 0;  // the waiter whose offer this request has accepted
   // In a sharded cluster (group_executor.h).
-  std::optional<uint64_t> fixed_chance_;                       // of the step that is being executed
-  uint64_t awaiters_woken_ = 0;                                // for the key that is being served
+  std::optional<uint64_t> fixed_chance_;  // of the step that is being executed
+  uint64_t awaiters_woken_ = 0;           // for the key that is being served
+  bool script_left_group_ = false;
   const size_t published_before_ = effects_.published.size();  // by earlier entries
   std::vector<uint64_t> published_sums_;  // the bytes up to each message of this entry
 };

@@ -17,6 +17,7 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -120,7 +121,7 @@ void Executor::run_eventual(std::span<const std::string_view> args, ReplyBuilder
         observer->set_origin(origin);
       }
       const Reply answer = execute(SessionId(), 0, write.command);
-      if (is_error(answer)) error = answer.view().substr(1, answer.size() - 3);
+      if (is_error(answer)) error = error_text(answer.view());
       serve_waiters();
     }
     if (error.empty()) continue;

@@ -16,6 +16,7 @@
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::state {
 
@@ -138,7 +139,7 @@ void note_import_failure(ImportRecord& record, const ImportedCommand& one, std::
   const ImportWords words = one.words;
   record.failure = fmt::format("{} {}: {}", words[0].substr(0, 32),
                                words.size() > 1 ? words[1].substr(0, 128) : "",
-                               error.substr(1, std::min<size_t>(error.size() - 3, 300)));
+                               error_text(error).substr(0, 300));
 }
 
 // True: the step may not begin, which has been answered.
@@ -198,7 +199,7 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
     } else {
       run(*one.command, one.db, one.args(), own);
     }
-    if (own.view().starts_with('-')) {
+    if (has_failed(own.view())) {
       note_import_failure(record, one, own.view());
     } else if (one.command->has(trait_flushes_all_keys) && state_.libraries.size() == 0) {
       record.shared = false;

@@ -17,6 +17,7 @@
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::state {
 
@@ -329,7 +330,7 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
     return;
   }
   const bool own = state_.observer != nullptr && state_.observer->own_session == waiter.session;
-  if (own && reply.view().starts_with('-')) state_.observer->failed_late(*definition);
+  if (own && has_failed(reply.view())) state_.observer->failed_late(*definition);
   answer(waiter, reply.take());
 }
 

@@ -27,6 +27,7 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -250,12 +251,12 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
       own.take();
       own.error(reply_refused_error(replies.bytes_max()));
     }
-    if (own.view().starts_with('-') && !own.too_large()) {
+    if (has_failed(own.view()) && !own.too_large()) {
       roll_back(*undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
-                      own.view().substr(1, own.size() - 3)));
+                      error_text(own.view())));
     }
   }
   reply.raw(replies.view());

@@ -179,7 +179,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     }
     saved.restore(outcome.replies.size(), inner->caller().user);
     Reply reply = executor_.execute(origin.session, origin.number, *inner);
-    if (is_shard_answer(reply)) {  // a script has come upon a key that it cannot have here
+    if (command->reach == Reach::script && executor_.script_left_group()) {
       outcome.refusal = Refusal::spans;
       break;
     }

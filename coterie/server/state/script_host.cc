@@ -26,6 +26,7 @@
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -112,7 +113,8 @@ class StateHost final : public script::Host {
       if (steps <= steps_left) steps += execute(*command, words, reply);
       if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
-      if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
+      if (failure_of(reply.view()) == Failure::out_of_memory)
+        return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
     if (reply.too_large() || memory_.exceeded())
@@ -155,9 +157,6 @@ class StateHost final : public script::Host {
   void finish_accesses(Words keys) { accesses_.finish(keys); }
 
  private:
-  static std::string_view error_text(std::string_view reply) {
-    return reply.substr(1, reply.size() - 3);
-  }
   Answer stop_with(std::string_view error) {
     memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
     return {.reply = {}, .out_of_memory = true};
@@ -393,7 +392,10 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     return x.reply().error(reply_refused_error(x.reply().bytes_max()));
   }
   if (!exceeded) return;
-  if (host.left_group()) return x.reply().raw(refusal_answer(Refusal::spans).view());
+  if (host.left_group()) {
+    if (x.executor() != nullptr) x.executor()->note_script_left_group();
+    return x.reply().raw(refusal_answer(Refusal::spans).view());
+  }
   if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
   x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }

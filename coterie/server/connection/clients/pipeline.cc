@@ -8,6 +8,7 @@
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -156,7 +157,7 @@ bool Pipeline::unblock(Reply reply) {
   const bool always = waiting.route != Route::log && is_error(reply);  // WAIT is given nothing
   waiting.plan =
       std::make_unique<ReplyPlan>(FunctionPlan{[always, reply = std::move(reply)](Reply answer) {
-        return always || answer.view().starts_with("-UNBLOCKED") ? reply : answer;
+        return always || state::failure_of(answer) == state::Failure::withdrawn ? reply : answer;
       }});
   return true;
 }

@@ -6,6 +6,7 @@
 #include "coterie/server/resp/reply_conversion.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -78,9 +79,9 @@ void Transaction::queue_local(std::span<const std::string_view> words) {
 Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
             const std::function<void(const std::vector<std::string>&, ReplyBuilder&)>& local,
             const std::function<int64_t(const TransactionItem&)>& receivers) {
-  std::string_view rest = answer.view();
-  if (rest.empty() || rest[0] != '*' || rest.starts_with("*-1")) return answer;
-  rest.remove_prefix(rest.find('\n') + 1);
+  const auto elements = state::array_elements(answer.view());
+  if (!elements) return answer;
+  std::string_view rest = *elements;
   ReplyBuilder out(answer.size() + 64);
   out.array(items.size());
   for (const TransactionItem& item : items) {

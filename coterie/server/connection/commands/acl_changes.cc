@@ -86,12 +86,8 @@ Outcome run_acl_change(LocalCall& call) {
                            ? "TRYAGAIN this change of users could not be made when it was queued"
                            : users_need_upgrade_error);
   }
-  FunctionPlan plan{[](Reply answer) {
-    const bool unknown = answer.view().starts_with("-ERR unknown command number");
-    return unknown ? reply_error(users_need_upgrade_error) : answer;
-  }};
   const std::vector<std::string_view> args(words->begin(), words->end());
-  pipeline.ask_log(change_users_command(), 0, args, std::make_unique<ReplyPlan>(std::move(plan)));
+  pipeline.ask_log(change_users_command(), 0, args, if_level_too_low(users_need_upgrade_error));
   pipeline.hold_what_follows();
   return Outcome::done;
 }

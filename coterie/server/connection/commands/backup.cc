@@ -39,12 +39,9 @@ Outcome record_backup_time(LocalCall& call) {
   if (ClientInfo::BackupUse& use = call.client.info().backup_use;
       use == ClientInfo::BackupUse::unknown)
     use = ClientInfo::BackupUse::recorded;
-  FunctionPlan plan{[](Reply answer) {
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
-    return reply_error("ERR the times of backups are recorded from feature level 7 on");
-  }};
-  pipeline.ask_log(*state::command_by_number(state::record_backup_number), 0, call.words.subspan(3),
-                   std::make_unique<ReplyPlan>(std::move(plan)));
+  pipeline.ask_log(
+      *state::command_by_number(state::record_backup_number), 0, call.words.subspan(3),
+      if_level_too_low("ERR the times of backups are recorded from feature level 7 on"));
   return Outcome::done;
 }
 

@@ -15,6 +15,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/glob.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -112,7 +113,7 @@ void change_cluster(LocalCall& call, const Change& change) {
   for (const auto& [name, text] : change.of_cluster) args.insert(args.end(), {name, text});
   FunctionPlan plan{[&services = call.services, change](Reply answer) {
     if (!is_error(answer)) change_node(services, change);
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
+    if (!state::needs_higher_level(answer)) return answer;
     return reply_error(state::setting_error(change.of_cluster.begin()->first,
                                             "it can be set when all nodes run this version"));
   }};

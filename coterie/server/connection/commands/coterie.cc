@@ -64,12 +64,9 @@ Outcome run_coterie_transfer(LocalCall& call) {
 Outcome run_coterie_resettime(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  FunctionPlan plan{[](Reply answer) {
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
-    return reply_error("ERR log time can be reset from feature level 10 on: finish the upgrade");
-  }};
-  pipeline.ask_log(*state::command_by_number(state::ask_time_reset_number), 0, {},
-                   std::make_unique<ReplyPlan>(std::move(plan)));
+  pipeline.ask_log(
+      *state::command_by_number(state::ask_time_reset_number), 0, {},
+      if_level_too_low("ERR log time can be reset from feature level 10 on: finish the upgrade"));
   pipeline.hold_what_follows();
   return Outcome::done;
 }

@@ -16,6 +16,7 @@
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -58,7 +59,7 @@ Outcome run_coterie_change_limits(LocalCall& call) {
   if (pipeline.reads_under_way()) return Outcome::held;
   FunctionPlan plan{[&services = call.services](Reply answer) {
     services.tenants().follow_user_limits();
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
+    if (!state::needs_higher_level(answer)) return answer;
     return reply_error("ERR quotas and limits can be set when all nodes run this version");
   }};
   pipeline.ask_log(*state::command_by_number(state::change_limits_number), 0, call.words.subspan(1),

@@ -58,13 +58,9 @@ Reply begin_export(Services& services, Client& client) {
 Outcome run_coterie_import(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  FunctionPlan plan{[](Reply answer) {
-    if (!answer.view().starts_with("-ERR unknown command number")) return answer;
-    return reply_error(
-        "ERR an import needs feature level 7: upgrade all nodes, and do not hold the level back");
-  }};
   pipeline.ask_log(*state::command_by_number(state::import_number), 0, call.words.subspan(2),
-                   std::make_unique<ReplyPlan>(std::move(plan)));
+                   if_level_too_low("ERR an import needs feature level 7: upgrade all nodes, and "
+                                    "do not hold the level back"));
   return Outcome::done;
 }
 

@@ -8,6 +8,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/glob.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -237,7 +238,7 @@ struct OtherNodes::Question {
 
   void merge(const Subscriptions& subscriptions, std::string_view own_reply,
              ReplyBuilder& out) const {
-    if (own_reply.starts_with('-') && rule->purpose != Purpose::act) return out.raw(own_reply);
+    if (state::has_failed(own_reply) && rule->purpose != Purpose::act) return out.raw(own_reply);
     const Value own = parse(own_reply);
     if (rule->purpose == Purpose::report) {
       if (own.is_error()) return out.error(own.text);
@@ -337,7 +338,7 @@ Reply OtherNodes::merged(const Owed& owed) const {
   };
   if (owed.transaction) {
     // It has failed, or HELLO has changed the protocol within it.
-    if (!rest.starts_with('*') || rest.starts_with("*-1")) return owed.own;
+    if (!state::array_elements(rest)) return owed.own;
     out.raw(take(rest.find('\n') + 1));
   }
   size_t next = 0;

@@ -8,6 +8,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -130,7 +131,7 @@ void Recorder::suspend(ObservedCall& call) {
 void Recorder::end(ObservedCall& call, std::string_view reply) {
   suspend(call);
   if (origin().own) {
-    const bool failed = reply.starts_with('-');
+    const bool failed = state::has_failed(reply);
     count(call, failed);
     if (settings_.audit != nullptr && is_from_script(call)) [[unlikely]]
       settings_.audit->executed_in_script(requester(), origin().user, call, reply);
@@ -184,7 +185,7 @@ Outcome Recorder::run_local(const state::CommandDefinition& command, LocalCall& 
   ObservedCall done{command, call.client.info().db, call.words.subspan(command.name_words)};
   done.spent = process_.monotonic() - began;
   measurements_.response_times.set_time(began + done.spent);
-  const bool failed = call.reply.view().starts_with('-');
+  const bool failed = state::has_failed(call.reply.view());
   if (failed && call.in_transaction) measurements_.count_error(call.reply.view().substr(1));
   executed_locally(call.client, done, failed);
   return Outcome::done;

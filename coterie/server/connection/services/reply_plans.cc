@@ -10,6 +10,7 @@
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::server {
@@ -17,12 +18,12 @@ namespace coterie::server {
 namespace {
 
 Reply reply_to_watch(Watches& watches, WatchPlan& plan, const Reply& answer) {
-  std::string_view rest = answer.view();
-  if (!rest.starts_with('*') || rest.starts_with("*-1")) {
+  const auto revisions = state::array_elements(answer.view());
+  if (!revisions) {
     watches.fail();
     return is_error(answer) ? answer : reply_error("ERR WATCH could not be answered");
   }
-  rest.remove_prefix(rest.find('\n') + 1);
+  std::string_view rest = *revisions;
   for (WatchedKey& key : plan.keys) {
     int64_t seen = 0;
     const char* const digits = rest.data() + 1;
