@@ -42,12 +42,6 @@ void skip_protocol_marks(std::string_view& replies) {
   }
 }
 
-bool changes_users_or_settings(std::string_view command) {
-  if (command.starts_with("acl|")) return command != "acl|log";
-  if (command.starts_with("coterie|")) return command != "coterie|transfer";
-  return command == "config|set";
-}
-
 }  // namespace
 
 Result<std::unique_ptr<NodeAudit>> NodeAudit::open(world::NetWorld& world,
@@ -179,8 +173,8 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
       outcome == audit::Outcome::ok ||
       (outcome == audit::Outcome::unknown && could_accept(definition, command.arguments));
   if (accepted && !command.arguments.empty()) record.fields.list("arguments", command.arguments);
-  if (definition.name == "flushdb") record.fields.number("db", command.db);
-  if (definition.name == "function|load" && reply.starts_with('$')) {
+  if (definition.has(state::trait_flushes_database)) record.fields.number("db", command.db);
+  if (definition.has(state::trait_loads_library) && reply.starts_with('$')) {
     const size_t name_at = reply.find('\n') + 1;
     record.fields.text("library", reply.substr(name_at, reply.size() - name_at - 2));
   }
@@ -189,7 +183,7 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
   // One script can call a command millions of times.
   if (outcome == audit::Outcome::failed || command.within == "script")
     return log_->write_frequent(record, now);
-  if (changes_users_or_settings(definition.name)) return log_->write_reserved(record, now);
+  if (definition.has(state::flag_audit_reserve)) return log_->write_reserved(record, now);
   log_->write(record, now);
 }
 

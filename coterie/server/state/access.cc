@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/feed_access.h"
@@ -17,27 +18,8 @@ namespace {
 
 constexpr std::string_view void_login_error = "NOAUTH Authentication required.";
 
-// The commands of clients that stand in the log as internal ones, as far as rules can name them.
-constexpr CommandDefinition administrative(std::string_view name) {
-  return {.name = name, .arity = -1, .flags = flag_admin};
-}
-constexpr CommandDefinition config_in_log[] = {administrative("config|set")};
-constexpr CommandDefinition acl_in_log[] = {
-    administrative("acl|setuser"), administrative("acl|deluser"), administrative("acl|load")};
-constexpr CommandDefinition coterie_in_log[] = {
-    administrative("coterie|backup"),    administrative("coterie|setquota"),
-    administrative("coterie|delquota"),  administrative("coterie|setlimits"),
-    administrative("coterie|dellimits"), administrative("coterie|drain"),
-    administrative("coterie|undrain"),   administrative("coterie|import"),
-    administrative("coterie|resettime")};
-constexpr CommandDefinition administration_in_log[] = {
-    {.number = 1105, .name = "config", .group = "server", .subcommands = config_in_log},
-    {.number = 1127, .name = "acl", .group = "server", .subcommands = acl_in_log},
-    {.number = 1201, .name = "coterie", .group = "coterie", .subcommands = coterie_in_log},
-};
-
 const CommandTable& administration_table() {
-  static const CommandTable::Part parts[] = {administration_in_log};
+  static const CommandTable::Part parts[] = {administration_in_log()};
   static const CommandTable table(parts);
   return table;
 }
@@ -52,9 +34,9 @@ const CommandDefinition* sent_as(const CommandDefinition& internal,
     return find_subcommand(*outer, internal.sent_as.substr(bar + 1));
   if (args.empty()) return nullptr;
   if (internal.number != number::change_users) return find_subcommand(*outer, args[0]);
-  if (args[0] == user_change::set) return &acl_in_log[0];
-  if (args[0] == user_change::remove) return &acl_in_log[1];
-  return args[0] == user_change::load ? &acl_in_log[2] : nullptr;
+  if (args[0] == user_change::set) return find_subcommand(*outer, "setuser");
+  if (args[0] == user_change::remove) return find_subcommand(*outer, "deluser");
+  return args[0] == user_change::load ? find_subcommand(*outer, "load") : nullptr;
 }
 
 std::string error_in_transaction(const Permission& permission) {

@@ -19,6 +19,7 @@ constexpr CommandDefinition backup_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::backup_times),
+     .traits = trait_needs_no_disk,
      .sent_as = "coterie|backup",
      .group = "internal",
      .summary = "Records up to when the cluster is backed up, or its backup is verified.",

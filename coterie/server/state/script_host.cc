@@ -11,6 +11,7 @@
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -18,7 +19,6 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_access.h"
-#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/script_memory.h"
 #include "coterie/server/state/script_pubsub.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -39,15 +39,10 @@ constexpr std::string_view not_allowed = "ERR This Redis command is not allowed 
 constexpr std::string_view too_many_messages =
     "OOM too many messages and notifications at once: publish less at a time";
 
-// Commands about a node or a connection that the table of the state does not name. They cannot be
-// added to it, since ONCE and FENCE have answered them as unknown.
-bool is_about_node(std::string_view name) {
-  constexpr std::string_view names[] = {
-      "acl",        "asking",       "bgrewriteaof", "bgsave",   "cluster", "debug",
-      "failover",   "lastsave",     "latency",      "memory",   "module",  "monitor",
-      "replicaof",  "save",         "sentinel",     "shutdown", "slaveof", "slowlog",
-      "ssubscribe", "sunsubscribe", "wait",         "waitaof"};
-  return std::ranges::any_of(names, [&](std::string_view one) { return same_word(name, one); });
+bool is_about_node(std::string_view name, uint16_t feature_level) {
+  return std::ranges::any_of(commands_about_node(), [&](const CommandDefinition& one) {
+    return same_word(name, one.name) && is_known_at(one, feature_level);
+  });
 }
 
 bool is_callable(const CommandDefinition& command) {
@@ -125,7 +120,7 @@ class StateHost final : public script::Host {
   }
 
   bool is_command(Words words) const override {
-    return find(words) != nullptr || is_about_node(words[0]);
+    return find(words) != nullptr || is_about_node(words[0], 1);  // without those of later levels
   }
 
   // The table of the state lacks the categories of the other commands of connections.
@@ -208,9 +203,7 @@ class StateHost final : public script::Host {
 
   // Empty: it may be executed.
   std::string refusal(const CommandDefinition* command, Words words) const {
-    const bool eventual = command == nullptr && state_.has(Feature::eventual) &&
-                          (same_word(words[0], "eventual") || same_word(words[0], "waiteventual"));
-    if (command == nullptr && !eventual && !is_about_node(words[0]))
+    if (command == nullptr && !is_about_node(words[0], state_.feature_level))
       return "ERR Unknown Redis command called from script";
     if (command != nullptr) command = &checked_as(*command, words);
     if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
@@ -260,9 +253,8 @@ class StateHost final : public script::Host {
   }
 
   void answer(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
-    constexpr uint16_t select_number = 1006, info_number = 1103;
-    if (command.number == select_number) return select(args[0], reply);
-    if (command.number == info_number) return info(args, reply);
+    if (command.number == number::select) return select(args[0], reply);
+    if (command.number == number::info) return info(args, reply);
     if (args.size() > 1) return reply.error("ERR wrong number of arguments for 'ping' command");
     args.empty() ? reply.simple("PONG") : reply.bulk(args[0]);
   }

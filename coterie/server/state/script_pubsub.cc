@@ -7,25 +7,32 @@
 
 #include "coterie/base/features.h"
 #include "coterie/server/state/data/subscriber_counts.h"
-#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/text/glob.h"
+#include "coterie/server/state/text/keywords.h"
 
 namespace coterie::state {
 
 namespace {
 
-constexpr uint16_t pubsub_number = 805;
 constexpr uint64_t steps_per_subscription = 8;
 
-constexpr CommandDefinition pubsub_subcommands_in_scripts[] = {
-    {.name = "pubsub|channels", .arity = -2, .flags = flag_pubsub | flag_of_script_host},
-    {.name = "pubsub|numpat", .arity = 2, .flags = flag_pubsub | flag_of_script_host},
-    {.name = "pubsub|numsub", .arity = -2, .flags = flag_pubsub | flag_of_script_host},
-    {.name = "pubsub|shardchannels", .arity = -2, .flags = flag_pubsub | flag_of_script_host},
-    {.name = "pubsub|shardnumsub", .arity = -2, .flags = flag_pubsub | flag_of_script_host},
+struct PubsubQuestion : CommandDefinition {
+  Subscription about;
+  bool counts_clients = false;  // of the channels that it names
 };
-constexpr CommandDefinition pubsub_of_scripts = {.name = "pubsub",
-                                                 .subcommands = pubsub_subcommands_in_scripts};
+
+constexpr CommandDefinition in_scripts(std::string_view name, int16_t arity) {
+  return {.name = name, .arity = arity, .flags = flag_pubsub | flag_of_script_host};
+}
+
+constexpr PubsubQuestion pubsub_questions[] = {
+    {in_scripts("pubsub|channels", -2), Subscription::channel},
+    {in_scripts("pubsub|numpat", 2), Subscription::pattern},
+    {in_scripts("pubsub|numsub", -2), Subscription::channel, true},
+    {in_scripts("pubsub|shardchannels", -2), Subscription::shard_channel},
+    {in_scripts("pubsub|shardnumsub", -2), Subscription::shard_channel, true},
+};
 
 uint64_t answer_numsub(const SubscriberCounts& counts, Subscription kind,
                        std::span<const std::string_view> channels, uint64_t steps_left,
@@ -67,22 +74,23 @@ std::set<std::string_view> subscribed_names(const SubscriberCounts& counts, Subs
 const CommandDefinition* pubsub_in_script(const CommandDefinition& command,
                                           std::span<const std::string_view> words,
                                           uint16_t feature_level) {
-  if (command.number != pubsub_number || words.size() < 2 ||
+  if (command.number != number::pubsub || words.size() < 2 ||
       !level_has(feature_level, Feature::pubsub_in_scripts))
     return nullptr;
-  return find_subcommand(pubsub_of_scripts, words[1]);
+  for (const PubsubQuestion& question : pubsub_questions) {
+    if (same_word(words[1], question.name.substr(command.name.size() + 1))) return &question;
+  }
+  return nullptr;
 }
 
 uint64_t answer_pubsub(const SubscriberCounts& counts, const CommandDefinition& subcommand,
                        std::span<const std::string_view> args, uint64_t steps_left,
                        ReplyBuilder& reply) {
-  const std::string_view name = subcommand.name;
-  const Subscription kind = name == "pubsub|numpat"            ? Subscription::pattern
-                            : name.starts_with("pubsub|shard") ? Subscription::shard_channel
-                                                               : Subscription::channel;
-  if (name.ends_with("numsub")) return answer_numsub(counts, kind, args, steps_left, reply);
+  const auto& question = static_cast<const PubsubQuestion&>(subcommand);
+  const Subscription kind = question.about;
+  if (question.counts_clients) return answer_numsub(counts, kind, args, steps_left, reply);
   if (args.size() > 1) {
-    reply.error(fmt::format("ERR wrong number of arguments for '{}' command", name));
+    reply.error(fmt::format("ERR wrong number of arguments for '{}' command", question.name));
     return 0;
   }
   uint64_t steps = 0;

@@ -72,7 +72,7 @@ Outcome run_coterie_resettime(LocalCall& call) {
 }
 
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
-constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi;
+constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_audit_reserve;
 
 bool is_audited_backup(Words args) { return args.empty() || !same_word(args[0], "next"); }
 
@@ -120,7 +120,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &runs<run_coterie_resettime>},
     {.name = "coterie|backup",
      .arity = -3,
-     .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
      .summary = "Read a snapshot or the log in pieces, or record a backup. For `coterie backup`.",
      .arguments =
@@ -128,7 +128,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &local_backup},
     {.name = "coterie|backlog",
      .arity = 2,
-     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale | flag_audit_reserve,
      .summary = "The writes of EVENTUAL that wait on this node, and the last that failed on any.",
      .local = &runs<run_coterie_backlog, local_observes>},
     {.name = "coterie|drain",
@@ -194,7 +194,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &local_shard},
     {.name = "coterie|import",
      .arity = -3,
-     .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
      .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.",
      .arguments = "STATUS | END | BEGIN ... | STEP ...",

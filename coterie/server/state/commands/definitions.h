@@ -39,4 +39,10 @@ std::span<const CommandDefinition> object_commands();
 std::span<const CommandDefinition> memory_commands();
 std::span<const CommandDefinition> commands_elsewhere();
 
+// These two are in elsewhere.cc, and not in the table of the state.
+// Commands that scripts are told they may not call, and that ONCE and FENCE answer as unknown.
+std::span<const CommandDefinition> commands_about_node();
+// The commands of clients that stand in the log as internal ones, as far as rules can name them.
+std::span<const CommandDefinition> administration_in_log();
+
 }  // namespace coterie::state

@@ -58,7 +58,8 @@ enum CommandFlag : uint32_t {
   flag_also_of_sentinel = 1 << 27,  // a Sentinel has it, and so has a server
   flag_needs_streams = 1 << 28,     // as a waiter it is asked again when a stream of its is removed
   flag_of_script_host =
-      1 << 29,  // a connection's command that the state answers for scripts (PING)
+      1 << 29,                   // a connection's command that the state answers for scripts (PING)
+  flag_audit_reserve = 1 << 30,  // its record may use the reserve of the audit log
 };
 inline constexpr uint32_t flags_of_redis = (1 << 16) - 1;
 
@@ -162,6 +163,8 @@ inline constexpr uint16_t change_users = 13;       // args: user_changes.h
 inline constexpr uint16_t data_first = 16;         // numbers of the data commands begin here
 inline constexpr uint16_t set = 101;  // stands for any command that overwrites its first argument
 inline constexpr uint16_t publish = 802;  // a client's; its connection counts the receivers
+// Commands of connections that the state answers for scripts.
+inline constexpr uint16_t pubsub = 805, select = 1006, info = 1103;
 }  // namespace number
 
 // `words`: how many, the name included.

@@ -109,6 +109,9 @@ enum CommandTrait : uint32_t {
   trait_consumes_feed = 1 << 16,       // a command of streams that may write the stream of a feed
   trait_shortens_feed = 1 << 17,       // on a feed, it needs the rights of the owner
   trait_optional_in_import = 1 << 18,  // an import does not count its failure
+  trait_flushes_database = 1 << 19,    // the one that is selected
+  trait_loads_library = 1 << 20,       // and answers its name
+  trait_needs_no_disk = 1 << 21,       // while disks are full, it is admitted as a read is
 };
 
 // What the audit log records of a command. If that depends on the arguments, the command is one of
