@@ -4,7 +4,7 @@
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/commands/all_commands.h"
-#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/serve/node_tokens.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/users.h"
@@ -25,8 +25,11 @@ http::HttpReply try_again(std::string_view why, unsigned status = 503) {
 
 }  // namespace
 
-HttpLogins::HttpLogins(Services& services, bool always, NodeTokens* tokens, NodeAudit* audit)
-    : services_(services),
+HttpLogins::HttpLogins(const NodeContext& context, Logins& logins, Tenants& tenants, bool always,
+                       NodeTokens* tokens, NodeAudit* audit)
+    : context_(context),
+      logins_(logins),
+      tenants_(tenants),
       always_(always),
       tokens_(tokens),
       audit_(audit),
@@ -34,18 +37,17 @@ HttpLogins::HttpLogins(Services& services, bool always, NodeTokens* tokens, Node
 }
 
 bool HttpLogins::may_run(const state::Account& account, std::string_view command) const {
-  return state::check_permission(account.rules, services_.commands(), *find_by_whole_name(command),
+  return state::check_permission(account.rules, context_.commands(), *find_by_whole_name(command),
                                  {})
       .allowed();
 }
 
 // The password of --requirepass is not among the user's rules, and does not protect the status.
 bool HttpLogins::is_open(std::string_view remote) const {
-  const Logins& logins = services_.logins();
-  if (always_ || logins.users_pending()) return false;
-  const state::Account& anybody = *logins.users().default_user();
+  if (always_ || logins_.users_pending()) return false;
+  const state::Account& anybody = *logins_.users().default_user();
   if (!anybody.rules.on || !anybody.rules.nopass) return false;
-  if (!services_.tenants().allows_source(remote, anybody.name)) return false;
+  if (!tenants_.allows_source(remote, anybody.name)) return false;
   return anybody.unrestricted() || may_run(anybody, status_command);
 }
 
@@ -57,8 +59,7 @@ bool HttpLogins::is_local_default_user(const http::HttpRequest& request) const {
     const auto place = world::parse_host_port(address);
     return world::is_loopback(place ? std::string_view(place->host) : address);
   };
-  return services_.logins().is_open_to(request.remote) && is_here(request.remote) &&
-         is_here(request.host);
+  return logins_.is_open_to(request.remote) && is_here(request.remote) && is_here(request.host);
 }
 
 HttpLogins::Attempt HttpLogins::log_in_with_token(std::optional<std::string_view> user,
@@ -70,7 +71,7 @@ HttpLogins::Attempt HttpLogins::log_in_with_token(std::optional<std::string_view
     attempt.busy = true;
   } else if (const auto verified = tokens_->verify(user, token, check_time_)) {
     attempt.user = verified->user;
-    attempt.account = services_.logins().users().named(attempt.user);
+    attempt.account = logins_.users().named(attempt.user);
   } else {
     attempt.error = verified.error().message;
   }
@@ -80,10 +81,10 @@ HttpLogins::Attempt HttpLogins::log_in_with_token(std::optional<std::string_view
 HttpLogins::Attempt HttpLogins::log_in_basic(const std::string& user, std::string_view secret,
                                              std::string_view remote) {
   if (tokens_ != nullptr && tokens_->is_token(secret)) return log_in_with_token(user, secret);
-  auto account = services_.logins().check_password(user, secret, remote);
+  auto account = logins_.check_password(user, secret, remote);
   // AUTH takes any password for a default user that has none. That is no login.
   if (always_ && account != nullptr && user == state::default_user_name &&
-      services_.logins().default_has_no_password())
+      logins_.default_has_no_password())
     return {"password", user, nullptr,
             "the default user has no password: set one, or log in as another user"};
   const char* error = account ? "" : "invalid username-password pair or user is disabled";
@@ -95,7 +96,7 @@ HttpLogins::Attempt HttpLogins::log_in(const http::HttpRequest& request) {
   if (header.empty()) {
     if (request.certificate_user.empty()) return {.error = "this page requires a login"};
     Attempt attempt{"certificate", std::string(request.certificate_user),
-                    services_.logins().users().named(request.certificate_user)};
+                    logins_.users().named(request.certificate_user)};
     if (attempt.account != nullptr && attempt.account->rules.on) return attempt;
     return {attempt.method, attempt.user, nullptr,
             "the certificate's user does not exist or is off"};
@@ -123,33 +124,30 @@ std::optional<http::HttpReply> HttpLogins::refusal(const http::HttpRequest& requ
 }
 
 HttpLogins::Visitor HttpLogins::visitor(const http::HttpRequest& request) {
-  const Logins& logins = services_.logins();
-  const auto certified = logins.users().named(request.certificate_user);
+  const auto certified = logins_.users().named(request.certificate_user);
   if (!is_open(request.remote) || !request.authorization.empty() ||
       (certified != nullptr && certified->rules.on && may_run(*certified, status_command)))
     return logged_in_visitor(request);
-  if (logins.guards_start() || !is_local_default_user(request)) return {};
-  const state::Account& anybody = *logins.users().default_user();
+  if (logins_.guards_start() || !is_local_default_user(request)) return {};
+  const state::Account& anybody = *logins_.users().default_user();
   return {.may_see_slow_log = may_run(anybody, slow_log_command),
           .may_see_key_names = may_run(anybody, "scan")};
 }
 
 HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& request) {
-  const Logins& logins = services_.logins();
   // A password that this node would accept may have been replaced, --requirepass above all. Without
   // a leader, a node that has users decides by them, so that an outage can be diagnosed.
   const bool catching_up =
-      logins.starting() && (!logins.has_users() || static_cast<bool>(services_.view().leader()));
-  if (logins.users_pending() || (always_ && catching_up))
+      logins_.starting() && (!logins_.has_users() || static_cast<bool>(context_.view().leader()));
+  if (logins_.users_pending() || (always_ && catching_up))
     return {try_again("this node does not know the users yet")};
-  Tenants& tenants = services_.tenants();
   const bool guessable = !request.authorization.empty();
-  if (guessable && !tenants.may_log_in(request.remote))
+  if (guessable && !tenants_.may_log_in(request.remote))
     return {try_again("too many logins from this address have failed", 429)};
   Attempt attempt = log_in(request);
   if (attempt.busy) return {try_again("too many tokens are being checked")};
-  if (guessable && attempt.account == nullptr) tenants.login_failed(request.remote);
-  if (attempt.account != nullptr && !tenants.allows_source(request.remote, attempt.user)) {
+  if (guessable && attempt.account == nullptr) tenants_.login_failed(request.remote);
+  if (attempt.account != nullptr && !tenants_.allows_source(request.remote, attempt.user)) {
     attempt.account = nullptr;
     attempt.error = "this user may not connect from this address";
   }
@@ -168,8 +166,8 @@ HttpLogins::Visitor HttpLogins::logged_in_visitor(const http::HttpRequest& reque
   if (may_run(*attempt.account, status_command)) {
     // Any password is right for a default user that has none.
     const bool proven = attempt.method != "password" || attempt.user != state::default_user_name ||
-                        !logins.default_has_no_password() || is_local_default_user(request);
-    if (!proven || logins.guards_start()) return {.user = attempt.user};
+                        !logins_.default_has_no_password() || is_local_default_user(request);
+    if (!proven || logins_.guards_start()) return {.user = attempt.user};
     return {.user = attempt.user,
             .may_see_slow_log = may_run(*attempt.account, slow_log_command),
             .may_see_key_names = may_run(*attempt.account, "scan")};

@@ -17,11 +17,13 @@ struct Account;
 namespace coterie::server {
 
 class NodeTokens;
+class Tenants;
 
 class HttpLogins {
  public:
   // `always`: --http-auth yes. `tokens` and `audit` may be null. All outlive it.
-  HttpLogins(Services& services, bool always, NodeTokens* tokens, NodeAudit* audit);
+  HttpLogins(const NodeContext& context, Logins& logins, Tenants& tenants, bool always,
+             NodeTokens* tokens, NodeAudit* audit);
 
   // The reply to a request that may not see the status. None: it may.
   std::optional<http::HttpReply> refusal(const http::HttpRequest& request);
@@ -56,7 +58,9 @@ class HttpLogins {
   Attempt log_in_with_token(std::optional<std::string_view> user, std::string_view token);
   http::HttpReply unauthorized(std::string_view why) const;
 
-  Services& services_;
+  const NodeContext& context_;
+  Logins& logins_;
+  Tenants& tenants_;
   const bool always_;
   NodeTokens* tokens_;
   NodeAudit* audit_;

@@ -6,7 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/access/logins.h"
-#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
@@ -119,7 +120,7 @@ void NodeAudit::logged_in(const Actor& actor, const Login& login) {
   audit::Record record =
       record_by(actor, "login", failed ? audit::Outcome::failed : audit::Outcome::ok);
   // A name that no user has may be a password in the wrong place.
-  record.user = services_->logins().users().named(login.user) != nullptr ? login.user : "";
+  record.user = logins_->users().named(login.user) != nullptr ? login.user : "";
   record.fields.text("method", login.method).text("reason", login.refusal);
   log_->write_frequent(record, world_.now().wall);
 }
@@ -157,7 +158,7 @@ void NodeAudit::refused(std::string_view remote, std::string_view user, std::str
 std::optional<NodeAudit::Command> NodeAudit::command_of(const Client& client,
                                                         const state::CommandDefinition& command,
                                                         Words words) const {
-  const state::Request inner = state::innermost_request(services_->commands(), {&command, words});
+  const state::Request inner = state::innermost_request(context_->commands(), {&command, words});
   if (inner.command == nullptr) return {};
   const Words args = inner.words.subspan(inner.command->name_words);
   if (!is_audited(*inner.command, args)) return {};
@@ -262,7 +263,7 @@ void NodeAudit::executed_in_script(const Client* client, uint32_t user,
   if (!is_audited(call.command, call.args)) return;
   Actor actor = client != nullptr ? actor_of(*client) : Actor{};
   // The connection may have logged in as somebody else since. The state also knows the newest users.
-  const state::State* state = services_->view().local_state();
+  const state::State* state = context_->view().local_state();
   const bool has_users = state != nullptr && state->users() != nullptr;
   const state::Users& users = has_users ? *state->users() : state::Users::initial();
   if (const state::Account* account = users.find(user)) actor.user = account->name;

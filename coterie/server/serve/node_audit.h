@@ -19,7 +19,8 @@ class ControlGroup;
 
 namespace coterie::server {
 
-class Services;
+class Logins;
+class NodeContext;
 struct ServeOptions;
 
 class NodeAudit final : public Audit {
@@ -41,7 +42,10 @@ class NodeAudit final : public Audit {
   ~NodeAudit();
 
   // Before the first client.
-  void attach(const Services& services) { services_ = &services; }
+  void attach(const NodeContext& context, const Logins& logins) {
+    context_ = &context;
+    logins_ = &logins;
+  }
   // Once in every turn: records the committed members when they have changed.
   void watch_members(const node::ControlGroup& node);
 
@@ -86,7 +90,8 @@ class NodeAudit final : public Audit {
 
   world::NetWorld& world_;
   std::unique_ptr<audit::AuditLog> log_;
-  const Services* services_ = nullptr;
+  const NodeContext* context_ = nullptr;
+  const Logins* logins_ = nullptr;
   std::map<ClientId, std::vector<Command>> queued_;  // of the client's newest transaction
   // By the client and the sequence number of the reply: one command, or those of a transaction.
   std::map<std::pair<ClientId, uint64_t>, std::vector<Command>> unanswered_;

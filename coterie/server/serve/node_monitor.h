@@ -14,6 +14,8 @@
 
 namespace coterie::server {
 
+class Services;
+
 class NodeMonitor {
  public:
   // All outlive it.

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/access/tenants.h"
-#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/statistics/measurements.h"
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/serve/client_listener.h"
 
@@ -19,18 +19,19 @@ constexpr std::string_view access_denied_alert{"\x15\x03\x03\x00\x02\x02\x31", 7
 
 }  // namespace
 
-void PortFilters::attach(Services& services, ClientListener& clients, http::HttpServer* http) {
-  services_ = &services;
+void PortFilters::attach(Tenants& tenants, Counters& counters, ClientListener& clients,
+                         http::HttpServer* http) {
+  tenants_ = &tenants;
   const bool tls = options_.tls_port != nullptr;
-  clients.set_filter(of_clients(tls));
+  clients.set_filter(of_clients(counters, tls));
   if (http != nullptr) http->set_filter(of_http(tls));
 }
 
-world::ConnectionFilter PortFilters::of_clients(bool tls) {
-  return [this, tls](const std::string& remote) -> std::optional<std::string> {
-    const std::string error = services_->tenants().connection_refusal(remote);
+world::ConnectionFilter PortFilters::of_clients(Counters& counters, bool tls) {
+  return [this, &counters, tls](const std::string& remote) -> std::optional<std::string> {
+    const std::string error = tenants_->connection_refusal(remote);
     if (error.empty()) return {};
-    ++services_->counters().connections_rejected;
+    ++counters.connections_rejected;
     return tls ? std::string(access_denied_alert) : fmt::format("-{}\r\n", error);
   };
 }
@@ -56,7 +57,7 @@ world::ConnectionFilter PortFilters::by_list(const AllowList& list, const char* 
   return [this, &list, setting,
           words = std::move(answer)](const std::string& remote) -> std::optional<std::string> {
     if (list.allows_remote(remote)) return {};
-    if (services_ != nullptr) services_->tenants().note_not_allowed(remote, setting);
+    if (tenants_ != nullptr) tenants_->note_not_allowed(remote, setting);
     return words;
   };
 }

@@ -12,7 +12,8 @@ class HttpServer;
 namespace coterie::server {
 
 class ClientListener;
-class Services;
+class Tenants;
+struct Counters;
 
 class PortFilters {
  public:
@@ -23,14 +24,15 @@ class PortFilters {
   // Until attach() it counts and logs nothing, and may be called in any thread.
   world::ConnectionFilter of_http(bool tls);
   // Before the first connection to any port. `http` may be null.
-  void attach(Services& services, ClientListener& clients, http::HttpServer* http);
+  void attach(Tenants& tenants, Counters& counters, ClientListener& clients,
+              http::HttpServer* http);
 
  private:
-  world::ConnectionFilter of_clients(bool tls);
+  world::ConnectionFilter of_clients(Counters& counters, bool tls);
   world::ConnectionFilter by_list(const AllowList& list, const char* setting, std::string answer);
 
   const ServeOptions& options_;
-  Services* services_ = nullptr;
+  Tenants* tenants_ = nullptr;
 };
 
 }  // namespace coterie::server

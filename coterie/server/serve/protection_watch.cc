@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/net/tls_acceptor.h"
 #include "coterie/server/state/users.h"
 
@@ -18,9 +17,10 @@ constexpr Duration ask_interval_if_unknown = seconds(1), ask_interval_if_known =
 constexpr Duration protection_answer_timeout = milliseconds(500);
 }  // namespace
 
-ProtectionWatch::ProtectionWatch(world::NetWorld& world, Services& services, ProtectionBoard& board,
+ProtectionWatch::ProtectionWatch(world::NetWorld& world, const NodeContext& context,
+                                 const Logins& logins, ProtectionBoard& board,
                                  const ServeOptions& options)
-    : world_(world), services_(services), board_(board), options_(options) {
+    : world_(world), context_(context), logins_(logins), board_(board), options_(options) {
   timer_ = world_.call_at(world_.now().monotonic, [this] { look(); });
 }
 
@@ -34,17 +34,16 @@ Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const
                  {peer_tls, options_.peer_credentials != nullptr && !options_.peer_tls_optional},
                  {encryption, status.encryption && status.encryption->key_id != 0},
                  {audit_log, !options_.audit_log.empty()},
-                 {client_allow_list, !services_.settings().allowed_clients.empty()},
+                 {client_allow_list, !context_.settings().allowed_clients.empty()},
                  {peer_allow_list, !options_.allowed_peers.empty()}};
   const bool has_http = !options_.http.host.empty();
   if (has_http) own[http_allow_list] = !options_.allowed_http.empty();
   // The users can protect all nodes at once, and a node that is starting may not know them yet.
-  const Logins& logins = services_.logins();
-  const auto& anybody = logins.users().default_user()->rules;
+  const auto& anybody = logins_.users().default_user()->rules;
   const auto by_flag_or_users = [&](Safeguard safeguard, bool by_flag) {
-    if (by_flag || !logins.starting()) own[safeguard] = by_flag || !anybody.on || !anybody.nopass;
+    if (by_flag || !logins_.starting()) own[safeguard] = by_flag || !anybody.on || !anybody.nopass;
   };
-  by_flag_or_users(login, !services_.settings().password.empty());
+  by_flag_or_users(login, !context_.settings().password.empty());
   if (has_http) by_flag_or_users(http_login, options_.http_auth);
   return own;
 }
@@ -52,7 +51,7 @@ Protection ProtectionWatch::own_protection(const node::NodeStatus& status) const
 void ProtectionWatch::look() {
   const Instant now = world_.now().monotonic;
   timer_ = world_.call_at(now + protection_look_interval, [this] { look(); });
-  const node::NodeStatus status = services_.view().status();
+  const node::NodeStatus status = context_.view().status();
   std::vector<NodeId> reachable;
   for (const node::MemberStatus& member : status.members) {
     if (member.connected && !member.silent) reachable.push_back(member.node);
@@ -68,7 +67,7 @@ void ProtectionWatch::look() {
   if (now < ask_at_ || board_.awaits_answers()) return;
   ask_at_ = now + (board_.all().size() < reachable.size() ? ask_interval_if_unknown
                                                           : ask_interval_if_known);
-  board_.asked(services_.administration().ask_others(board_.question(), protection_answer_timeout));
+  board_.asked(context_.administration().ask_others(board_.question(), protection_answer_timeout));
   world_.want_turn();
 }
 

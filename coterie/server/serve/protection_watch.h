@@ -4,8 +4,9 @@
 
 #include <vector>
 
+#include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/access/protection.h"
-#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/serve/serve.h"
 
@@ -14,8 +15,8 @@ namespace coterie::server {
 class ProtectionWatch {
  public:
   // All outlive it.
-  ProtectionWatch(world::NetWorld& world, Services& services, ProtectionBoard& board,
-                  const ServeOptions& options);
+  ProtectionWatch(world::NetWorld& world, const NodeContext& context, const Logins& logins,
+                  ProtectionBoard& board, const ServeOptions& options);
   ~ProtectionWatch() { world_.cancel(timer_); }
   ProtectionWatch(const ProtectionWatch&) = delete;
   ProtectionWatch& operator=(const ProtectionWatch&) = delete;
@@ -26,7 +27,8 @@ class ProtectionWatch {
   void report(const ProtectionGaps& gaps, Instant now);
 
   world::NetWorld& world_;
-  Services& services_;
+  const NodeContext& context_;
+  const Logins& logins_;
   ProtectionBoard& board_;
   const ServeOptions& options_;
   world::TimerId timer_ = 0;

@@ -168,9 +168,9 @@ class Server {
                                                tls_->clients(), options_.cluster_port));
     listener_ = std::move(listener);
     if (early_http) COTERIE_CHECK(open_http(early_http->finish()));
-    filters_.attach(*hub_, *listener_, http_.get());
+    filters_.attach(hub_->tenants(), hub_->counters(), *listener_, http_.get());
     advertise();
-    protection_watch_.emplace(*world_, *hub_, protections_, options_);
+    protection_watch_.emplace(*world_, *hub_, hub_->logins(), protections_, options_);
     if (options_.join) joiner_.emplace(*world_, node_->control(), options_);
     guard_.start(*world_, options_.data);
     return {};
@@ -206,9 +206,10 @@ class Server {
       tokens_ = std::move(opened);
     }
     hub_ = std::make_unique<Hub>(settings());
-    if (audit_) audit_->attach(*hub_);
+    if (audit_) audit_->attach(*hub_, hub_->logins());
     if (tokens_) tokens_->attach(*hub_);
-    http_logins_.emplace(*hub_, options_.http_auth, tokens_.get(), audit_.get());
+    http_logins_.emplace(*hub_, hub_->logins(), hub_->tenants(), options_.http_auth, tokens_.get(),
+                         audit_.get());
     return {};
   }
 

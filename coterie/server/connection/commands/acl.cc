@@ -38,9 +38,9 @@ Outcome reply_list(LocalCall& call, Words items) {
 }
 
 // The default user does not have nopass on a node with --requirepass.
-state::acl::User shown_rules(const Services& services, const state::Account& account) {
+state::acl::User shown_rules(const NodeContext& context, const state::Account& account) {
   state::acl::User rules = account.rules;
-  if (account.id == 0 && !services.settings().password.empty()) rules.nopass = false;
+  if (account.id == 0 && !context.settings().password.empty()) rules.nopass = false;
   return rules;
 }
 

@@ -29,20 +29,20 @@ const state::CommandDefinition& change_users_command() {
   return *state::command_by_number(state::number::change_users);
 }
 
-Result<ChangeWords> setuser_words(const Services& services, Words args) {
+Result<ChangeWords> setuser_words(const NodeContext& context, Words args) {
   COTERIE_CHECK(state::acl::check_user_name(args[0]));
   COTERIE_TRY(words, state::acl::prepare_rules(args.subspan(1),
-                                               state::rule_preparation(services.commands())));
+                                               state::rule_preparation(context.commands())));
   words.insert(words.begin(), {std::string(state::user_change::set), std::string(args[0])});
   return words;
 }
 
-Result<ChangeWords> load_words(const Services& services) {
-  const AclFile& file = services.settings().acl_file;
+Result<ChangeWords> load_words(const NodeContext& context) {
+  const AclFile& file = context.settings().acl_file;
   if (file.path.empty()) return fail(Fault::invalid, std::string(no_acl_file_error));
   const Result<std::string> text = file.read();
   if (!text) return fail(Fault::invalid, "ERR Error loading ACLs: " + text.error().message);
-  Result<ChangeWords> words = state::users_in_file(*text, file.path, services.commands());
+  Result<ChangeWords> words = state::users_in_file(*text, file.path, context.commands());
   if (!words) {
     return fail(Fault::invalid,
                 fmt::format("ERR {} WARNING: ACL errors detected, no change to the previously "
@@ -63,8 +63,8 @@ Result<ChangeWords> change_words(const Services& services, Words request) {
   return words;
 }
 
-bool knows_users(const Services& services) {
-  const state::State* state = services.view().local_state();
+bool knows_users(const NodeContext& context) {
+  const state::State* state = context.view().local_state();
   return state != nullptr && state::is_known_at(change_users_command(), state->feature_level());
 }
 

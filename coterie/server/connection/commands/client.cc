@@ -42,9 +42,9 @@ std::string flags_of(const Services& services, const Client& client) {
   return flags.empty() ? "N" : flags;
 }
 
-std::string local_address(const Services& services, const Client& client) {
+std::string local_address(const NodeContext& context, const Client& client) {
   const SocketFacts socket = client.socket();
-  return socket.local.empty() ? services.settings().listen : socket.local;
+  return socket.local.empty() ? context.settings().listen : socket.local;
 }
 
 // Arguments are not copied out of the input, and replies have no buffer of a fixed size.
@@ -57,8 +57,8 @@ std::string buffers_of(const Client& client) {
       client.pipeline().replies().size(), client.output_bytes(), client.total_bytes());
 }
 
-int64_t seconds_since(const Services& services, Instant then) {
-  return (services.now().monotonic - then).ns / 1'000'000'000;
+int64_t seconds_since(const NodeContext& context, Instant then) {
+  return (context.now().monotonic - then).ns / 1'000'000'000;
 }
 
 bool is_type(const Client& client, std::string_view type) {
@@ -506,11 +506,11 @@ std::string describe_client(const Services& services, const Client& client) {
       info.client_library, info.client_library_version);
 }
 
-std::string client_name_error(const Services& services, std::string_view name,
+std::string client_name_error(const NodeContext& context, std::string_view name,
                               std::string_view what) {
-  if (name.size() > services.limits().name_bytes_max)
+  if (name.size() > context.limits().name_bytes_max)
     return fmt::format("ERR {} cannot have more than {} bytes.", what,
-                       services.limits().name_bytes_max);
+                       context.limits().name_bytes_max);
   if (printable_word(name)) return {};
   return fmt::format("ERR {} cannot contain spaces, newlines or special characters.", what);
 }

@@ -10,7 +10,7 @@
 namespace coterie::server {
 
 // The error for a name that a client may not have; empty: it may. `what` begins the sentence.
-std::string client_name_error(const Services& services, std::string_view name,
+std::string client_name_error(const NodeContext& context, std::string_view name,
                               std::string_view what = "Client names");
 
 // Its line of CLIENT LIST, without the line break.

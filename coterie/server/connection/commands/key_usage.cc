@@ -46,8 +46,8 @@ std::optional<Usage> usage_at_owner(const Reply& answer) {
                state::parse_integer((*pair)->elements[1].text).value_or(0)};
 }
 
-Reply usage_reply(Services& services, const std::optional<Usage>& usage, bool frequency) {
-  const state::ClusterSettings& settings = services.cluster_settings();
+Reply usage_reply(const NodeContext& context, const std::optional<Usage>& usage, bool frequency) {
+  const state::ClusterSettings& settings = context.cluster_settings();
   ReplyBuilder reply;
   if (!usage) {
     reply.null();

@@ -22,9 +22,9 @@ namespace coterie::server {
 
 namespace {
 
-const state::StateData& data_with_limits(Services& services) {
+const state::StateData& data_with_limits(const NodeContext& context) {
   static const state::StateData none;
-  const state::State* state = services.view().local_state();
+  const state::State* state = context.view().local_state();
   return state != nullptr ? state->data() : none;
 }
 
