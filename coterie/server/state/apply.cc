@@ -7,7 +7,6 @@
 // entry, an unknown session's block is passed over, a number that was applied is not applied again,
 // and behind a gap nothing is.
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
 #include "coterie/base/assert.h"
@@ -28,6 +27,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -36,12 +36,6 @@ namespace {
 
 constexpr uint64_t once_expired_per_entry_max = 16;
 constexpr uint64_t changes_counted_max = 32'768;  // of one entry, for keep_up_with_expiry()
-
-template <class T>
-bool parse(std::string_view text, T& value, int base = 10) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  return !text.empty() && error == std::errc{} && end == text.data() + text.size();
-}
 
 class Application {
  public:
@@ -213,17 +207,19 @@ class Application {
 
   void set_ceiling(const CommandView& command) {
     uint64_t bytes = 0;
-    if (state_.has(Feature::memory_limits) && command.argc() == 1 && parse(command.arg(0), bytes) &&
-        bytes <= INT64_MAX)
+    if (state_.has(Feature::memory_limits) && command.argc() == 1 &&
+        parse_unsigned(command.arg(0), bytes) && bytes <= INT64_MAX)
       state_.settings.memory_ceiling = bytes;
   }
 
   void open(const CommandView& command) {
     uint64_t node = 0, nonce = 0;
     ReplicaId replica;
-    if (command.argc() != 3 || !parse(command.arg(0), node) || command.arg(1).size() != 32 ||
-        !parse(command.arg(1).substr(0, 16), replica.high, 16) ||
-        !parse(command.arg(1).substr(16), replica.low, 16) || !parse(command.arg(2), nonce)) {
+    if (command.argc() != 3 || !parse_unsigned(command.arg(0), node) ||
+        command.arg(1).size() != 32 ||
+        !parse_unsigned(command.arg(1).substr(0, 16), replica.high, 16) ||
+        !parse_unsigned(command.arg(1).substr(16), replica.low, 16) ||
+        !parse_unsigned(command.arg(2), nonce)) {
       COTERIE_COVERAGE_MARK("apply: a malformed open_session");
       return;
     }
@@ -235,7 +231,7 @@ class Application {
 
   void close(const CommandView& command) {
     uint64_t id = 0;
-    if (command.argc() != 1 || !parse(command.arg(0), id)) {
+    if (command.argc() != 1 || !parse_unsigned(command.arg(0), id)) {
       COTERIE_COVERAGE_MARK("apply: a malformed close_session");
       return;
     }

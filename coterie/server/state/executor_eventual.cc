@@ -1,7 +1,6 @@
 // Applies writes from the backlog of a node (format/eventual_write.h, data/eventual_marks.h). Each is
 // executed as a request of its own user would be. Its reply goes to nobody, so an error is recorded
 // in the state.
-#include <charconv>
 #include <string>
 #include <vector>
 
@@ -17,17 +16,13 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
 
 namespace {
-
-bool parse_eventual_field(std::string_view text, uint64_t& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc{} && end == text.data() + text.size();
-}
 
 // Nobody would send it again if it failed for one of these passing reasons. Empty: there is none.
 std::string reason_to_wait(const StateData& state, const ScriptBudget& budget,
@@ -99,7 +94,7 @@ void Executor::run_eventual(std::span<const std::string_view> args, ReplyBuilder
   for (const std::string_view bytes : args.subspan(2)) {
     if (const auto write = EventualWrite::check(bytes)) writes.push_back(*write);
   }
-  if (!parse_eventual_field(args[0], node.value) || !parse_eventual_field(args[1], stream) ||
+  if (!parse_unsigned(args[0], node.value) || !parse_unsigned(args[1], stream) ||
       writes.size() != args.size() - 2)
     return reply.error("ERR malformed writes of EVENTUAL");
   EventualMarks table = state_.eventual != nullptr ? *state_.eventual : EventualMarks();

@@ -1,7 +1,6 @@
 // The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others.
 // Also the definitions of the internal commands.
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 
@@ -27,6 +26,7 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
@@ -37,10 +37,7 @@ namespace {
 // Digits only, up to 2^63 - 1, so that it is an integer for every client.
 std::optional<uint64_t> parse_number(std::string_view text) {
   uint64_t value = 0;
-  if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value > INT64_MAX)
-    return std::nullopt;
+  if (!parse_unsigned(text, value) || value > INT64_MAX) return std::nullopt;
   return value;
 }
 

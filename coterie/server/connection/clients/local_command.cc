@@ -61,11 +61,4 @@ const LocalCommand& local_part(const CommandDefinition& command) {
   return static_cast<const LocalCommand&>(*command.local);
 }
 
-bool same_word(std::string_view any_case, std::string_view lower_case) {
-  return std::equal(any_case.begin(), any_case.end(), lower_case.begin(), lower_case.end(),
-                    [](char a, char b) {
-                      return (a >= 'A' && a <= 'Z' ? static_cast<char>(a - 'A' + 'a') : a) == b;
-                    });
-}
-
 }  // namespace coterie::server

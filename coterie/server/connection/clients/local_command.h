@@ -7,6 +7,7 @@
 #include "coterie/base/reply.h"
 #include "coterie/server/connection/clients/client.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/text/keywords.h"
 
 namespace coterie::server {
 
@@ -104,7 +105,7 @@ const LocalCommand& local_part(const state::CommandDefinition& command);
 // HELP: written from the definitions of the subcommands.
 void reply_help(const state::CommandDefinition& command, ReplyBuilder& reply);
 
-bool same_word(std::string_view any_case, std::string_view lower_case);
+using state::same_word;
 // Whether `word` stands `by` places before args[i], in any case.
 inline bool follows(Words args, size_t i, std::string_view word, size_t by = 1) {
   return i >= by && same_word(args[i - by], word);

@@ -82,13 +82,10 @@ Outcome run_client_getname(LocalCall& call) {
 }
 
 Outcome run_client_setname(LocalCall& call) {
-  if (const std::string error = client_name_error(call.services, call.words[2]); !error.empty()) {
-    call.reply.error(error);
-    return Outcome::done;
-  }
+  if (const std::string error = client_name_error(call.services, call.words[2]); !error.empty())
+    return call.refuse(error);
   call.client.info().name = call.words[2];
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 Outcome run_client_setinfo(LocalCall& call) {
@@ -113,10 +110,7 @@ Outcome list_by_id(LocalCall& call) {
   std::set<int64_t> listed;
   for (std::string_view word : call.words.subspan(3)) {
     const auto id = state::parse_integer(word);
-    if (!id || *id < 0) {
-      call.reply.error("ERR Invalid client ID");
-      return Outcome::done;
-    }
+    if (!id || *id < 0) return call.refuse("ERR Invalid client ID");
     const Client* client = call.services.clients().find(static_cast<ClientId>(*id));
     if (client != nullptr && listed.insert(*id).second)
       text += describe_client(call.services, *client) + "\n";
@@ -130,15 +124,11 @@ Outcome run_client_list(LocalCall& call) {
   std::string_view type;
   if (words.size() == 4 && same_word(words[2], "type")) {
     type = words[3];
-    if (!known_type(type)) {
-      call.reply.error(fmt::format("ERR Unknown client type '{}'", type));
-      return Outcome::done;
-    }
+    if (!known_type(type)) return call.refuse(fmt::format("ERR Unknown client type '{}'", type));
   } else if (words.size() > 3 && same_word(words[2], "id")) {
     return list_by_id(call);
   } else if (words.size() != 2) {
-    call.reply.error(syntax_error);
-    return Outcome::done;
+    return call.refuse(syntax_error);
   }
   std::string text;
   for (const auto& [id, client] : call.services.clients().all()) {
@@ -157,13 +147,9 @@ Outcome run_client_info(LocalCall& call) {
 // ON or OFF into `flag`.
 Outcome switch_flag(LocalCall& call, bool& flag) {
   const bool on = same_word(call.words[2], "on");
-  if (!on && !same_word(call.words[2], "off")) {
-    call.reply.error(syntax_error);
-    return Outcome::done;
-  }
+  if (!on && !same_word(call.words[2], "off")) return call.refuse(syntax_error);
   flag = on;
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 Outcome run_client_no_evict(LocalCall& call) {
@@ -212,8 +198,7 @@ Outcome run_client_maint_notifications(LocalCall& call) {
   } else {
     return call.refuse("ERR maintenance notifications need RESP3: send HELLO 3 first");
   }
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 struct KillFilter {
@@ -274,8 +259,7 @@ Outcome run_client_kill(LocalCall& call) {
     filter.skip_me = false;
   } else if (const std::string error = parse_kill(call.services, call.words, filter);
              !error.empty()) {
-    call.reply.error(error);
-    return Outcome::done;
+    return call.refuse(error);
   }
   int64_t killed = 0;
   for (const auto& [id, client] : call.services.clients().all()) {

@@ -310,10 +310,7 @@ Outcome run_cluster_failover(LocalCall& call) {
   return run_as_failover(call, {"failover", "to", self.host, std::to_string(self.port)});
 }
 
-Outcome run_asking(LocalCall& call) {
-  call.reply.simple("OK");
-  return Outcome::done;
-}
+Outcome run_asking(LocalCall& call) { return call.ok(); }
 
 // --- SENTINEL
 

@@ -242,10 +242,8 @@ Outcome run_command_list(LocalCall& call) {
   }
   const bool by_pattern = same_word(filter, "pattern"), by_category = same_word(filter, "aclcat"),
              by_module = same_word(filter, "module");
-  if (words.size() != 2 && !by_pattern && !by_category && !by_module) {
-    call.reply.error(syntax_error);
-    return Outcome::done;
-  }
+  if (words.size() != 2 && !by_pattern && !by_category && !by_module)
+    return call.refuse(syntax_error);
   if (value.size() > call.services.limits().name_bytes_max)
     return call.refuse(
         fmt::format("ERR a filter has at most {} bytes", call.services.limits().name_bytes_max));

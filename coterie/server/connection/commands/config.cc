@@ -142,10 +142,7 @@ Outcome run_config_set(LocalCall& call) {
 
 Outcome run_config_rewrite(LocalCall& call) {
   const Settings& settings = call.services.settings();
-  if (!settings.rewrite_file) {
-    call.reply.error("ERR The server is running without a config file");
-    return Outcome::done;
-  }
+  if (!settings.rewrite_file) return call.refuse("ERR The server is running without a config file");
   std::vector<ParameterValue> values;
   for (const Parameter& parameter : parameters()) {
     if (parameter.fixed()) continue;
@@ -164,8 +161,7 @@ Outcome run_config_rewrite(LocalCall& call) {
 
 Outcome run_config_resetstat(LocalCall& call) {
   call.services.reset_statistics();
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 // If it sets only parameters of the cluster, it is applied with the rest of the transaction.

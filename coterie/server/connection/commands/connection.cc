@@ -155,24 +155,14 @@ Outcome run_hello(LocalCall& call) {
   HelloRequest request;
   if (words.size() >= 2) {
     const auto version = state::parse_integer(words[1]);
-    if (!version) {
-      call.reply.error("ERR Protocol version is not an integer or out of range");
-      return Outcome::done;
-    }
-    if (*version < 2 || *version > 3) {
-      call.reply.error("NOPROTO unsupported protocol version");
-      return Outcome::done;
-    }
+    if (!version) return call.refuse("ERR Protocol version is not an integer or out of range");
+    if (*version < 2 || *version > 3) return call.refuse("NOPROTO unsupported protocol version");
     protocol = *version == 3 ? resp::Protocol::resp3 : resp::Protocol::resp2;
   }
-  if (const std::string error = parse_hello(words, request); !error.empty()) {
-    call.reply.error(error);
-    return Outcome::done;
-  }
-  if (const std::string error = client_name_error(call.services, request.name); !error.empty()) {
-    call.reply.error(error);
-    return Outcome::done;
-  }
+  if (const std::string error = parse_hello(words, request); !error.empty())
+    return call.refuse(error);
+  if (const std::string error = client_name_error(call.services, request.name); !error.empty())
+    return call.refuse(error);
   if (request.has_credentials) {
     const Progress login =
         call.services.logins().authenticate(call, request.user, request.password);
@@ -221,15 +211,13 @@ Outcome run_select(LocalCall& call) {
 Outcome run_readonly(LocalCall& call) {
   call.services.bounded_reads().forget(call.client);
   call.client.info().stale_reads = true;
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 Outcome run_readwrite(LocalCall& call) {
   call.services.bounded_reads().forget(call.client);
   call.client.info().stale_reads = false;
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 constexpr auto local_auth = LocalCommand(run_auth).hiding(every_argument);

@@ -26,10 +26,7 @@ using state::CommandDefinition;
 
 Outcome run_coterie_status(LocalCall& call) {
   const bool with_digest = call.words.size() == 3 && same_word(call.words[2], "digest");
-  if (call.words.size() > 2 && !with_digest) {
-    call.reply.error(syntax_error);
-    return Outcome::done;
-  }
+  if (call.words.size() > 2 && !with_digest) return call.refuse(syntax_error);
   const node::NodeView& view = call.services.view();
   node::NodeStatus status = view.status();
   if (with_digest) status.state_digest = view.state_digest();
@@ -42,14 +39,10 @@ Outcome run_coterie_transfer(LocalCall& call) {
   NodeId to;
   if (call.words.size() == 3) {
     const auto number = state::parse_integer(call.words[2]);
-    if (!number || *number < 1) {
-      call.reply.error("ERR a node is a number from 1 on");
-      return Outcome::done;
-    }
+    if (!number || *number < 1) return call.refuse("ERR a node is a number from 1 on");
     to = NodeId(static_cast<uint64_t>(*number));
   } else if (call.words.size() > 3) {
-    call.reply.error("ERR wrong number of arguments for 'coterie|transfer' command");
-    return Outcome::done;
+    return call.refuse("ERR wrong number of arguments for 'coterie|transfer' command");
   }
   if (call.services.administration().transfer_leadership(to)) {
     call.reply.simple("OK");

@@ -72,10 +72,8 @@ Outcome unsubscribe(LocalCall& call, const SubscriptionKind& kind) {
 
 template <Subscription kind>
 Outcome run_pubsub_channels(LocalCall& call) {
-  if (call.words.size() > 3) {
-    call.reply.error(wrong_arity_error(command_table().find(call.words)->name));
-    return Outcome::done;
-  }
+  if (call.words.size() > 3)
+    return call.refuse(wrong_arity_error(command_table().find(call.words)->name));
   const auto channels = call.services.subscriptions().channels_matching(
       call.words.size() == 3 ? call.words[2] : "*", kind);
   call.reply.array(channels.size());

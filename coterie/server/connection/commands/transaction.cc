@@ -49,22 +49,15 @@ void exec_in_log(LocalCall& call, ExecPlan plan, bool only_state) {
 }
 
 Outcome run_multi(LocalCall& call) {
-  if (call.client.transaction().active()) {
-    call.reply.error("ERR MULTI calls can not be nested");
-    return Outcome::done;
-  }
+  if (call.client.transaction().active()) return call.refuse("ERR MULTI calls can not be nested");
   call.client.transaction().begin(call.client.info().db);
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 Outcome run_exec(LocalCall& call) {
   Client& client = call.client;
   Transaction& transaction = client.transaction();
-  if (!transaction.active()) {
-    call.reply.error("ERR EXEC without MULTI");
-    return Outcome::done;
-  }
+  if (!transaction.active()) return call.refuse("ERR EXEC without MULTI");
   if (!transaction.broken() && !client.watches().failed()) {
     if (client.pipeline().reads_under_way()) return Outcome::held;
     const bool only_state = transaction.only_state();
@@ -86,22 +79,15 @@ Outcome run_exec(LocalCall& call) {
 }
 
 Outcome run_discard(LocalCall& call) {
-  if (!call.client.transaction().active()) {
-    call.reply.error("ERR DISCARD without MULTI");
-    return Outcome::done;
-  }
+  if (!call.client.transaction().active()) return call.refuse("ERR DISCARD without MULTI");
   call.client.transaction().end();
   call.client.watches().clear();
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 Outcome run_watch(LocalCall& call) {
   Client& client = call.client;
-  if (client.transaction().active()) {
-    call.reply.error("ERR WATCH inside MULTI is not allowed");
-    return Outcome::done;
-  }
+  if (client.transaction().active()) return call.refuse("ERR WATCH inside MULTI is not allowed");
   if (client.pipeline().waiting()) return Outcome::held;
   const uint8_t db = client.info().db;
   WatchPlan plan;
@@ -117,14 +103,10 @@ Outcome run_watch(LocalCall& call) {
       bytes > limits.watched_bytes_max) {
     COTERIE_COVERAGE_MARK("a client watches too many keys");
     client.watches().fail();  // a pipelined EXEC must not run without its guards
-    call.reply.error(fmt::format("ERR too many watched keys: at most {} of {} bytes together",
-                                 limits.watched_max, limits.watched_bytes_max));
-    return Outcome::done;
+    return call.refuse(fmt::format("ERR too many watched keys: at most {} of {} bytes together",
+                                   limits.watched_max, limits.watched_bytes_max));
   }
-  if (plan.keys.empty()) {
-    call.reply.simple("OK");
-    return Outcome::done;
-  }
+  if (plan.keys.empty()) return call.ok();
   const state::CommandDefinition* revisions = state::command_by_number(state::number::revisions);
   COTERIE_ASSERT(revisions != nullptr);
   const std::vector<std::string> keys = [&] {
@@ -142,8 +124,7 @@ Outcome run_watch(LocalCall& call) {
 
 Outcome run_unwatch(LocalCall& call) {
   call.client.watches().clear();
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 constexpr CommandDefinition transaction_definitions[] = {

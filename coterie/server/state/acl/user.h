@@ -94,9 +94,6 @@ struct User {
   bool operator==(const User&) const = default;
 };
 
-// A user is never changed where it is shared: apply_rules makes a new one.
-using SharedUser = std::shared_ptr<const User>;
-
 // "on nopass ~* &* +@all"
 User unrestricted_user();
 // Whether the root selector allows every request.

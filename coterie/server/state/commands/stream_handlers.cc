@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/text/numbers.h"
+
 namespace coterie::state::streams {
 
 namespace {
@@ -16,8 +18,7 @@ namespace {
 bool parse_part_of_id(std::string_view text, uint64_t& part) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size()));
   if (text.starts_with('+')) text.remove_prefix(1);
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), part);
-  return error == std::errc{} && end == text.data() + text.size();
+  return parse_unsigned(text, part);
 }
 
 }  // namespace

@@ -61,7 +61,6 @@ enum CommandFlag : uint32_t {
       1 << 29,                   // a connection's command that the state answers for scripts (PING)
   flag_audit_reserve = 1 << 30,  // its record may use the reserve of the audit log
 };
-inline constexpr uint32_t flags_of_redis = (1 << 16) - 1;
 
 constexpr CommandClass class_of(uint32_t flags) {
   if ((flags & flag_blocking) != 0) return CommandClass::blocking;
@@ -160,7 +159,6 @@ inline constexpr uint16_t evict = 10;              // args: keys. In a block of 
 inline constexpr uint16_t out_of_memory = 11;      // args: 1 or 0. In a block of session 0
 inline constexpr uint16_t memory_ceiling = 12;     // args: bytes (decimal). In a block of session 0
 inline constexpr uint16_t change_users = 13;       // args: user_changes.h
-inline constexpr uint16_t data_first = 16;         // numbers of the data commands begin here
 inline constexpr uint16_t set = 101;  // stands for any command that overwrites its first argument
 inline constexpr uint16_t publish = 802;  // a client's; its connection counts the receivers
 // Commands of connections that the state answers for scripts.

@@ -19,6 +19,11 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return value;
 }
 
+bool parse_unsigned(std::string_view text, uint64_t& value, int base) {
+  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  return fault == std::errc{} && end == text.data() + text.size();
+}
+
 std::optional<uint64_t> parse_cursor(std::string_view text) {
   const bool minus = !text.empty() && text[0] == '-';
   if (!text.empty() && (text[0] == '-' || text[0] == '+')) {
@@ -26,9 +31,7 @@ std::optional<uint64_t> parse_cursor(std::string_view text) {
     if (text.empty()) return std::nullopt;
   }
   uint64_t value = 0;
-  if (text.empty()) return value;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (fault != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+  if (!text.empty() && !parse_unsigned(text, value)) return std::nullopt;
   return minus ? 0 - value : value;
 }
 

@@ -12,6 +12,9 @@ namespace coterie::state {
 // no space. None otherwise.
 std::optional<int64_t> parse_integer(std::string_view text);
 
+// Nothing but digits, within uint64. False otherwise.
+bool parse_unsigned(std::string_view text, uint64_t& value, int base = 10);
+
 // A scan cursor: decimal digits within uint64, as C reads an unsigned number: a sign is taken, and
 // nothing at all is zero. None otherwise.
 std::optional<uint64_t> parse_cursor(std::string_view text);
