@@ -79,6 +79,18 @@ TEST(FeatureLevels, AreNotComparedWithNumbers) {
     EXPECT_TRUE(check_feature_levels({make_file("coterie/a.cc", code)}).empty()) << code;
 }
 
+TEST(CommandNames, AreNotComparedWithLiterals) {
+  for (const char* code :
+       {"command->name == \"flushall\"", "x.command().name.starts_with(\"acl|\")",
+        "definition.number != 805", "request.command() == 12"}) {
+    EXPECT_EQ(check_command_names({make_file("coterie/server/a.cc", code)}).size(), 1u) << code;
+    EXPECT_TRUE(check_command_names({make_file("coterie/server/a_test.cc", code)}).empty()) << code;
+  }
+  for (const char* code : {"command.number == number::exec", "command.number != 0",
+                           "argument.name == \"key\"", "// command.name == \"get\""})
+    EXPECT_TRUE(check_command_names({make_file("coterie/server/a.cc", code)}).empty()) << code;
+}
+
 TEST(Layers, TheInnermostModuleCounts) {
   const Layers project = small_project();
   EXPECT_EQ(project.module_of("coterie/world/world.h"), "world");
