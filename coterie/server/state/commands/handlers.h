@@ -28,6 +28,7 @@ std::optional<uint64_t> count_to_pop(Execution& execution);
 
 void reply_wrong_arity(Execution& execution);
 void reply_error(Execution& execution, const Error& error);
+using coterie::reply_error;  // which the other one would hide from all sources of a joined unit
 
 // A range as Redis' clients give it, both ends included, negative ones counted from the end.
 struct Range {
