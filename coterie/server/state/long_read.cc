@@ -18,7 +18,7 @@ namespace {
 constexpr uint64_t elements_of_a_turn_max = 10'000;  // what State::read() may look at
 constexpr uint64_t bytes_of_a_turn_max = 4u << 20;
 constexpr uint64_t slice_bytes = LargeReply::slice_bytes;
-constexpr uint64_t framing_bytes = 32;  // of an element in a reply, generously
+constexpr uint64_t element_framing_bytes = 32;  // of an element in a reply, generously
 
 }  // namespace
 
@@ -56,7 +56,7 @@ void LongRead::Impl::reserve_if_large() {
   if (!is_large || cost.bytes == 0 || reply->too_large() || std::exchange(reserved, true)) return;
   const Reply written = reply->take();
   const size_t bytes_max = reply->bytes_max();
-  const uint64_t expected_bytes = cost.bytes + cost.elements * framing_bytes;
+  const uint64_t expected_bytes = cost.bytes + cost.elements * element_framing_bytes;
   reply.emplace(static_cast<size_t>(std::min<uint64_t>(expected_bytes, bytes_max)), bytes_max);
   reply->raw(written.view());
   if (defers) reply->defer_strings_above(slice_bytes);
