@@ -11,7 +11,7 @@ namespace coterie::state {
 
 std::span<const CommandDefinition> core_commands();      // executor_wrappers.cc
 std::span<const CommandDefinition> script_commands();    // script_commands.cc
-std::span<const CommandDefinition> eventual_commands();  // executor_eventual.cc
+std::span<const CommandDefinition> eventual_commands();  // eventual/executor_eventual.cc
 std::span<const CommandDefinition> view_commands();      // view_commands.cc
 std::span<const CommandDefinition> shard_commands();     // group_executor.cc
 

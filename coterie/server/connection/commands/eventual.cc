@@ -4,9 +4,9 @@
 
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/services/services.h"
-#include "coterie/server/state/data/eventual_marks.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -73,7 +73,7 @@ void reply_failure(ReplyBuilder& reply, const state::EventualFailure& failure) {
 }
 
 constexpr CommandDefinition eventual_client_definitions[] = {
-    {.number = state::eventual_number,
+    {.number = state::number::eventual,
      .name = "eventual",
      .arity = -2,
      .flags = flag_write | flag_noscript | flag_stale | flag_refused_in_multi,

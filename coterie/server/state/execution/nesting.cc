@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/format/eventual_write.h"
-
 namespace coterie::state {
 
 Request innermost_request(const CommandTable& commands, Request request) {
@@ -32,7 +30,7 @@ std::string eventual_error(const CommandDefinition& inner) {
 }
 
 std::string nesting_error(const CommandDefinition& outer, const CommandDefinition& inner) {
-  if (outer.number == eventual_number) return eventual_error(inner);
+  if (outer.number == number::eventual) return eventual_error(inner);
   if (outer.number == number::exec) {
     if (inner.number == number::exec) return "ERR a transaction cannot hold another one";
     const bool refused = (inner.flags & flag_refused_in_multi) != 0;

@@ -16,7 +16,6 @@ namespace coterie::state {
 
 // Args: node (decimal), stream (decimal), then writes of that stream with rising numbers.
 inline constexpr uint16_t apply_eventual_number = 1260;
-inline constexpr uint16_t eventual_number = 1261;  // a client's EVENTUAL; never in the log
 
 struct EventualWrite {
   uint64_t number = 0;

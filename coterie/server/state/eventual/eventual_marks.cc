@@ -1,12 +1,12 @@
 // See eventual_marks.h.
-#include "coterie/server/state/data/eventual_marks.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
 namespace coterie::state {

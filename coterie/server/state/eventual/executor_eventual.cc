@@ -1,4 +1,4 @@
-// Applies writes from the backlog of a node (format/eventual_write.h, data/eventual_marks.h). Each is
+// Applies writes from the backlog of a node (eventual_write.h, eventual_marks.h). Each is
 // executed as a request of its own user would be. Its reply goes to nobody, so an error is recorded
 // in the state.
 #include <string>
@@ -8,14 +8,14 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
-#include "coterie/server/state/data/eventual_marks.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
