@@ -6,11 +6,13 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/access/logins.h"
-#include "coterie/server/connection/services/services.h"
+#include "coterie/server/connection/clients/client.h"
+#include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::server {
@@ -39,12 +41,6 @@ void skip_protocol_marks(std::string_view& replies) {
     const std::string_view mark = resp::protocol_mark(protocol);
     if (replies.starts_with(mark)) replies.remove_prefix(mark.size());
   }
-}
-
-bool changes_users_or_settings(std::string_view command) {
-  if (command.starts_with("acl|")) return command != "acl|log";
-  if (command.starts_with("coterie|")) return command != "coterie|transfer";
-  return command == "config|set";
 }
 
 }  // namespace
@@ -124,7 +120,7 @@ void NodeAudit::logged_in(const Actor& actor, const Login& login) {
   audit::Record record =
       record_by(actor, "login", failed ? audit::Outcome::failed : audit::Outcome::ok);
   // A name that no user has may be a password in the wrong place.
-  record.user = services_->logins().users().named(login.user) != nullptr ? login.user : "";
+  record.user = logins_->users().named(login.user) != nullptr ? login.user : "";
   record.fields.text("method", login.method).text("reason", login.refusal);
   log_->write_frequent(record, world_.now().wall);
 }
@@ -162,7 +158,7 @@ void NodeAudit::refused(std::string_view remote, std::string_view user, std::str
 std::optional<NodeAudit::Command> NodeAudit::command_of(const Client& client,
                                                         const state::CommandDefinition& command,
                                                         Words words) const {
-  const state::Request inner = state::innermost_request(services_->commands(), {&command, words});
+  const state::Request inner = state::innermost_request(context_->commands(), {&command, words});
   if (inner.command == nullptr) return {};
   const Words args = inner.words.subspan(inner.command->name_words);
   if (!is_audited(*inner.command, args)) return {};
@@ -178,8 +174,8 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
       outcome == audit::Outcome::ok ||
       (outcome == audit::Outcome::unknown && could_accept(definition, command.arguments));
   if (accepted && !command.arguments.empty()) record.fields.list("arguments", command.arguments);
-  if (definition.name == "flushdb") record.fields.number("db", command.db);
-  if (definition.name == "function|load" && reply.starts_with('$')) {
+  if (definition.has(state::trait_flushes_database)) record.fields.number("db", command.db);
+  if (definition.has(state::trait_loads_library) && reply.starts_with('$')) {
     const size_t name_at = reply.find('\n') + 1;
     record.fields.text("library", reply.substr(name_at, reply.size() - name_at - 2));
   }
@@ -188,19 +184,20 @@ void NodeAudit::record(const Command& command, audit::Outcome outcome, std::stri
   // One script can call a command millions of times.
   if (outcome == audit::Outcome::failed || command.within == "script")
     return log_->write_frequent(record, now);
-  if (changes_users_or_settings(definition.name)) return log_->write_reserved(record, now);
+  if (definition.has(state::flag_audit_reserve)) return log_->write_reserved(record, now);
   log_->write(record, now);
 }
 
 void NodeAudit::record_transaction(const std::vector<Command>& commands, std::string_view reply) {
   skip_protocol_marks(reply);
-  if (!reply.starts_with('*') || reply.starts_with("*-1")) {
+  const auto elements = state::array_elements(reply);
+  if (!elements) {
     const bool unknown = outcome_of_reply(reply) == audit::Outcome::unknown;
     for (const Command& command : commands)
       record(command, unknown ? audit::Outcome::unknown : audit::Outcome::failed, reply);
     return;
   }
-  reply.remove_prefix(reply.find('\n') + 1);
+  reply = *elements;
   size_t place = 0;
   for (const Command& command : commands) {
     std::string_view element;
@@ -266,7 +263,7 @@ void NodeAudit::executed_in_script(const Client* client, uint32_t user,
   if (!is_audited(call.command, call.args)) return;
   Actor actor = client != nullptr ? actor_of(*client) : Actor{};
   // The connection may have logged in as somebody else since. The state also knows the newest users.
-  const state::State* state = services_->view().local_state();
+  const state::State* state = context_->view().local_state();
   const bool has_users = state != nullptr && state->users() != nullptr;
   const state::Users& users = has_users ? *state->users() : state::Users::initial();
   if (const state::Account* account = users.find(user)) actor.user = account->name;

@@ -20,16 +20,16 @@
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/transaction.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/feed_commands.h"
-#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/offers.h"
-#include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/time_reset.h"
@@ -63,7 +63,8 @@ void reply_done(const Result<void>& done, ReplyBuilder& reply) {
 // Whether the keys of a command hold so much that its reply might not take it all.
 bool may_take_too_much(const StateData& state, Execution& x) {
   // A rehearsal does not have the large values, which stay with their owners.
-  if (state.rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply")) return true;
+  if (x.context().rehearsal != nullptr && !COTERIE_MUTANT("shard-pop-lost-with-its-reply"))
+    return true;
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
@@ -98,6 +99,13 @@ bool has_room_to_wait(const StateData& state, const CommandView& request, size_t
   return bytes <= working_bytes(state);
 }
 
+void count_catalog_change(StateData& state, const CommandDefinition& command) {
+  if (state.shard->map == nullptr || !command.has(trait_changes_catalog)) return;
+  ShardState& shard = shard_for_write(state);
+  ++shard.catalog_version;
+  if (command.has(trait_flushes_scripts)) ++shard.script_flushes;
+}
+
 bool answers_with_data(const CommandDefinition& command) {
   const auto is_read = [](const KeySpecification& keys) { return (keys.flags & key_access) != 0; };
   return (command.flags & flag_write) != 0 && std::ranges::any_of(command.keys, is_read);
@@ -112,12 +120,14 @@ Execution::Context reading_context(const StateData& state) {
 }
 
 void run_function(Execution& execution) {
+  Rehearsal* rehearsal = execution.context().rehearsal;
+  rehearsal == nullptr ? run_handler(execution) : rehearsal->execute(execution);
+}
+
+void run_handler(Execution& execution) {
   ReplyBuilder& reply = execution.reply();
   const size_t before = reply.size();
   const CommandDefinition& command = execution.command();
-  if (const StateData* state = execution.context().state;
-      state != nullptr && state->rehearsal != nullptr && state->rehearsal->intercept(execution))
-    return;
   if (execution.context().journal != nullptr && refuse_write_to_feed(execution)) return;
   const Keyspace* changed = execution.context().writable;
   const uint64_t bytes_before = changed != nullptr ? changed->memory_bytes() : 0;
@@ -148,10 +158,6 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
     return;
   }
   if (command.number == number::keys_in_slot) return reply_keys_in_slot(state, db, args, reply);
-  if (command.number == number::rehearse)
-    return reply.share(GroupExecutor::rehearse(state, args[0]));
-  if (command.number == number::key_usage)
-    return GroupExecutor::tell_usage(state, db, args[0], reply);
   if (class_of_request(command, args) != CommandClass::read) {
     return reply.error(fmt::format("ERR '{}' does not read the state", command.name));
   }
@@ -166,14 +172,16 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   if (chance) context.chance = *chance;
   context.large = large;
   context.executor = executor;
+  if (executor != nullptr) context.rehearsal = executor->rehearsal();
   context.user = user;
   if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   run_function(execution);
 }
 
-Executor::Executor(StateData& state, ApplyEffects& effects)
+Executor::Executor(StateData& state, ApplyEffects& effects, Rehearsal* rehearsal)
     : state_(state),
       effects_(effects),
+      rehearsal_(rehearsal),
       entry_seed_(mix_seed(state.applied.value, static_cast<uint64_t>(state.now_ms))) {}
 
 const CommandDefinition* Executor::known(uint16_t number) const {
@@ -190,6 +198,7 @@ Execution::Context Executor::context(const CommandDefinition& command) {
 void Executor::fill_context(Execution::Context& context, const CommandDefinition& command) {
   fill_for_reading(context, state_);
   context.user = user_;
+  context.rehearsal = rehearsal_;
   context.holds_expiry = in_import_;
   if (command.kind == CommandClass::read) return;
   context.executor = this;
@@ -211,17 +220,8 @@ std::optional<uint64_t> Executor::next_chance() {
 }
 
 Reply Executor::execute(SessionId session, uint64_t number, const CommandView& request) {
-  if (state_.shard != nullptr || request.command() >= number::routed) [[unlikely]] {
-    if (const CommandDefinition* command = known(request.command())) {
-      if (auto reply = GroupExecutor(*this).execute(session, number, request, *command))
-        return *std::move(reply);
-    }
-  }
-  return execute_command(session, number, request);
-}
-
-Reply Executor::execute_command(SessionId session, uint64_t number, const CommandView& request) {
   request.args(args_);
+  script_left_group_ = false;
   ReplyBuilder reply(64, working_bytes(state_));
   const CommandDefinition* command = known(request.command());
   if (state_.users != nullptr && command != nullptr) {
@@ -251,7 +251,7 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
              arity_fits(*command, args_.size() + command->name_words)) {
     const Observation observation(state_.observer, *command, request.db(), args_, reply);
     Execution::Context with_leave = context(*command);
-    with_leave.may_block = state_.rehearsal == nullptr;
+    with_leave.may_block = rehearsal_ == nullptr;
     Execution execution(with_leave, *command, request.db(), args_, reply);
     run_write(execution);
     const auto& asked = execution.block_request();
@@ -266,14 +266,24 @@ Reply Executor::execute_command(SessionId session, uint64_t number, const Comman
   return reply.take();
 }
 
+void Executor::execute_step(const CommandDefinition& command, const CommandView& request,
+                            uint64_t chance, ReplyBuilder& reply) {
+  std::vector<std::string_view> args;
+  request.args(args);
+  user_ = request.caller().user;
+  fixed_chance_ = chance;
+  run(command, request.db(), args, reply);
+  fixed_chance_.reset();
+}
+
 void Executor::run(const CommandDefinition& command, uint8_t db,
                    std::span<const std::string_view> args, ReplyBuilder& reply) {
   if (refuse_arity(command, args, state_.feature_level, reply)) return;
   const Observation observation(state_.observer, command, db, args, reply);
   if (state_.shard != nullptr) [[unlikely]]
-    GroupExecutor(*this).note_command(command);
-  if (state_.rehearsal != nullptr && command.kind == CommandClass::internal) [[unlikely]]
-    state_.rehearsal->note_control_command(command, args);
+    count_catalog_change(state_, command);
+  if (rehearsal_ != nullptr && command.kind == CommandClass::internal) [[unlikely]]
+    rehearsal_->note_control_command(command, args);
   switch (command.number) {
     case number::exec:
       return run_transaction(command, args, reply);
@@ -346,12 +356,12 @@ void Executor::run_write(Execution& x) {
 
 void Executor::begin_undo(std::optional<Undo>& undo) {
   undo.emplace(state_, effects_, pushed_, feeds_.journal(),
-               state_.rehearsal != nullptr ? state_.rehearsal->steps() : 0);
+               rehearsal_ != nullptr ? rehearsal_->steps() : 0);
 }
 
 void Executor::roll_back(Undo& undo) {
   undo.roll_back();
-  if (state_.rehearsal != nullptr) state_.rehearsal->keep_steps(undo.steps_count());
+  if (rehearsal_ != nullptr) rehearsal_->keep_steps(undo.steps_count());
   const size_t messages = effects_.published.size() - published_before_;
   published_sums_.resize(std::min(published_sums_.size(), messages));
 }

@@ -1,7 +1,6 @@
 // The commands that the core executes itself (executor.h): EXEC, ONCE and FENCE, which wrap others.
 // Also the definitions of the internal commands.
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 
@@ -27,6 +26,8 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -36,10 +37,7 @@ namespace {
 // Digits only, up to 2^63 - 1, so that it is an integer for every client.
 std::optional<uint64_t> parse_number(std::string_view text) {
   uint64_t value = 0;
-  if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value > INT64_MAX)
-    return std::nullopt;
+  if (!parse_unsigned(text, value) || value > INT64_MAX) return std::nullopt;
   return value;
 }
 
@@ -250,12 +248,12 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
       own.take();
       own.error(reply_refused_error(replies.bytes_max()));
     }
-    if (own.view().starts_with('-') && !own.too_large()) {
+    if (has_failed(own.view()) && !own.too_large()) {
       roll_back(*undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
-                      own.view().substr(1, own.size() - 3)));
+                      error_text(own.view())));
     }
   }
   reply.raw(replies.view());
@@ -331,8 +329,8 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
-  if (state_.rehearsal != nullptr)
-    state_.rehearsal->note_control_step(OnceStep{std::string(client), *number, kept});
+  if (rehearsal_ != nullptr)
+    rehearsal_->note_control_step(OnceStep{std::string(client), *number, kept});
   state_.once.keep(client, *number, std::move(kept), state_.steady_ms(), retention);
 }
 
@@ -367,8 +365,8 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
         fmt::format("ERR FENCE knows {} resources, its most: use fewer resource names",
                     Limits::fence_resources_max));
   }
-  if (state_.rehearsal != nullptr)
-    state_.rehearsal->note_control_step(FenceStep{std::string(resource), *token});
+  if (rehearsal_ != nullptr)
+    rehearsal_->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
 }
 
@@ -414,6 +412,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_readonly,
      .kind = CommandClass::internal,
      .keys = all_keys<key_ro>,
+     .traits = trait_needs_no_disk,
      .group = "internal",
      .summary = "The revisions of keys, 0 for those that are absent.",
      .arguments = "key [key ...]"},
@@ -451,6 +450,7 @@ constexpr CommandDefinition core_definitions[] = {
      .kind = CommandClass::write,
      .feature_level = 4,
      .reach = Reach::keys,
+     .traits = trait_needs_no_disk,
      .group = "coterie",
      .summary = "Directly after MULTI: the transaction is undone if one of its commands fails.",
      .arguments = "ROLLBACK",
@@ -461,7 +461,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = 4,
-     .traits = trait_changes_catalog,
+     .traits = trait_needs_no_disk | trait_changes_catalog,
      .sent_as = "config|set",
      .group = "internal",
      .summary = "Changes settings of the cluster.",
@@ -472,7 +472,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = 4,
-     .traits = trait_changes_catalog,
+     .traits = trait_needs_no_disk | trait_changes_catalog,
      .group = "internal",
      .summary = "Changes the settings that a node was started with, if they are new.",
      .arguments = "node [name value ...]"},
@@ -509,7 +509,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::users),
-     .traits = trait_changes_catalog,
+     .traits = trait_needs_no_disk | trait_changes_catalog,
      .sent_as = "acl",
      .group = "internal",
      .summary = "Creates, changes, deletes or replaces users.",
@@ -520,7 +520,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::quotas),
-     .traits = trait_changes_catalog,
+     .traits = trait_needs_no_disk | trait_changes_catalog,
      .sent_as = "coterie",
      .group = "internal",
      .summary = "Changes a memory quota, or the limits of a user.",
@@ -531,6 +531,7 @@ constexpr CommandDefinition core_definitions[] = {
      .flags = flag_write | flag_refused_in_multi,
      .kind = CommandClass::internal,
      .feature_level = first_level_of(Feature::zones),
+     .traits = trait_needs_no_disk,
      .sent_as = "coterie",
      .group = "internal",
      .summary = "Drains a node or a zone, or undoes that.",

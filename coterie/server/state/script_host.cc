@@ -11,6 +11,7 @@
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/undo.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -18,7 +19,6 @@
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/feed_access.h"
-#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/script_memory.h"
 #include "coterie/server/state/script_pubsub.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -26,6 +26,7 @@
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/users.h"
 
 namespace coterie::state {
@@ -38,15 +39,10 @@ constexpr std::string_view not_allowed = "ERR This Redis command is not allowed 
 constexpr std::string_view too_many_messages =
     "OOM too many messages and notifications at once: publish less at a time";
 
-// Commands about a node or a connection that the table of the state does not name. They cannot be
-// added to it, since ONCE and FENCE have answered them as unknown.
-bool is_about_node(std::string_view name) {
-  constexpr std::string_view names[] = {
-      "acl",        "asking",       "bgrewriteaof", "bgsave",   "cluster", "debug",
-      "failover",   "lastsave",     "latency",      "memory",   "module",  "monitor",
-      "replicaof",  "save",         "sentinel",     "shutdown", "slaveof", "slowlog",
-      "ssubscribe", "sunsubscribe", "wait",         "waitaof"};
-  return std::ranges::any_of(names, [&](std::string_view one) { return same_word(name, one); });
+bool is_about_node(std::string_view name, uint16_t feature_level) {
+  return std::ranges::any_of(commands_about_node(), [&](const CommandDefinition& one) {
+    return same_word(name, one.name) && is_known_at(one, feature_level);
+  });
 }
 
 bool is_callable(const CommandDefinition& command) {
@@ -74,6 +70,7 @@ class StateHost final : public script::Host {
   StateHost(Execution& execution, bool may_write, bool may_grow)
       : state_(execution.state()),
         executor_(may_write ? execution.executor() : nullptr),
+        rehearsal_(execution.context().rehearsal),
         db_(execution.db()),
         chance_(execution.chance().value_or(0)),
         may_grow_(may_grow),
@@ -94,7 +91,7 @@ class StateHost final : public script::Host {
     } else if (&checked_as(*command, words) != command) {
       // Only the control group counts subscribers.
       if (state_.shard != nullptr && state_.shard->map == nullptr) return leave_group();
-      if (state_.rehearsal != nullptr) state_.rehearsal->need_control();
+      if (rehearsal_ != nullptr) rehearsal_->need_control();
       const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
       steps = steps_of(state_, db_, *command, words) +
               answer_pubsub(state_.subscribers, checked_as(*command, words), words.subspan(2),
@@ -109,9 +106,10 @@ class StateHost final : public script::Host {
     } else {
       steps = steps_of(state_, db_, *command, words);
       if (steps <= steps_left) steps += execute(*command, words, reply);
-      if (state_.rehearsal != nullptr && state_.rehearsal->must_stop()) return leave_group();
+      if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
       // A command that finds no room must not leave the script half done.
-      if (reply.view().starts_with("-OOM ")) return stop_with(error_text(reply.view()));
+      if (failure_of(reply.view()) == Failure::out_of_memory)
+        return stop_with(error_text(reply.view()));
       if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
     }
     if (reply.too_large() || memory_.exceeded())
@@ -122,7 +120,7 @@ class StateHost final : public script::Host {
   }
 
   bool is_command(Words words) const override {
-    return find(words) != nullptr || is_about_node(words[0]);
+    return find(words) != nullptr || is_about_node(words[0], 1);  // without those of later levels
   }
 
   // The table of the state lacks the categories of the other commands of connections.
@@ -154,9 +152,6 @@ class StateHost final : public script::Host {
   void finish_accesses(Words keys) { accesses_.finish(keys); }
 
  private:
-  static std::string_view error_text(std::string_view reply) {
-    return reply.substr(1, reply.size() - 3);
-  }
   Answer stop_with(std::string_view error) {
     memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
     return {.reply = {}, .out_of_memory = true};
@@ -208,9 +203,7 @@ class StateHost final : public script::Host {
 
   // Empty: it may be executed.
   std::string refusal(const CommandDefinition* command, Words words) const {
-    const bool eventual = command == nullptr && state_.has(Feature::eventual) &&
-                          (same_word(words[0], "eventual") || same_word(words[0], "waiteventual"));
-    if (command == nullptr && !eventual && !is_about_node(words[0]))
+    if (command == nullptr && !is_about_node(words[0], state_.feature_level))
       return "ERR Unknown Redis command called from script";
     if (command != nullptr) command = &checked_as(*command, words);
     if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
@@ -244,6 +237,7 @@ class StateHost final : public script::Host {
     if (changes && !undo_) executor_->begin_undo(undo_);
     Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
     context.user = user_;
+    context.rehearsal = rehearsal_;
     context.chance = mix_seed(chance_, ++calls_);
     context.undo = changes ? &*undo_ : nullptr;
     // As in Redis, a script that has begun to write is not stopped half way.
@@ -259,9 +253,8 @@ class StateHost final : public script::Host {
   }
 
   void answer(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
-    constexpr uint16_t select_number = 1006, info_number = 1103;
-    if (command.number == select_number) return select(args[0], reply);
-    if (command.number == info_number) return info(args, reply);
+    if (command.number == number::select) return select(args[0], reply);
+    if (command.number == number::info) return info(args, reply);
     if (args.size() > 1) return reply.error("ERR wrong number of arguments for 'ping' command");
     args.empty() ? reply.simple("PONG") : reply.bulk(args[0]);
   }
@@ -304,6 +297,7 @@ class StateHost final : public script::Host {
 
   const StateData& state_;
   Executor* executor_;  // nullptr: it may only read
+  Rehearsal* rehearsal_;
   uint8_t db_;
   uint64_t chance_;
   uint64_t counted_before_ = counted_bytes(state_);
@@ -390,7 +384,10 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
     return x.reply().error(reply_refused_error(x.reply().bytes_max()));
   }
   if (!exceeded) return;
-  if (host.left_group()) return x.reply().raw(refusal_answer(Refusal::spans).view());
+  if (host.left_group()) {
+    if (x.executor() != nullptr) x.executor()->note_script_left_group();
+    return x.reply().raw(refusal_answer(Refusal::spans).view());
+  }
   if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
   x.reply().error(overrun_error(outcome.ending, invocation, setting));
 }

@@ -38,9 +38,9 @@ Outcome reply_list(LocalCall& call, Words items) {
 }
 
 // The default user does not have nopass on a node with --requirepass.
-state::acl::User shown_rules(const Services& services, const state::Account& account) {
+state::acl::User shown_rules(const NodeContext& context, const state::Account& account) {
   state::acl::User rules = account.rules;
-  if (account.id == 0 && !services.settings().password.empty()) rules.nopass = false;
+  if (account.id == 0 && !context.settings().password.empty()) rules.nopass = false;
   return rules;
 }
 
@@ -275,7 +275,7 @@ constexpr CommandDefinition acl_subcommands[] = {
      .local = &runs<run_acl_whoami>},
     {.name = "acl|deluser",
      .arity = -3,
-     .flags = acl_admin_flags,
+     .flags = acl_admin_flags | flag_audit_reserve,
      .tips = on_all_nodes,
      .audit = state::Audit::with_arguments,
      .summary = "Delete users, and close their connections on all nodes.",
@@ -283,7 +283,7 @@ constexpr CommandDefinition acl_subcommands[] = {
      .local = &local_acl_change},
     {.name = "acl|load",
      .arity = 2,
-     .flags = acl_admin_flags,
+     .flags = acl_admin_flags | flag_audit_reserve,
      .summary = "Replace the users of the cluster with those in this node's ACL file.",
      .local = &local_acl_change},
     {.name = "acl|log",
@@ -295,13 +295,13 @@ constexpr CommandDefinition acl_subcommands[] = {
      .local = &local_acl_log},
     {.name = "acl|save",
      .arity = 2,
-     .flags = acl_admin_flags,
+     .flags = acl_admin_flags | flag_audit_reserve,
      .tips = on_all_nodes,
      .summary = "Write the users into this node's ACL file.",
      .local = &runs<run_acl_save>},
     {.name = "acl|setuser",
      .arity = -3,
-     .flags = acl_admin_flags,
+     .flags = acl_admin_flags | flag_audit_reserve,
      .tips = on_all_nodes,
      .audit = state::Audit::with_arguments,
      .summary = "Create or change a user, on all nodes.",

@@ -15,6 +15,7 @@
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/glob.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
 
@@ -112,7 +113,7 @@ void change_cluster(LocalCall& call, const Change& change) {
   for (const auto& [name, text] : change.of_cluster) args.insert(args.end(), {name, text});
   FunctionPlan plan{[&services = call.services, change](Reply answer) {
     if (!is_error(answer)) change_node(services, change);
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
+    if (!state::needs_higher_level(answer)) return answer;
     return reply_error(state::setting_error(change.of_cluster.begin()->first,
                                             "it can be set when all nodes run this version"));
   }};
@@ -141,10 +142,7 @@ Outcome run_config_set(LocalCall& call) {
 
 Outcome run_config_rewrite(LocalCall& call) {
   const Settings& settings = call.services.settings();
-  if (!settings.rewrite_file) {
-    call.reply.error("ERR The server is running without a config file");
-    return Outcome::done;
-  }
+  if (!settings.rewrite_file) return call.refuse("ERR The server is running without a config file");
   std::vector<ParameterValue> values;
   for (const Parameter& parameter : parameters()) {
     if (parameter.fixed()) continue;
@@ -163,8 +161,7 @@ Outcome run_config_rewrite(LocalCall& call) {
 
 Outcome run_config_resetstat(LocalCall& call) {
   call.services.reset_statistics();
-  call.reply.simple("OK");
-  return Outcome::done;
+  return call.ok();
 }
 
 // If it sets only parameters of the cluster, it is applied with the rest of the transaction.
@@ -216,7 +213,7 @@ constexpr CommandDefinition config_subcommands[] = {
      .local = &runs<run_config_rewrite>},
     {.name = "config|set",
      .arity = -4,
-     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale | flag_audit_reserve,
      .tips = tip_request_all_nodes | tip_response_all_succeeded,
      .audit = state::Audit::with_arguments,
      .summary = "Set parameters, all of them or none.",

@@ -26,10 +26,7 @@ using state::CommandDefinition;
 
 Outcome run_coterie_status(LocalCall& call) {
   const bool with_digest = call.words.size() == 3 && same_word(call.words[2], "digest");
-  if (call.words.size() > 2 && !with_digest) {
-    call.reply.error(syntax_error);
-    return Outcome::done;
-  }
+  if (call.words.size() > 2 && !with_digest) return call.refuse(syntax_error);
   const node::NodeView& view = call.services.view();
   node::NodeStatus status = view.status();
   if (with_digest) status.state_digest = view.state_digest();
@@ -42,14 +39,10 @@ Outcome run_coterie_transfer(LocalCall& call) {
   NodeId to;
   if (call.words.size() == 3) {
     const auto number = state::parse_integer(call.words[2]);
-    if (!number || *number < 1) {
-      call.reply.error("ERR a node is a number from 1 on");
-      return Outcome::done;
-    }
+    if (!number || *number < 1) return call.refuse("ERR a node is a number from 1 on");
     to = NodeId(static_cast<uint64_t>(*number));
   } else if (call.words.size() > 3) {
-    call.reply.error("ERR wrong number of arguments for 'coterie|transfer' command");
-    return Outcome::done;
+    return call.refuse("ERR wrong number of arguments for 'coterie|transfer' command");
   }
   if (call.services.administration().transfer_leadership(to)) {
     call.reply.simple("OK");
@@ -64,18 +57,15 @@ Outcome run_coterie_transfer(LocalCall& call) {
 Outcome run_coterie_resettime(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();
   if (pipeline.reads_under_way()) return Outcome::held;
-  FunctionPlan plan{[](Reply answer) {
-    if (!answer.view().starts_with("-ERR unknown command")) return answer;
-    return reply_error("ERR log time can be reset from feature level 10 on: finish the upgrade");
-  }};
-  pipeline.ask_log(*state::command_by_number(state::ask_time_reset_number), 0, {},
-                   std::make_unique<ReplyPlan>(std::move(plan)));
+  pipeline.ask_log(
+      *state::command_by_number(state::ask_time_reset_number), 0, {},
+      if_level_too_low("ERR log time can be reset from feature level 10 on: finish the upgrade"));
   pipeline.hold_what_follows();
   return Outcome::done;
 }
 
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
-constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi;
+constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_audit_reserve;
 
 bool is_audited_backup(Words args) { return args.empty() || !same_word(args[0], "next"); }
 
@@ -123,7 +113,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &runs<run_coterie_resettime>},
     {.name = "coterie|backup",
      .arity = -3,
-     .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
      .summary = "Read a snapshot or the log in pieces, or record a backup. For `coterie backup`.",
      .arguments =
@@ -131,7 +121,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &local_backup},
     {.name = "coterie|backlog",
      .arity = 2,
-     .flags = flag_admin | flag_noscript | flag_loading | flag_stale,
+     .flags = flag_admin | flag_noscript | flag_loading | flag_stale | flag_audit_reserve,
      .summary = "The writes of EVENTUAL that wait on this node, and the last that failed on any.",
      .local = &runs<run_coterie_backlog, local_observes>},
     {.name = "coterie|drain",
@@ -197,7 +187,7 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .local = &local_shard},
     {.name = "coterie|import",
      .arity = -3,
-     .flags = flag_admin | flag_noscript | flag_refused_in_multi,
+     .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
      .summary = "For `coterie import`. STATUS shows an unfinished import, and END gives it up.",
      .arguments = "STATUS | END | BEGIN ... | STEP ...",
