@@ -10,8 +10,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/data/eventual_marks.h"
-#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 
 namespace coterie::node {
 

@@ -3,7 +3,7 @@
 // session as one request, and the next request follows when that one is answered.
 //
 // The reply to such a request decides nothing. A write leaves the backlog only when this node's own
-// state has a mark at or above its number (server/state/data/eventual_marks.h), and whatever is sent
+// state has a mark at or above its number (server/state/eventual/eventual_marks.h), and whatever is sent
 // again is passed over by that mark.
 #pragma once
 

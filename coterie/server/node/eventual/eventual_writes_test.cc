@@ -5,8 +5,8 @@
 
 #include "coterie/server/log/backlog_format.h"
 #include "coterie/server/node/testing/restore_test_util.h"
-#include "coterie/server/state/data/eventual_marks.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
 
 namespace coterie::node::testing {
 namespace {

@@ -9,12 +9,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/messages/disks_full.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/backup_times.h"
-#include "coterie/server/state/commands/publish.h"
-#include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
-#include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::node {
@@ -29,27 +25,14 @@ constexpr uint64_t record_overhead_bytes = 1024;
 
 DiskUse use_of_definition(const state::CommandDefinition* command) {
   if (command == nullptr || command->has(state::flag_denyoom)) return DiskUse::growth;
-  if (command->name == "flushall" || command->name == "flushdb") return DiskUse::way_out;
-  if (command->kind == state::CommandClass::internal) {
-    switch (command->number) {
-      case state::number::revisions:
-      case state::number::configure:
-      case state::number::configure_at_start:
-      case state::number::change_users:
-      case state::number::count_subscribers:
-      case state::change_limits_number:
-      case state::change_drains_number:
-      case state::record_backup_number:
-        return DiskUse::read;
-      default:
-        return DiskUse::growth;
-    }
-  }
+  if (command->has(state::trait_flushes_all_keys) || command->has(state::trait_flushes_database))
+    return DiskUse::way_out;
+  if (command->has(state::trait_needs_no_disk)) return DiskUse::read;
+  if (command->kind == state::CommandClass::internal) return DiskUse::growth;
   if (command->has(state::flag_write)) return DiskUse::deletion;
-  const bool only_reads =
-      command->kind != state::CommandClass::write || command->has(state::flag_readonly) ||
-      command->has(state::flag_keeps_data) || command->has(state::flag_pubsub) ||
-      command->number == state::number::onerror;
+  const bool only_reads = command->kind != state::CommandClass::write ||
+                          command->has(state::flag_readonly) ||
+                          command->has(state::flag_keeps_data) || command->has(state::flag_pubsub);
   return only_reads ? DiskUse::read : DiskUse::growth;
 }
 

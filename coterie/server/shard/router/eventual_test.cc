@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/shard/router/testing/memory_cluster.h"
-#include "coterie/server/state/data/eventual_marks.h"
-#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/eventual/eventual_marks.h"
+#include "coterie/server/state/eventual/eventual_write.h"
 
 namespace coterie::shard {
 namespace {

@@ -12,28 +12,12 @@
 
 #include "coterie/base/reply.h"
 #include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::shard {
 
-enum class Failure : uint8_t {
-  none,
-  withdrawn,    // not executed: its wait was ended, or the group was removed
-  unreachable,  // not executed: the group did not answer in time
-  unknown,      // it may have been executed
-  disks_full,
-  rejected,  // the request itself is at fault
-  other,
-};
-
-inline Failure failure_of(const Reply& reply) {
-  if (!is_error(reply)) return Failure::none;
-  const std::string_view error = reply.view().substr(1);
-  if (error.starts_with("UNBLOCKED")) return Failure::withdrawn;
-  if (error.starts_with("CLUSTERDOWN")) return Failure::unreachable;
-  if (error.starts_with("UNKNOWN")) return Failure::unknown;
-  if (error.starts_with("DISKFULL")) return Failure::disks_full;
-  return error.starts_with("ERR") ? Failure::rejected : Failure::other;
-}
+using state::Failure;
+using state::failure_of;
 
 // `Answer` is what the request expects: one of the answers in operations.h, or uint64_t.
 template <class Answer>
