@@ -11,6 +11,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/net/address.h"
 #include "coterie/server/net/poller.h"
+#include "coterie/server/net/socket.h"
 
 namespace coterie::world {
 

@@ -14,6 +14,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/net/net_options.h"
 #include "coterie/server/net/poller.h"
+#include "coterie/server/net/socket.h"
 #include "coterie/server/net/timers.h"
 #include "coterie/server/world/world.h"
 

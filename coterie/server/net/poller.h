@@ -5,14 +5,18 @@
 
 #include <functional>
 #include <mutex>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include <sys/epoll.h>
 
 #include "coterie/base/time.h"
-#include "coterie/server/net/socket.h"
+#include "coterie/os/descriptor.h"
 
 namespace coterie::world {
+
+using os::Descriptor;
 
 class Poller;
 

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/net/descriptors.h"
+#include "coterie/server/net/socket.h"
 #include "coterie/server/net/timers.h"
 
 namespace coterie::world {

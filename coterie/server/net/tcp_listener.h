@@ -15,6 +15,7 @@
 #include "coterie/base/result.h"
 #include "coterie/server/net/address.h"
 #include "coterie/server/net/poller.h"
+#include "coterie/server/net/socket.h"
 #include "coterie/server/net/timers.h"
 #include "coterie/server/world/world.h"
 

@@ -18,6 +18,7 @@
 #include <string>
 
 #include "coterie/server/net/poller.h"
+#include "coterie/server/net/socket.h"
 #include "coterie/server/net/tcp_listener.h"
 #include "coterie/server/net/timers.h"
 #include "coterie/server/tls/reloadable.h"

@@ -2,34 +2,42 @@
 #include "coterie/tools/load/connection.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "coterie/base/system_call.h"
 #include "coterie/client/stream.h"
 
 namespace coterie::load {
 
+namespace {
+
+tl::unexpected<Error> system_failure(int number) {
+  return fail(Fault::io, std::generic_category().message(number));
+}
+
+}  // namespace
+
 Connection::~Connection() {
   if (session_ && !shakes_hands_) session_->shut_down();
-  if (socket_ >= 0) ::close(socket_);
 }
 
 Result<void> Connection::open(const Endpoint& endpoint) {
   const addrinfo& address = *endpoint.address;
-  socket_ = ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (socket_ < 0) return system_failure(errno);
+  os::Descriptor dialled(
+      ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!dialled.is_open()) return system_failure(errno);
   const int on = 1;
-  ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  if (::connect(socket_, address.ai_addr, address.ai_addrlen) != 0 && errno != EINPROGRESS)
+  ::setsockopt(dialled.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  if (::connect(dialled.fd(), address.ai_addr, address.ai_addrlen) != 0 && errno != EINPROGRESS)
     return system_failure(errno);
-  COTERIE_CHECK(poller_.add(socket_, token_));
+  if (!socket_.open(std::move(dialled), {.read = true})) return system_failure(errno);
   if (endpoint.tls_context)
-    session_ = tls::Session::connect(*endpoint.tls_context, socket_, endpoint.host);
+    session_ = tls::Session::connect(*endpoint.tls_context, socket_.fd(), endpoint.host);
   shakes_hands_ = session_ != nullptr;
   return flush();  // a socket that still connects is one without room
 }
@@ -44,7 +52,7 @@ Result<std::string_view> Connection::read(std::span<char> buffer) {
     return tl::unexpected(client::tls_error(session_->failure()));
   }
   const ssize_t size =
-      system_call([&] { return ::recv(socket_, buffer.data(), buffer.size(), 0); });
+      system_call([&] { return ::recv(socket_.fd(), buffer.data(), buffer.size(), 0); });
   if (size == -EAGAIN) return std::string_view();
   if (size > 0) return std::string_view(buffer.data(), static_cast<size_t>(size));
   Error error =
@@ -58,7 +66,8 @@ Result<void> Connection::shake_hands() {
   const tls::Session::Handshake step = session_->handshake();
   if (step == failed) return tl::unexpected(client::tls_error(session_->failure()));
   shakes_hands_ = step != done;
-  return wait_for_room(step == wants_write);
+  wait_for_room(step == wants_write);
+  return {};
 }
 
 Result<size_t> Connection::send_some(std::string_view bytes) {
@@ -68,14 +77,9 @@ Result<size_t> Connection::send_some(std::string_view bytes) {
     return written.bytes;
   }
   const ssize_t size =
-      system_call([&] { return ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL); });
+      system_call([&] { return ::send(socket_.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL); });
   if (size < 0 && size != -EAGAIN) return system_failure(static_cast<int>(-size));
   return static_cast<size_t>(std::max<ssize_t>(size, 0));
-}
-
-Result<void> Connection::wait_for_room(bool wanted) {
-  if (std::exchange(waits_for_room_, wanted) == wanted) return {};
-  return poller_.watch_output(socket_, token_, wanted);
 }
 
 Result<void> Connection::flush() {
@@ -86,7 +90,8 @@ Result<void> Connection::flush() {
   bytes_sent_ += sent;
   // Not after every send: a large request would be moved as often.
   if (bytes_sent_ * 2 > output.size()) output.erase(0, std::exchange(bytes_sent_, 0));
-  return wait_for_room(!output.empty());
+  wait_for_room(!output.empty());
+  return {};
 }
 
 }  // namespace coterie::load

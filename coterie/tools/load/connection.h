@@ -8,9 +8,9 @@
 
 #include <netdb.h>
 
+#include "coterie/server/net/poller.h"
 #include "coterie/server/tls/session.h"
 #include "coterie/tools/load/codec.h"
-#include "coterie/tools/load/poller.h"
 
 namespace coterie::load {
 
@@ -23,9 +23,9 @@ struct Endpoint {
 // A failure is Fault::io or as client::tls_error, and after one the connection is to be destroyed.
 class Connection {
  public:
-  // `poller` outlives it, and reports it by `token`.
-  Connection(Poller& poller, uint64_t token, std::unique_ptr<Codec> codec)
-      : poller_(poller), token_(token), codec_(std::move(codec)) {}
+  // `poller` outlives it, and calls `on_ready`.
+  Connection(world::Poller& poller, world::Watch::Handler on_ready, std::unique_ptr<Codec> codec)
+      : socket_(poller, std::move(on_ready)), codec_(std::move(codec)) {}
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   ~Connection();
@@ -43,16 +43,13 @@ class Connection {
  private:
   Result<void> shake_hands();
   Result<size_t> send_some(std::string_view bytes);
-  Result<void> wait_for_room(bool wanted);
+  void wait_for_room(bool wanted) { socket_.await({.read = true, .write = wanted}); }
 
-  Poller& poller_;
-  uint64_t token_;
+  world::Watch socket_;
   std::unique_ptr<Codec> codec_;
-  int socket_ = -1;
   std::unique_ptr<tls::Session> session_;  // null: plaintext
   bool shakes_hands_ = false;
   size_t bytes_sent_ = 0;  // of the codec's output
-  bool waits_for_room_ = false;
 };
 
 }  // namespace coterie::load

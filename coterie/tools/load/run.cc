@@ -9,6 +9,7 @@
 
 #include "coterie/client/redis_link.h"
 #include "coterie/client/stream.h"
+#include "coterie/os/process.h"
 #include "coterie/tools/load/worker.h"
 
 namespace coterie::load {
@@ -35,12 +36,13 @@ class SharedTally {
 Result<Tally> run_at(const Endpoint& endpoint, const Plan& plan, const std::atomic<bool>& stop,
                      const OnProgress& on_progress) {
   std::list<Worker> workers;
-  for (uint64_t i = 0; i < plan.threads; ++i) {
-    COTERIE_CHECK(workers.emplace_back(plan, Share{i, plan.threads}, endpoint).connect());
-  }
+  // All pollers get their descriptors before the connections can use them up.
+  for (uint64_t i = 0; i < plan.threads; ++i)
+    workers.emplace_back(plan, Share{i, plan.threads}, endpoint);
+  for (Worker& worker : workers) COTERIE_CHECK(worker.connect());
   SharedTally shared;
   const auto publish = [&](const Tally& more) { shared.add(more); };
-  const Instant start = monotonic_now();
+  const Instant start = os::monotonic_now();
   std::list<std::future<void>> threads;
   for (Worker& worker : workers)
     threads.push_back(std::async(std::launch::async, [&] { worker.run(start, stop, publish); }));
@@ -51,7 +53,7 @@ Result<Tally> run_at(const Endpoint& endpoint, const Plan& plan, const std::atom
     while (thread.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
       Tally recent = shared.take();
       total.merge(recent);
-      const Instant now = monotonic_now();
+      const Instant now = os::monotonic_now();
       recent.elapsed = now - std::exchange(reported, now);
       on_progress(now - start, recent);
     }

@@ -2,11 +2,13 @@
 #include "coterie/tools/load/worker.h"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "coterie/client/stream.h"
+#include "coterie/os/process.h"
 
 namespace coterie::load {
 
@@ -17,6 +19,12 @@ constexpr Duration tick = milliseconds(20);
 // More could overflow the server's backlog, which costs a second.
 constexpr size_t connecting_max = 64;
 constexpr size_t buffer_bytes = 256u << 10;
+
+Duration thread_processor_time() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
+}
 
 }  // namespace
 
@@ -29,13 +37,12 @@ Worker::Worker(const Plan& plan, Share share, const Endpoint& endpoint)
       buffer_(buffer_bytes) {}
 
 Result<void> Worker::connect() {
-  COTERIE_CHECK(poller_.open());
   size_t opened = 0;
   Instant deadline;
   while (!last_failure_ && free_.size() < clients_.size()) {
     if (opened < std::min(clients_.size(), free_.size() + connecting_max)) {
       open(opened++);
-      deadline = monotonic_now() + plan_.patience;
+      deadline = os::monotonic_now() + plan_.patience;
     } else if (now_ < deadline) {
       turn(deadline);
     } else {
@@ -85,14 +92,16 @@ Instant Worker::give_up_time() const {
 }
 
 void Worker::turn(Instant until) {
-  const std::span<const epoll_event> events = poller_.wait(until);
-  for (const epoll_event& event : events) {
-    if (event.events != EPOLLOUT) receive(event.data.u64);
+  // The kernel may sleep a thousandth longer than asked, which an open loop would count as latency.
+  const Duration left = until - os::monotonic_now();
+  poller_.wait(left - left / 1'000);
+  ready_.clear();
+  while (poller_.dispatch_one()) {
   }
-  now_ = monotonic_now();
+  now_ = os::monotonic_now();
   if (schedule_) send_what_is_due();
   // What did not fit before, and what a protocol says by itself.
-  for (const epoll_event& event : events) flush(event.data.u64);
+  for (const size_t index : ready_) flush(index);
 }
 
 void Worker::open(size_t index) {
@@ -101,14 +110,18 @@ void Worker::open(size_t index) {
   std::unique_ptr<Codec> codec = target.protocol == Target::Protocol::etcd
                                      ? make_etcd_codec(target.url.address(), answered)
                                      : make_redis_codec(target.url, answered);
-  Connection& connection = clients_[index].connection.emplace(poller_, index, std::move(codec));
+  const auto on_ready = [this, index](world::Readiness ready) {
+    ready_.push_back(index);
+    if (ready.read) receive(index);
+  };
+  Connection& connection = clients_[index].connection.emplace(poller_, on_ready, std::move(codec));
   if (const Result<void> opened = connection.open(endpoint_); !opened) close(index, opened.error());
 }
 
 void Worker::receive(size_t index) {
   Client& client = clients_[index];
   const Result<std::string_view> bytes = client.connection->read(buffer_);
-  now_ = monotonic_now();
+  now_ = os::monotonic_now();
   if (!bytes) return close(index, bytes.error());
   Codec& codec = client.connection->codec();
   if (const Result<void> taken = codec.receive(*bytes); !taken) return close(index, taken.error());
@@ -152,7 +165,7 @@ void Worker::send_what_is_due() {
     }
     flush(index);
     queue_if_free(index);
-    now_ = monotonic_now();
+    now_ = os::monotonic_now();
   }
 }
 

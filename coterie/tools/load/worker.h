@@ -52,10 +52,11 @@ class Worker {
   const Endpoint& endpoint_;
   RequestSource source_;
   std::optional<Schedule> schedule_;  // none while the clients connect at the start
-  Poller poller_;
+  world::Poller poller_;
   std::vector<Client> clients_;
   std::deque<size_t> free_;     // clients that had room for a request, the longest idle first
   std::vector<size_t> closed_;  // clients without a connection
+  std::vector<size_t> ready_;   // clients that the poller has reported in this turn
   std::optional<Error> last_failure_;
   std::vector<char> buffer_;
   uint64_t under_way_ = 0;
