@@ -2,11 +2,12 @@
 #include "coterie/operate/backup/node_finder.h"
 
 #include <algorithm>
+#include <optional>
 
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/client/call_plan.h"
+#include "coterie/operate/failover/attempts.h"
 
 namespace coterie::backup {
 
@@ -14,26 +15,19 @@ NodeFinder::NodeFinder(Source& source, ClusterId cluster)
     : source_(&source), router_({.urls = source.urls()}, source.now()), cluster_(cluster) {}
 
 Result<ReachedNode> NodeFinder::connect() {
-  using Step = client::CallPlan::Step;
-  const Instant began = source_->now();
-  client::CallPlan plan(router_, {.kind = client::CallKind::ask, .retry_until = began}, began);
+  std::optional<ReachedNode> reached;
   std::vector<Error> strangers;
-  for (Step step = plan.next(began); step.kind != Step::give_up; step = plan.next(source_->now())) {
-    if (step.kind != Step::start) {
-      source_->wait(std::max(step.until - source_->now(), Duration{}));
-      continue;
-    }
-    Result<ReachedNode> node = greet(step.route);
-    if (node && !is_stranger(*node)) {
-      plan.answered(step.attempt, source_->now());
-      return node;
-    }
-    if (node) strangers.push_back(stranger_error(*node));
-    plan.failed(step.attempt, guard::Outcome::failed, node ? strangers.back() : node.error(),
-                source_->now());
-  }
-  plan.close(source_->now());
-  Error error = plan.error();
+  const auto attempt = [&](RouteId route) -> Result<void> {
+    COTERIE_TRY(node, greet(route));
+    if (is_stranger(node)) return tl::unexpected(strangers.emplace_back(stranger_error(node)));
+    reached = std::move(node);
+    return {};
+  };
+  const Result<void> done = failover::try_nodes(
+      router_, {.kind = client::CallKind::ask, .retry_until = source_->now()},
+      {std::bind_front(&Source::now, source_), std::bind_front(&Source::wait, source_)}, attempt);
+  if (reached) return *std::move(reached);
+  Error error = done.error();
   if (strangers.size() == routes().size()) error.fault = Fault::invalid;
   if (!strangers.empty() && error.message != strangers.front().message)
     error.message += "; " + strangers.front().message;

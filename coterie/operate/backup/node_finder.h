@@ -1,6 +1,5 @@
 // Finds a node of one cluster to read from. The client library keeps the list of members and decides
-// which to try (client/router.h, client/call_plan.h). A backup streams over a connection of its own,
-// so it makes the attempts itself.
+// which to try (operate/failover/attempts.h).
 //
 // Unlike a client, a finder never turns to another cluster, whatever answers at an address.
 #pragma once

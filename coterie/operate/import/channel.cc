@@ -25,8 +25,7 @@ void append_word(std::string& request, std::string_view word) {
 }
 
 void Requests::add(Words words) {
-  bytes += '*' + std::to_string(words.size()) + "\r\n";
-  for (const std::string_view word : words) append_word(bytes, word);
+  client::append_request(bytes, words);
   ++count;
 }
 
@@ -47,9 +46,9 @@ Result<Channel> Channel::open(const client::RedisUrl& url, Duration patience) {
   Channel channel(*std::move(stream), url.address(), patience);
   client::Login login(url);
   while (!login.command().empty()) {
-    Requests request;
-    request.add(std::vector<std::string_view>(login.command().begin(), login.command().end()));
-    COTERIE_CHECK(channel.send(request.bytes));
+    std::string request;
+    client::append_request(request, {}, login.command());
+    COTERIE_CHECK(channel.send(request));
     COTERIE_TRY(answer, channel.reply());
     login.take(answer);
   }

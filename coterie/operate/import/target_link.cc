@@ -8,6 +8,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/client/client.h"
+#include "coterie/operate/failover/attempts.h"
 
 namespace coterie::importer {
 
@@ -19,27 +20,6 @@ constexpr Duration reply_patience_max = seconds(20);
 constexpr Duration refusal_patience = seconds(3);
 constexpr Duration members_interval = seconds(5);
 
-// Makes the attempts of a call one after another, until one succeeds or the plan gives up.
-Result<void> carry_out(client::Router& router, const client::CallRules& rules,
-                       const std::function<Result<void>(client::RouteId)>& attempt) {
-  using Step = client::CallPlan::Step;
-  client::CallPlan plan(router, rules, client::now());
-  for (Step step = plan.next(client::now()); step.kind != Step::give_up;
-       step = plan.next(client::now())) {
-    if (step.kind == Step::wait) pause_for(step.until - client::now());
-    if (step.kind != Step::start) continue;
-    const Result<void> done = attempt(step.route);
-    if (done) {
-      plan.answered(step.attempt, client::now());
-      plan.close(client::now());
-      return {};
-    }
-    plan.failed(step.attempt, guard::Outcome::failed, done.error(), client::now());
-  }
-  plan.close(client::now());
-  return tl::unexpected(plan.error());
-}
-
 }  // namespace
 
 TargetLink::TargetLink(const Options& options)
@@ -47,9 +27,9 @@ TargetLink::TargetLink(const Options& options)
       router_({.urls = options.target, .seed = client::random_bits()}, client::now()) {}
 
 Result<void> TargetLink::connect() {
-  const Result<void> opened =
-      carry_out(router_, {.kind = client::CallKind::ask, .retry_until = client::now()},
-                [this](client::RouteId route) { return open(route); });
+  const Result<void> opened = failover::try_nodes(
+      router_, {.kind = client::CallKind::ask, .retry_until = client::now()},
+      {client::now, pause_for}, [this](client::RouteId route) { return open(route); });
   if (opened) return {};
   return fail(opened.error().fault, "the target " + opened.error().message);
 }
@@ -185,7 +165,8 @@ Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
     return tl::unexpected(error);
   };
   const Result<void> done =
-      carry_out(router_, {.kind = client::CallKind::write, .deadline = deadline}, attempt);
+      failover::try_nodes(router_, {.kind = client::CallKind::write, .deadline = deadline},
+                          {client::now, pause_for}, attempt);
   if (done) return replies;
   channel_.reset();
   if (done.error().fault == Fault::refused)
