@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/feed_outbox.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 
 namespace coterie::trial {
@@ -35,6 +36,10 @@ void ViewJudge::stepped(const state::Step& step, const state::State& group, int6
   Opened& opened = views_[opening->id];
   opened.keys.merge(read_keys(ask, opening->prefixes));
   opened.has_backlog |= then.data().keyspace.next_deadline_ms() <= opening->time_ms;
+  // The view's position was fixed when all keys were locked. Expired ones may have been removed since.
+  const uint64_t locked_at = state::clock_of_locked_key(group.data(), "any");
+  for (const state::WaitingEntries& waiting : state::waiting_entries(group.data()))
+    opened.has_backlog |= waiting.clock >= locked_at;
   opened.deadline_ms = std::max(opened.deadline_ms, now_ms + opening->ttl_ms);
 }
 
