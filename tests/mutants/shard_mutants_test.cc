@@ -125,6 +125,57 @@ TEST(CommandsAcrossGroups, AreJudgedByTheModel) {
   EXPECT_FALSE(late_failure("rename-drops-deadline", client, "around RENAME").passed());
 }
 
+// Whether some run fails with this in its reason.
+bool shows_as(const Trap& trap, std::string_view words, bool readers = false) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Plan plan = plan_for(trap, seed);
+    plan.readers = readers;
+    const std::optional<Found> found = try_plan(trap.bug, plan);
+    if (!found || found->reason.find(words) == std::string::npos) continue;
+    fmt::print("{}, seed {}: {}\n", trap.bug, seed, found->reason);
+    return !try_plan("", plan);
+  }
+  return false;
+}
+
+TEST(ShardedReplies, AreThoseOfOneServer) {
+  EXPECT_TRUE(
+      shows_as({"shard-restart-keeps-values", ShardClientKind::lists, {}}, "one server answers"));
+}
+
+TEST(ShardedReplies, KeepTheOrderOfTheirConnection) {
+  EXPECT_TRUE(shows_as({"shard-pipeline-overtakes", ShardClientKind::order, {}},
+                       "the log does not explain"));
+}
+
+TEST(ShardedReplies, RespectWatch) {
+  EXPECT_TRUE(
+      shows_as({"shard-watch-misses-move", ShardClientKind::creations, {}}, "changed after WATCH"));
+}
+
+TEST(ShardedReplies, AreCheckedForSteadyReaders) {
+  EXPECT_TRUE(
+      shows_as({"shard-read-ignores-locks", ShardClientKind::accounts, {}}, ": dump ", true));
+}
+
+TEST(ShardedRecipes, AreJudged) {
+  PlanOptions drawn = sharded_plan_options(3);
+  drawn.seed = drawn.clients = 1;
+  drawn.recipes = 10;
+  drawn.shard_first = true;
+  drawn.faults = false;
+  const Plan plan = draw_plan(drawn);
+  EXPECT_EQ(run_trial(plan).reason, "");
+  TrialOptions options;
+  options.edit_recipe = [](std::string& source) {
+    constexpr std::string_view waking = "      wake(line, request)\n";
+    if (const size_t at = source.find(waking); at != std::string::npos)
+      source.erase(at, waking.size());
+  };
+  const std::string reason = run_trial(plan, options).reason;
+  EXPECT_NE(reason.find("not woken"), std::string::npos) << reason;
+}
+
 // Random runs rarely meet the moments that these two need. Each is true of a correct cluster.
 bool a_failed_transaction_leaves_nothing() {
   for (uint64_t entry = 1; entry <= 6; ++entry) {

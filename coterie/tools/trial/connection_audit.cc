@@ -29,6 +29,22 @@ bool has_free_reply(const std::vector<std::string>& words) {
   });
 }
 
+// It depends on which group has a key, or on the revisions and the chance of a rehearsal.
+bool has_free_reply_across_groups(const std::vector<std::string>& words) {
+  constexpr std::string_view names[] = {"SCAN",     "SPOP",   "TOKEN",    "MEMORY", "PUBLISH",
+                                        "SPUBLISH", "SCRIPT", "FUNCTION", "FEED"};
+  return has_free_reply(words) || std::ranges::any_of(names, [&](std::string_view name) {
+           return std::ranges::count(words, name) > 0;
+         });
+}
+
+// A waiter that is interrupted comes again under another name, with ids in the place of these.
+bool waits_for_newer_entries(const std::vector<std::string>& words) {
+  return words[0] == "XREAD" && std::ranges::count(words, "$") + std::ranges::count(words, "+") > 0;
+}
+
+bool is_keyspace_channel(std::string_view channel) { return channel.starts_with("__key"); }
+
 // An error that the connection or the node gives, without the command having been executed.
 bool may_come_from_node(std::string_view error) {
   constexpr std::string_view starts[] = {"CLUSTERDOWN",
@@ -52,17 +68,25 @@ void ConnectionAudit::fail(const std::string& what) {
 }
 
 void ConnectionAudit::sent(const Words& words) {
+  if (replay_ == nullptr) replay_ = audit_.begin_replay(node_);
   Request request{words, audit_.position()};
   const std::vector<std::string_view> views(words.begin(), words.end());
   const state::CommandDefinition* command = state::command_table().find(views);
   if (words[0] == "EXEC" && transaction_) {
     request.name = transaction_->name;
     request.any_reply = transaction_->any_reply;
+    request.encoded = exec_request(db_, transaction_->encoded).text();
+    request.any_reply_across_groups = transaction_->any_reply_across_groups;
   } else if (command != nullptr && is_data_command(*command) &&
              state::arity_fits(*command, words.size())) {
     const auto args = std::span(views).subspan(command->name_words);
     const std::string name = Audit::request_name(*command, db_, args);
     const bool publishes = command->name.ends_with("publish");
+    PayloadBuilder encoded;
+    state::encode_command(encoded, command->number, db_, args);
+    Request& whole = transaction_ ? *transaction_ : request;
+    whole.encoded += encoded.view();
+    whole.any_reply_across_groups |= has_free_reply_across_groups(words);
     if (transaction_) {
       transaction_->name += name;
       transaction_->any_reply |= publishes;
@@ -85,6 +109,7 @@ void ConnectionAudit::sent(const Words& words) {
 void ConnectionAudit::follow_request(const Words& words) {
   const std::string& name = words[0];
   if (name == "SELECT") db_ = static_cast<uint8_t>(std::atoi(words[1].c_str()));
+  if (name == "AUTH") logged_in_ = true;
   if (name == "MULTI") transaction_ = Request{.words = {}, .name = "exec "};
   if (name == "EXEC" || name == "DISCARD") transaction_.reset();
   if (changes_subscriptions(words)) {
@@ -102,11 +127,16 @@ void ConnectionAudit::follow_request(const Words& words) {
 void ConnectionAudit::arrived(Index applied) {
   const Index before = std::exchange(applied_, applied);
   settled_ = settling_;
+  if (audit_.is_sharded()) {
+    std::erase_if(awaited_,
+                  [](const Awaited& one) { return is_keyspace_channel(one.message.end()[-2]); });
+  }
   if (subscriptions_changing_ > 0 || subscriptions_.empty()) return;
   awaits_ = true;
   for (const auto& [index, message] : audit_.published_after(before)) {
     if (index > applied) break;
     if (audit_.skipped(node_, index)) continue;
+    if (audit_.is_sharded() && is_keyspace_channel(message.channel)) continue;
     const std::string kind = message.sharded ? "smessage" : "message";
     if (subscriptions_[kind].contains(message.channel))
       awaited_.push_back({index, {kind, message.channel, message.text}});
@@ -129,6 +159,7 @@ void ConnectionAudit::pushed(const resp::Value& value) {
   if (!awaits_) return;
   Words message;
   for (const resp::Value& element : value.elements) message.push_back(element.text);
+  if (audit_.is_sharded() && is_keyspace_channel(message.end()[-2])) return;
   // One message comes once for each subscription that it matches, in any order.
   for (auto it = awaited_.begin(); it != awaited_.end(); ++it) {
     const Words& first = awaited_.front().message;
@@ -149,13 +180,17 @@ void ConnectionAudit::answered(const resp::Value& value) {
   ++audit_.answers_checked;
   look_at_backlog();
   settling_ = applied_;
-  const bool from_state = !value.is_error() || !may_come_from_node(value.text);
+  const bool is_denied = logged_in_ && value.text.starts_with("NOPERM");
+  const bool from_state = !value.is_error() || !(is_denied || may_come_from_node(value.text));
   if (!request.name.empty() && request.name != "exec " && from_state) {
-    const std::optional<Span> span = explain(request, value);
+    const std::optional<Span> span =
+        audit_.is_sharded() ? explain_with_shards(request, value) : explain(request, value);
     if (!span) {
-      return fail(fmt::format("{} is answered {:.200}, which the log does not explain",
+      const std::string& other = replay_->other_reply();
+      return fail(fmt::format("{} is answered {:.200}, which the log does not explain{:.240}",
                               request.words[0] == "EXEC" ? "EXEC" : describe(request.command),
-                              resp::describe(value)));
+                              resp::describe(value),
+                              other.empty() ? "" : "; one server answers " + other));
     }
     last_ = span->earliest;
     if (request.words[0] == "EXEC" && !value.is_null()) look_at_watched(request, span->earliest);
@@ -170,13 +205,18 @@ void ConnectionAudit::answered(const resp::Value& value) {
     }
   }
   follow_reply(request, value);
+  if (requests_.empty()) replay_.reset();
+}
+
+Audit::Position ConnectionAudit::latest() const {
+  return audit_.is_sharded() ? audit_.position() : audit_.end_of(applied_);
 }
 
 // Where in the committed order the request may have taken effect. Another client's equal request
 // with an equal reply explains it as well as its own.
 std::optional<ConnectionAudit::Span> ConnectionAudit::explain(const Request& request,
                                                               const resp::Value& value) const {
-  const Position after = std::max(request.sent_at, last_), up_to = audit_.end_of(applied_);
+  const Position after = std::max(request.sent_at, last_), up_to = latest();
   std::optional<Span> span;
   const auto consider = [&](std::span<const Audit::Outcome> outcomes, Position least) {
     for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Audit::Outcome::to);
@@ -188,9 +228,24 @@ std::optional<ConnectionAudit::Span> ConnectionAudit::explain(const Request& req
                   : own;
     }
   };
-  consider(audit_.outcomes(request.name), after + 1);
+  consider(audit_.outcomes(request.name), audit_.is_sharded() ? after : after + 1);
   if (request.read != nullptr) consider(request.read->outcomes, after);
   return span;
+}
+
+std::optional<ConnectionAudit::Span> ConnectionAudit::explain_with_shards(
+    const Request& request, const resp::Value& value) {
+  const Position after = std::max(request.sent_at, last_);
+  // A coordinator refuses what a group has no room for, and commits nothing.
+  if (value.is_error() && value.text.starts_with("OOM")) return Span{after, latest()};
+  const std::optional<Span> in_one_group = explain(request, value);
+  const bool is_aborted = request.words[0] == "EXEC" && value.is_null();
+  const bool any_reply = request.any_reply_across_groups && !is_aborted;
+  const std::optional<Position> across = replay_->explain(
+      Payload::copy_of(request.encoded), any_reply ? nullptr : &value, protocol_, after);
+  if (waits_for_newer_entries(request.words)) return Span{after, latest()};
+  if (!across || (in_one_group && in_one_group->earliest < *across)) return in_one_group;
+  return Span{*across, latest()};
 }
 
 void ConnectionAudit::follow_reply(const Request& request, const resp::Value& value) {
@@ -204,7 +259,7 @@ void ConnectionAudit::follow_reply(const Request& request, const resp::Value& va
   }
   if (words[0] == "EXEC" || words[0] == "DISCARD" || words[0] == "UNWATCH") watched_.clear();
   for (size_t i = 1; words[0] == "WATCH" && !value.is_error() && i < words.size(); ++i)
-    watched_.try_emplace({request.command.db, words[i]}, audit_.end_of(applied_));
+    watched_.try_emplace({request.command.db, words[i]}, latest());
   if (!changes_subscriptions(words)) return;
   --subscriptions_changing_;
   if (value.is_error()) return;
@@ -232,6 +287,7 @@ void ConnectionAudit::look_at_backlog() {
     fail(fmt::format("has not received the message on {} that its node applied in entry {}",
                      awaited_.front().message[1], awaited_.front().index));
   }
+  if (audit_.is_sharded()) return;
   for (const auto& [key, read_at] : cache_) {
     if (audit_.changed(key, read_at, audit_.end_of(settled_)))
       fail(fmt::format("still caches {}, which has changed by entry {}", key.second, settled_));

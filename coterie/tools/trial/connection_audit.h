@@ -6,6 +6,9 @@
 // - a transaction is not executed after a watched key has changed;
 // - a subscriber receives the messages that its node applies: all, once, and in the order of the log;
 // - a tracking client is told when a key that it has read changes.
+//
+// In a sharded cluster a reply may also be that of a transaction across groups (checks/transactions.h).
+// Keyspace events and invalidations then come from other nodes at any time, and are not checked.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +29,7 @@ namespace coterie::trial {
 
 class ConnectionAudit final : public Wiretap {
  public:
-  // `audit` outlives it.
+  // `audit` is the control group's, and outlives it.
   ConnectionAudit(Audit& audit, uint32_t client, NodeId node)
       : audit_(audit), client_(client), node_(node) {}
 
@@ -46,6 +49,8 @@ class ConnectionAudit final : public Wiretap {
     std::shared_ptr<const Audit::Read> read = {};
     bool any_reply = false;  // the connection has a part in its reply, or chance has
     bool cached = false;
+    std::string encoded = {};  // batch.h; while a transaction is queued, its commands
+    bool any_reply_across_groups = false;
   };
   struct Span {
     Position earliest = 0, latest = 0;
@@ -58,6 +63,8 @@ class ConnectionAudit final : public Wiretap {
   void follow_request(const Words& words);
   void follow_reply(const Request& request, const resp::Value& value);
   std::optional<Span> explain(const Request& request, const resp::Value& value) const;
+  std::optional<Span> explain_with_shards(const Request& request, const resp::Value& value);
+  Position latest() const;  // at which what has arrived can have taken effect
   void look_at_watched(const Request& request, Position executed);
   void look_at_backlog();
   void fail(const std::string& what);
@@ -66,12 +73,14 @@ class ConnectionAudit final : public Wiretap {
   const uint32_t client_;
   const NodeId node_;
   std::deque<Request> requests_;
+  std::shared_ptr<TransactionReplay> replay_;  // while there are requests
   // As of the last request that was sent.
   uint8_t db_ = 0;
   std::optional<Request> transaction_;
   std::optional<std::string> tracking_;  // its mode
   std::string prefix_;
   bool opted_ = false;
+  bool logged_in_ = false;
   size_t subscriptions_changing_ = 0;
   // As of the last reply.
   resp::Protocol protocol_ = resp::Protocol::resp2;

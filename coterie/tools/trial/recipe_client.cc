@@ -51,9 +51,14 @@ void RecipeClient::choose(std::string_view recipe, std::string_view kind, std::s
 }
 
 RecipeClient::Words RecipeClient::once(const Words& command) {
-  Words words{"ONCE", fmt::format("recipes-{}", number_), std::to_string(++requests_)};
+  Words words{"ONCE", once_name_, std::to_string(++requests_)};
   words.insert(words.end(), command.begin(), command.end());
+  sent_once_[requests_] = command;
   return words;
+}
+
+const RecipeClient::Words* RecipeClient::sent_once(std::string_view name, uint64_t number) const {
+  return name == once_name_ && sent_once_.contains(number) ? &sent_once_.at(number) : nullptr;
 }
 
 RecipeClient::Words RecipeClient::function(std::string_view verb, const Words& arguments) const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,8 @@ class RecipeClient {
   void begin();
   void finish() { finished_ = true; }
   void move_to(const std::vector<NodeId>& nodes) { connection_.move_to(nodes); }
+  // What it has sent under this name and number of ONCE. nullptr: nothing.
+  const std::vector<std::string>* sent_once(std::string_view name, uint64_t number) const;
 
  private:
   using Words = std::vector<std::string>;
@@ -60,6 +63,8 @@ class RecipeClient {
   const std::function<void(std::string&)>& edit_;
   bool finished_ = false;
   uint64_t requests_ = 0;
+  const std::string once_name_ = "recipes-" + std::to_string(number_);
+  std::map<uint64_t, Words> sent_once_;
   std::string recipe_, key_, owner_, ttl_;  // of what it does now
 };
 

@@ -1,12 +1,15 @@
 // See recipe_clients.h.
 #include "coterie/tools/trial/recipe_clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "coterie/server/state/all_commands.h"
 #include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/recipe_client.h"
 
 namespace coterie::trial {
@@ -39,7 +42,7 @@ bool was_without_effect(const resp::Value& reply) {
 
 RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audit& audit,
                              const std::function<void(std::string&)>& edit)
-    : audit_(audit), judged_(plan.shards == 0) {
+    : audit_(audit) {
   std::vector<NodeId> nodes(plan.founders());
   for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
   clients_.reserve(plan.recipes);
@@ -48,7 +51,7 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audi
                                                       mix_seed(mix_seed(plan.seed, 3'701), i),
                                                       plan.dependent_jobs, edit));
   }
-  if (!judged_) return;
+  audit_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
   audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
                        int64_t now_ms) { executed(command, reply, now_ms); });
 }
@@ -93,8 +96,33 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
   if (call.verb == "ack" && !reply.is_error()) ++acknowledged_jobs_;
 }
 
-std::optional<std::string> RecipeClients::check(const state::State& state) const {
-  if (!judged_) return std::nullopt;
+// With shards, each call is a transaction. It leaves its writes in the logs, and the reply that ONCE keeps.
+void RecipeClients::committed(const LoggedTransaction& transaction) {
+  // The time of a rehearsal follows the first three rounds of locks, and no step has an earlier one.
+  const std::vector<int64_t>& times_ms = transaction.times_ms;
+  int64_t now_ms = times_ms[std::min(transaction.first_grants + 2, times_ms.size()) - 1];
+  woken_.clear();
+  for (const state::Step& step : transaction.steps) {
+    const auto* write = std::get_if<state::CommandStep>(&step);
+    if (write == nullptr || write->time_ms == 0) continue;
+    now_ms = std::min(now_ms, write->time_ms);
+    const auto command = state::CommandView::trusted(write->command.view());
+    if (state::command_by_number(command.command())->name == "xadd") woken_.emplace(command.arg(0));
+  }
+  for (const state::Step& step : transaction.steps) {
+    const auto* once = std::get_if<state::OnceStep>(&step);
+    if (once == nullptr) continue;
+    for (const auto& client : clients_) {
+      const std::vector<std::string>* words = client->sent_once(once->client, once->number);
+      if (words != nullptr && words->front() == "FCALL")
+        executed({0, "fcall", {words->begin() + 1, words->end()}}, as_received(once->reply.view()),
+                 now_ms);
+    }
+  }
+}
+
+std::optional<std::string> RecipeClients::check(const GroupReplicas& groups) const {
+  const state::State& state = groups.state_with(RecipeClient::jobs_counter);
   const resp::Value counter =
       as_received(read_from(state, 0, {"GET", RecipeClient::jobs_counter}).view());
   const std::string writes = counter.is_null() ? "0" : counter.text;

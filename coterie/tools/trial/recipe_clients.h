@@ -19,6 +19,7 @@
 
 namespace coterie::trial {
 
+class GroupReplicas;
 class RecipeClient;
 
 class RecipeClients {
@@ -32,16 +33,14 @@ class RecipeClients {
   void finish();  // they send nothing more
   void move_to(const std::vector<NodeId>& nodes);
   // A job's write must have been made as often as an acknowledgement was accepted.
-  std::optional<std::string> check(const state::State& state) const;
-  bool vacuous() const { return judged_ && judges_.size() < 3; }
+  std::optional<std::string> check(const GroupReplicas& groups) const;
+  bool vacuous() const { return judges_.size() < 3; }
 
  private:
   void executed(const workload::model::Command& command, const resp::Value& reply, int64_t now_ms);
+  void committed(const LoggedTransaction& transaction);
 
   Audit& audit_;
-  // The judges need every call in one order. With shards, a call that runs as a transaction leaves only
-  // its writes in the logs.
-  const bool judged_;
   std::vector<std::unique_ptr<RecipeClient>> clients_;
   std::map<std::string, std::unique_ptr<RecipeJudge>> judges_;  // by the key of the object
   std::set<std::string> woken_;                                 // by the call that is executed

@@ -2,13 +2,18 @@
 #include "coterie/tools/trial/steady_readers.h"
 
 #include <algorithm>
+#include <memory>
+
+#include "coterie/tools/trial/connection_audit.h"
 
 namespace coterie::trial {
 
-SteadyReaders::SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises)
+SteadyReaders::SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises,
+                             Audit& audit)
     : simulation_(simulation),
       plan_(plan),
       promises_(promises),
+      audit_(audit),
       random_(mix_seed(plan.seed, 4'002)) {}
 
 void SteadyReaders::start() {
@@ -25,10 +30,17 @@ void SteadyReaders::read_at(NodeId node) {
   std::deque<SimClient>& all = connections_[node];
   const auto idle = std::ranges::find_if_not(all, &SimClient::busy);
   SimClient& connection =
-      idle != all.end()
-          ? *idle
-          : all.emplace_back(simulation_, number, std::vector{node}, random_.next(), &promises_);
-  connection.command({{}, {}, {"EXISTS", "nothing"}, patience}, [](const workload::Answer&) {});
+      idle != all.end() ? *idle
+                        : all.emplace_back(simulation_, number, std::vector{node}, random_.next(),
+                                           plan_.shards == 0 ? &promises_ : nullptr);
+  std::vector<std::string> read{"EXISTS", "nothing"};
+  if (plan_.shards > 0) {
+    read = {"DUMP", audit_.last_changed_key()};
+    connection.tap([this](NodeId at) {
+      return std::make_unique<ConnectionAudit>(audit_, uint32_t{number}, at);
+    });
+  }
+  connection.command({{}, {}, read, patience}, [](const workload::Answer&) {});
   simulation_.after(microseconds(random_.between(2'000, 30'000)), [this, node] { read_at(node); });
 }
 

@@ -125,8 +125,8 @@ class Trial {
     Promises* promises = generated_ || plan_.shards > 0 ? nullptr : &watched_.control().promises;
     auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed, promises);
     client->tap([this, number](NodeId node) -> std::unique_ptr<Wiretap> {
-      if (shards_) return shards_->tap(number);
-      return std::make_unique<ConnectionAudit>(audit_, number, node);
+      std::unique_ptr<Wiretap> audit = std::make_unique<ConnectionAudit>(audit_, number, node);
+      return shards_ ? shards_->tap(number, std::move(audit)) : std::move(audit);
     });
     return client;
   }
@@ -155,8 +155,8 @@ class Trial {
   bool audit_holds() {
     if (access_.broken()) return broken(Failure::judged, *access_.broken());
     if (sites_.broken()) return broken(Failure::judged, *sites_.broken());
-    if (shards_ && !shards_->wrong().empty()) return broken(Failure::judged, shards_->wrong());
-    return holds(watched_.audits());
+    if (!holds(watched_.audits())) return false;
+    return !shards_ || shards_->wrong().empty() || broken(Failure::judged, shards_->wrong());
   }
 
   bool holds(const std::optional<WatchedGroups::Broken>& found) {
@@ -501,7 +501,7 @@ class Trial {
     if (!report_.passed()) return;
     access_.check_data(groups_);
     auto reason = eventual_.check(state_of(nodes_[0]));
-    if (!reason && recipes_) reason = recipes_->check(state_of(nodes_[0]));
+    if (!reason && recipes_) reason = recipes_->check(groups_);
     if (reason) broken(Failure::judged, *reason);
   }
 
@@ -567,7 +567,7 @@ class Trial {
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
   SiteClients sites_{simulation_, plan_};
-  SteadyReaders readers_{simulation_, plan_, watched_.control().promises};
+  SteadyReaders readers_{simulation_, plan_, watched_.control().promises, audit_};
   LoginClients logins_{simulation_, plan_, audit_};
   ReplayClients replays_{simulation_, plan_, audit_};
   std::optional<RecipeClients> recipes_;

@@ -4,9 +4,11 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "coterie/base/digest.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 
@@ -36,34 +38,43 @@ uint64_t contents_of(const state::State& state) {
   return digest.value();
 }
 
+std::vector<std::string> names_in(std::string_view commands);
+
 std::string name_of(const state::CommandView& request) {
   const state::CommandDefinition* command = state::command_by_number(request.command());
   if (command == nullptr) return {};
+  if (command->number == state::number::exec)
+    return fmt::format("exec {}", fmt::join(names_in(request.arg(1)), ""));
   std::vector<std::string_view> args;
   request.args(args);
   return Audit::request_name(*command, request.db(), args);
 }
 
+std::vector<std::string> names_in(std::string_view commands) {
+  std::vector<std::string> names;
+  while (!commands.empty()) {
+    const state::CommandView command = state::CommandView::trusted(commands);
+    names.push_back(name_of(command));
+    commands.remove_prefix(command.size_bytes());
+  }
+  return names;
+}
+
 }  // namespace
 
-Audit::Audit(ModelsOfGroups& others)
-    : others_(others),
-      judged_(others, {.replied =
-                           [this](const JudgedState::Request& request, std::string_view reply) {
-                             position_ += 2;
-                             const auto name = unanswered_.extract(request);
-                             if (name.empty()) return;
-                             outcomes_[name.mapped()].push_back(
-                                 {position_ - 1, position_ - 1, std::string(reply)});
-                           },
-                       .changed =
-                           [this](const workload::model::Change& change) {
-                             // As in Redis, SWAPDB invalidates no cache.
-                             if (change.cause != workload::model::Change::Cause::swap)
-                               changes_[change.key].push_back(position_ - 1);
-                           },
-                       .before_request = [this] { execute_reads(); }}),
-      digests_{judged_.state().digest()} {}
+Audit::Audit(Shared& shared)
+    : shared_(shared),
+      judged_(shared.models_, {.replied = std::bind_front(&Audit::note_reply, this),
+                               .changed = std::bind_front(&Audit::note_change, this),
+                               .before_request =
+                                   [this] {
+                                     execute_reads();
+                                     if (is_sharded())
+                                       request_begun_ = (shared_.position_ += 2) - 1;
+                                   }}),
+      digests_{judged_.state().digest()} {
+  shared.audits_.push_back(this);
+}
 
 void Audit::fail(std::string reason, bool states_differ) {
   if (!broken_) broken_ = {states_differ, std::move(reason)};
@@ -102,10 +113,11 @@ void Audit::finish() {
 
 void Audit::apply(const Entry& entry) {
   name_requests(entry);
-  position_ += 2;
+  shared_.position_ += 2;
+  request_begun_ = shared_.position_ - 1;
   for (workload::model::Message& message : judged_.apply(entry))
     published_.push_back({entry.index, std::move(message)});
-  ends_.push_back(position_);
+  ends_.push_back(shared_.position_);
   digests_.push_back(judged_.state().digest());
   execute_reads();
   if (!judged_.broken()) continue_snapshot();
@@ -120,43 +132,121 @@ std::string Audit::request_name(const state::CommandDefinition& command, uint8_t
 }
 
 void Audit::name_requests(const Entry& entry) {
-  if (entry.kind != EntryKind::commands || judged_.is_sharded()) return;
+  if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& request) {
-      std::string& name = unanswered_[{block.header().session, number}] = name_of(request);
-      if (request.command() != state::number::exec) return;
-      name = "exec ";
-      for (std::string_view rest = request.arg(1); !rest.empty();) {
-        const state::CommandView queued = state::CommandView::trusted(rest);
-        name += name_of(queued);
-        rest.remove_prefix(queued.size_bytes());
+      Unanswered& noted = unanswered_[{block.header().session, number}];
+      if (request.command() == state::number::shard_operation) {
+        noted.operation = state::decode_request<state::Operation>(Payload::copy_of(request.arg(0)));
+      } else {
+        noted.names =
+            names_in(request.command() == state::number::routed ? request.arg(1) : request.bytes());
       }
     });
   };
   if (!state::each_block(body.view(), visit)) fail("a committed entry is malformed");
 }
 
+void Audit::note_reply(const JudgedState::Request& request, std::string_view reply) {
+  const Position now = (shared_.position_ += 2) - 1;
+  const auto noted = unanswered_.extract(request);
+  if (noted.empty()) return;
+  const auto& [names, operation] = noted.mapped();
+  std::vector<Payload> replies{Payload::copy_of(reply)};
+  if (operation) return note_operation(*operation, replies[0]);
+  if (auto routed = state::decode_answer<state::RoutedOutcome>(replies[0]))
+    replies = std::move(routed->replies);
+  // A routed request has its reply only after the changes of all its commands.
+  const Position from = is_sharded() ? request_begun_ : now;
+  for (size_t i = 0; i < std::min(names.size(), replies.size()); ++i)
+    shared_.outcomes_[names[i]].push_back({from, now, replies[i].text()});
+}
+
+void Audit::note_change(const workload::model::Change& change) {
+  using Cause = workload::model::Change::Cause;
+  // As in Redis, SWAPDB invalidates no cache. A locked key does not expire for its transaction.
+  if (change.cause == Cause::swap || (change.cause == Cause::expiry && is_sharded())) return;
+  shared_.changes_[change.key].push_back(shared_.position_ - 1);
+  if (change.key.first == 0) shared_.last_changed_ = change.key.second;
+}
+
+void Audit::note_operation(const state::Operation& operation, const Reply& reply) {
+  if (const auto* lock = std::get_if<state::Lock>(&operation)) {
+    const auto locked = state::decode_answer<state::Locked>(reply);
+    if (locked && locked->outcome == state::Locked::Outcome::granted)
+      shared_.undecided_[lock->id].add(*lock, *locked, state().data(),
+                                       shared_.audits_[0]->state().data());
+  } else if (const auto* finish = std::get_if<state::Finish>(&operation)) {
+    shared_.undecided_.erase(finish->id);
+  } else if (const auto* commit = std::get_if<state::Commit>(&operation)) {
+    const auto decision = state::decode_answer<state::Decision>(reply);
+    if (!decision || !decision->committed) return;
+    const auto known = shared_.undecided_.extract(commit->id);
+    if (known.empty()) return;  // it has lost a lock, and so explains no reply
+    const auto transaction = std::make_shared<LoggedTransaction>(std::move(known.mapped()));
+    transaction->position = request_begun_;
+    transaction->steps = commit->own.steps;
+    for (const state::Part& part : commit->others)
+      transaction->steps.insert(transaction->steps.end(), part.steps.begin(), part.steps.end());
+    for (const TransactionFollower& follower : shared_.followers_) follower(*transaction);
+    for (const auto& replay : shared_.replays_) {
+      if (const auto held = replay.lock()) held->committed(commit->id.node, transaction);
+    }
+  }
+}
+
+std::shared_ptr<TransactionReplay> Audit::begin_replay(NodeId coordinator) {
+  std::erase_if(shared_.replays_, [](const auto& replay) { return replay.expired(); });
+  auto held = std::make_shared<TransactionReplay>(coordinator);
+  shared_.replays_.push_back(held);
+  return held;
+}
+
 std::shared_ptr<const Audit::Read> Audit::begin_read(Read read) {
   auto held = std::make_shared<Read>(std::move(read));
-  execute(*held);
-  if (judged_.broken()) fail(*judged_.broken());
-  reads_.push_back(held);
+  for (Audit* audit : shared_.audits_) {
+    audit->execute(*held);
+    if (audit->judged_.broken()) audit->fail(*audit->judged_.broken());
+  }
+  shared_.reads_.push_back(held);
   return held;
 }
 
 void Audit::execute_reads() {
-  std::erase_if(reads_, [](const std::weak_ptr<Read>& read) { return read.expired(); });
-  for (const std::weak_ptr<Read>& read : reads_) execute(*read.lock());
+  std::erase_if(shared_.reads_, [](const std::weak_ptr<Read>& read) { return read.expired(); });
+  for (const std::weak_ptr<Read>& read : shared_.reads_) execute(*read.lock());
+}
+
+bool Audit::can_answer(const Read& read) const {
+  const auto& shard = state().data().shard;
+  if (shard == nullptr) return this == shared_.audits_[0];
+  const auto is_free = [&](std::string_view key) {
+    const state::KeyPlace place(key);
+    return shard->owned[place.slot] && shard->locks.holder_of(state::lock_of_key(place)) == nullptr;
+  };
+  const std::vector<std::string_view> words(read.words.begin(), read.words.end());
+  const state::CommandDefinition& command = *state::command_table().find(words);
+  state::Scope scope;
+  scope.assign(state::command_table(), command, std::span(words).subspan(command.name_words));
+  if (scope.needs_transaction) return false;
+  if (scope.control) return this == shared_.audits_[0];
+  return scope.keys.empty() ? shard->owned[scope.cursor_slot.value_or(0)]
+                            : std::ranges::all_of(scope.keys, is_free);
 }
 
 void Audit::execute(Read& read) {
-  const Reply reply = read_from(judged_.state(), read.db, read.words);
-  if (read.outcomes.empty() || read.outcomes.back().reply != reply.view()) {
-    judged_.judge_read(read.command, reply.view());
-    read.outcomes.push_back({position_, position_, std::string(reply.view())});
+  const Position now = shared_.position_;
+  const Reply reply = can_answer(read) ? read_from(state(), read.db, read.words) : Reply();
+  if (reply.empty() || state::is_shard_answer(reply)) {
+    if (read.executed_by == this) read.executed_by = nullptr;
+  } else if (std::exchange(read.executed_by, this) != this ||
+             read.outcomes.back().reply != reply.view()) {
+    // A group's model has only some of the keys.
+    if (!is_sharded() || !read.command.keys.empty()) judged_.judge_read(read.command, reply.view());
+    read.outcomes.push_back({now, now, std::string(reply.view())});
   }
-  read.outcomes.back().to = position_;
+  if (read.executed_by != nullptr) read.outcomes.back().to = now;
 }
 
 Audit::Snapshot Audit::begin_snapshot() const {
@@ -204,17 +294,17 @@ std::optional<state::State> Audit::load(Snapshot& snapshot) {
 }
 
 Audit::Position Audit::end_of(Index index) const {
-  return index.value < ends_.size() ? ends_[index.value] : position_;
+  return index.value < ends_.size() ? ends_[index.value] : shared_.position_;
 }
 
 std::span<const Audit::Outcome> Audit::outcomes(const std::string& request) const {
-  const auto found = outcomes_.find(request);
-  return found == outcomes_.end() ? std::span<const Outcome>() : found->second;
+  const auto found = shared_.outcomes_.find(request);
+  return found == shared_.outcomes_.end() ? std::span<const Outcome>() : found->second;
 }
 
 bool Audit::changed(const workload::model::Key& key, Position after, Position up_to) const {
-  const auto found = changes_.find(key);
-  if (found == changes_.end()) return false;
+  const auto found = shared_.changes_.find(key);
+  if (found == shared_.changes_.end()) return false;
   const auto next = std::ranges::upper_bound(found->second, after);
   return next != found->second.end() && *next <= up_to;
 }

@@ -4,10 +4,12 @@
 // - a replica's state equals that of the audit at the same index, however it came by it;
 // - a snapshot that is written while the state goes on changing loads as the state at its index;
 // - what clients receive is checked against the replies, changes and messages that are kept here
-//   (connection_audit.h).
+//   (connection_audit.h). The audits of all groups keep replies and changes together, in the order in
+//   which their entries were committed.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +21,7 @@
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/judged_state.h"
+#include "coterie/tools/trial/checks/transactions.h"
 
 namespace coterie::trial {
 
@@ -33,12 +36,13 @@ class Audit {
     std::string reply;
   };
   // A read that is under way. It is executed before every request and after every entry, for as long
-  // as somebody holds it.
+  // as somebody holds it, by the group that has its keys unlocked.
   struct Read {
     size_t db = 0;
     std::vector<std::string> words;
     workload::model::Command command;
     std::vector<Outcome> outcomes = {};
+    const Audit* executed_by = nullptr;  // nullptr: no group can answer it at present
   };
   struct Published {
     Index index;
@@ -48,13 +52,34 @@ class Audit {
     bool states_differ = false;  // otherwise a reply or the data are wrong
     std::string reason;
   };
+  using TransactionFollower = std::function<void(const LoggedTransaction&)>;
+  // What the audits of one cluster share. It outlives them.
+  class Shared {
+    friend Audit;
+    ModelsOfGroups models_;
+    std::vector<Audit*> audits_;  // the control group's is the first
+    Position position_ = 0;
+    std::map<std::string, std::vector<Outcome>> outcomes_;
+    std::map<workload::model::Key, std::vector<Position>> changes_;
+    std::string last_changed_;
+    std::vector<std::weak_ptr<Read>> reads_;
+    std::map<state::TransactionId, LoggedTransaction> undecided_;
+    std::vector<std::weak_ptr<TransactionReplay>> replays_;
+    std::vector<TransactionFollower> followers_;
+  };
 
-  explicit Audit(ModelsOfGroups& others);
+  explicit Audit(Shared& shared);
 
   void follow(JudgedState::Follower follower) { judged_.follow(std::move(follower)); }
   void follow_steps(ModelsOfGroups::Follower follower) {
-    others_.followers.push_back(std::move(follower));
+    shared_.models_.followers.push_back(std::move(follower));
   }
+  // It is told each transaction across groups when its home commits it.
+  void follow_transactions(TransactionFollower follower) {
+    shared_.followers_.push_back(std::move(follower));
+  }
+  // Likewise, for as long as somebody holds the result.
+  std::shared_ptr<TransactionReplay> begin_replay(NodeId coordinator);
   // After every event, for each replica that it may have changed.
   void look(const raft::Raft& machine, const state::State& state);
   // Likewise for the session of its node.
@@ -66,7 +91,8 @@ class Audit {
   const CommandCounts& counts() const { return judged_.counts(); }
 
   const state::State& state() const { return judged_.state(); }
-  Position position() const { return position_; }
+  bool is_sharded() const { return shared_.audits_[0]->judged_.is_sharded(); }
+  Position position() const { return shared_.position_; }
   Position end_of(Index index) const;
   std::shared_ptr<const Read> begin_read(Read read);
   // Names a request, to find it in the log. A transaction is named by its commands in a row.
@@ -76,6 +102,7 @@ class Audit {
   std::span<const Outcome> outcomes(const std::string& request) const;
   // Whether the key has changed after the one position, and at the other at the latest.
   bool changed(const workload::model::Key& key, Position after, Position up_to) const;
+  const std::string& last_changed_key() const { return shared_.last_changed_; }  // in database 0
   std::span<const Published> published_after(Index index) const;
   // Whether the node has passed over the entry, by installing a snapshot.
   bool skipped(NodeId node, Index index) const;
@@ -94,25 +121,30 @@ class Audit {
     Index index;
     std::string bytes = {};
   };
+  struct Unanswered {
+    std::vector<std::string> names;  // a routed request holds several commands
+    std::optional<state::Operation> operation;
+  };
 
   void apply(const Entry& entry);
   void name_requests(const Entry& entry);
+  void note_reply(const JudgedState::Request& request, std::string_view reply);
+  void note_change(const workload::model::Change& change);
+  void note_operation(const state::Operation& operation, const Reply& reply);
+  bool can_answer(const Read& read) const;
   void execute(Read& read);
   void execute_reads();
   void continue_snapshot();
   Snapshot begin_snapshot() const;
   std::optional<state::State> load(Snapshot& snapshot);
 
-  ModelsOfGroups& others_;
+  Shared& shared_;
   JudgedState judged_;
-  Position position_ = 0;
+  Position request_begun_ = 0;
   std::vector<Position> ends_{0};  // by index
   std::vector<uint64_t> digests_;  // likewise
-  std::map<JudgedState::Request, std::string> unanswered_;
-  std::map<std::string, std::vector<Outcome>> outcomes_;
-  std::map<workload::model::Key, std::vector<Position>> changes_;
+  std::map<JudgedState::Request, Unanswered> unanswered_;
   std::vector<Published> published_;
-  std::vector<std::weak_ptr<Read>> reads_;
   std::map<NodeId, Progress> progress_;
   std::optional<Snapshot> snapshot_;
   std::optional<Broken> broken_;

@@ -1,14 +1,12 @@
 // See watched_groups.h.
 #include "coterie/tools/trial/cluster/watched_groups.h"
 
-#include <algorithm>
 #include <variant>
 
 #include <fmt/format.h>
 
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/shard/groups/group_frames.h"
-#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
 
 namespace coterie::trial {
@@ -101,17 +99,6 @@ std::optional<WatchedGroups::Broken> WatchedGroups::audits() const {
 
 void WatchedGroups::finish_audits() {
   for (auto& [name, group] : all_) group.audit.finish();
-}
-
-Audit* WatchedGroups::audit_with(const std::vector<std::string>& keys) {
-  if (control_.audit.state().data().shard == nullptr) return &control_.audit;
-  for (auto& [name, group] : all_) {
-    const auto& shard = group.audit.state().data().shard;
-    const auto is_here = [&](const std::string& key) { return shard->owned[state::key_slot(key)]; };
-    if (shard != nullptr && !keys.empty() && std::ranges::all_of(keys, is_here))
-      return &group.audit;
-  }
-  return nullptr;
 }
 
 CommandCounts WatchedGroups::counts() const {

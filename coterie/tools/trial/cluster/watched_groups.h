@@ -20,7 +20,7 @@ class WatchedGroups {
     Checks(WatchedGroups& all, const GroupName& group)
         : name(group),
           promises(all.simulation_, group, all.stored_, invariants),
-          audit(all.models_) {}
+          audit(all.shared_) {}
 
     const GroupName name;
     raft::Invariants invariants;
@@ -49,8 +49,6 @@ class WatchedGroups {
   void finish_audits();
 
   Checks& control() { return control_; }
-  // That of the group which owns all these keys by its committed entries. nullptr: none does.
-  Audit* audit_with(const std::vector<std::string>& keys);
   CommandCounts counts() const;
   uint64_t leaders() const { return leaders_; }  // terms in which somebody led
 
@@ -61,7 +59,7 @@ class WatchedGroups {
 
   sim::Simulation& simulation_;
   StoredReplicas stored_;
-  ModelsOfGroups models_;
+  Audit::Shared shared_;
   std::map<GroupName, Checks> all_;
   Checks& control_ = of({});
   std::vector<Checks*> touched_;

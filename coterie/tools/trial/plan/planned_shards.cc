@@ -144,7 +144,7 @@ Result<PlannedShardChange> parse_shard_change(std::string_view line) {
 void draw_shards(Plan& plan, const PlanOptions& options) {
   Random random(mix_seed(plan.seed, 85));
   plan.shards = options.shards;
-  plan.early = plan.readers = plan.many_names = false;
+  plan.early = false;
   plan.eventual = 0;
   plan.shard_first = options.shard_first;
   // The workload `feeds` has a stream that mirrors would take for data.

@@ -2,13 +2,9 @@
 #include "coterie/tools/trial/shards/sharding.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
-#include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/sharding/shard_state.h"
-#include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/plan/plan_generated.h"
 #include "coterie/tools/trial/shards/lost_majority.h"
 #include "coterie/tools/trial/shards/workloads.h"
@@ -32,29 +28,17 @@ std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
 
 }  // namespace
 
-// Reads leave no trace in a log, so the audit is told of them here.
+// Sees that nobody is refused in a calm run.
 class Sharding::Tap final : public Wiretap {
  public:
-  Tap(Sharding& sharding, bool may_be_refused)
-      : sharding_(sharding), may_be_refused_(may_be_refused) {}
+  Tap(Sharding& sharding, bool may_be_refused, std::unique_ptr<Wiretap> next)
+      : sharding_(sharding), may_be_refused_(may_be_refused), next_(std::move(next)) {}
 
-  void sent(const std::vector<std::string>& words) override {
-    if (words[0] == "SELECT") db_ = static_cast<uint8_t>(std::atoi(words[1].c_str()));
-    const std::vector<std::string_view> views(words.begin(), words.end());
-    const state::CommandDefinition* command = state::command_table().find(views);
-    if (command == nullptr || !is_data_command(*command) ||
-        !state::arity_fits(*command, words.size()))
-      return;
-    const auto args = std::span(views).subspan(command->name_words);
-    if (class_of_request(*command, args) != state::CommandClass::read) return;
-    const workload::model::Command read = model_command(*command, db_, args);
-    if (Audit* audit = sharding_.watched_.audit_with(read.keys))
-      audit->begin_read({db_, words, read});
-  }
-  void arrived(Index) override {}
-  void pushed(const resp::Value&) override {}
+  void sent(const std::vector<std::string>& words) override { next_->sent(words); }
+  void arrived(Index applied) override { next_->arrived(applied); }
+  void pushed(const resp::Value& value) override { next_->pushed(value); }
   void answered(const resp::Value& value) override {
-    ++sharding_.watched_.control().audit.answers_checked;
+    next_->answered(value);
     std::string& surprise = sharding_.setting_.seen.surprise;
     if (may_be_refused_ || !sharding_.calm_ || !surprise.empty()) return;
     if (!value.is_error() || value.text.starts_with("OOM")) return;
@@ -65,7 +49,7 @@ class Sharding::Tap final : public Wiretap {
  private:
   Sharding& sharding_;
   const bool may_be_refused_;
-  uint8_t db_ = 0;
+  const std::unique_ptr<Wiretap> next_;
 };
 
 Sharding::~Sharding() = default;
@@ -86,8 +70,8 @@ std::unique_ptr<Runner> Sharding::talk(uint32_t number, const PlannedClient& cli
   return std::make_unique<Talk>(setting_, number, workload.get(), client);
 }
 
-std::unique_ptr<Wiretap> Sharding::tap(uint32_t number) {
-  return std::make_unique<Tap>(*this, number >= ShardOperator::first_client);
+std::unique_ptr<Wiretap> Sharding::tap(uint32_t number, std::unique_ptr<Wiretap> next) {
+  return std::make_unique<Tap>(*this, number >= ShardOperator::first_client, std::move(next));
 }
 
 void Sharding::move_to(const std::vector<NodeId>& nodes) {

@@ -30,8 +30,8 @@ class Sharding {
   // REQUIRES: client.across is not `lists`, whose clients have scripts
   std::unique_ptr<Runner> talk(uint32_t number, const PlannedClient& client);
   workload::ListAppend& lists() { return lists_; }
-  // For a connection of that client.
-  std::unique_ptr<Wiretap> tap(uint32_t number);
+  // For a connection of that client. It passes everything on to `next`.
+  std::unique_ptr<Wiretap> tap(uint32_t number, std::unique_ptr<Wiretap> next);
   void move_to(const std::vector<NodeId>& nodes);
 
   // In this order.

@@ -1,0 +1,156 @@
+// See transactions.h.
+#include "coterie/tools/trial/checks/transactions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/random.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/tools/trial/checks/data_commands.h"
+
+namespace coterie::trial {
+
+namespace {
+
+// A blocking command does not wait within EXEC.
+resp::Value reply_of_one_server(state::StateData& data, const state::CommandView& request,
+                                resp::Protocol protocol) {
+  const bool blocks =
+      state::command_by_number(request.command())->kind == state::CommandClass::blocking;
+  const Payload exec = blocks ? exec_request(request.db(), request.bytes()) : Payload();
+  state::ApplyEffects effects;
+  const Reply reply =
+      state::Executor(data, effects)
+          .execute(SessionId(), 0, blocks ? state::CommandView::trusted(exec.view()) : request);
+  const resp::Value value = as_received(reply.view(), protocol);
+  return blocks && !value.elements.empty() ? value.elements[0] : value;
+}
+
+// Groups have their own limits, and a coordinator's scripts and libraries may be older than the log's.
+bool depends_on_node(const resp::Value& reply) {
+  constexpr std::string_view errors[] = {"OOM", "NOSCRIPT", "Function not found", "ONCEEXPIRED"};
+  return reply.is_error() && std::ranges::any_of(errors, [&](std::string_view part) {
+           return reply.text.find(part) != std::string::npos;
+         });
+}
+
+// KEYS lists one group after the other, so that order counts only if `ordered`.
+bool replies_agree(const resp::Value& a, const resp::Value& b, bool ordered) {
+  if (a == b || (a.is_null() && b.is_null()) || depends_on_node(a) || depends_on_node(b))
+    return true;
+  if (a.kind != b.kind || a.elements.empty()) return false;
+  const auto agree = [&](const auto& x, const auto& y) { return replies_agree(x, y, ordered); };
+  return std::ranges::equal(a.elements, b.elements, agree) ||
+         (!ordered && std::is_permutation(a.elements.begin(), a.elements.end(), b.elements.begin(),
+                                          b.elements.end()));
+}
+
+}  // namespace
+
+Payload exec_request(uint8_t db, std::string_view commands) {
+  const std::string guards = state::encode_guards({});
+  const std::string_view args[] = {guards, commands};
+  PayloadBuilder out;
+  state::encode_command(out, state::number::exec, db, args);
+  return out.take();
+}
+
+void LoggedTransaction::add(const state::Lock& lock, const state::Locked& granted,
+                            const state::StateData& group, const state::StateData& control) {
+  Held& there = held[group.shard->group];
+  there.keyspace = group.keyspace;
+  there.keys.insert(lock.keys.begin(), lock.keys.end());
+  names.insert(lock.names.begin(), lock.names.end());
+  holds_all |= lock.all;
+  guards_hold &= granted.guards_hold;
+  first_grants += lock.extends ? 0 : 1;
+  times_ms.push_back(std::max(granted.time_ms, times_ms.empty() ? 0 : times_ms.back()));
+  without_keys.applied = Index(mix_seed(lock.id.run, lock.id.number));  // the seed of its chance
+  without_keys.revision = std::max(without_keys.revision, granted.revision);
+  without_keys.feature_level = control.feature_level;
+  without_keys.settings = control.settings;
+  without_keys.settings.maxmemory = 0;
+  without_keys.settings.out_of_memory = false;
+  without_keys.scripts = control.scripts;
+  without_keys.libraries = control.libraries;
+  without_keys.feeds = control.feeds;
+  if (lock.names.empty()) return;
+  without_keys.once = control.once;
+  without_keys.fences = control.fences;
+}
+
+bool LoggedTransaction::holds(const state::Scope& scope) const {
+  const auto has_key = [&](std::string_view key) {
+    return std::ranges::any_of(
+        held, [&](const auto& group) { return group.second.keys.contains(std::string(key)); });
+  };
+  const auto has_name = [&](const std::string& name) { return names.contains(name); };
+  return (holds_all || !scope.everything) && std::ranges::all_of(scope.keys, has_key) &&
+         std::ranges::all_of(scope.names, has_name);
+}
+
+state::StateData LoggedTransaction::as_one_server() const {
+  state::StateData data = without_keys;
+  for (const auto& [group, there] : held) {
+    const state::Keyspace& keys = there.keyspace;
+    for (uint8_t db = 0; db < state::databases; ++db) {
+      if (keys.records(db) == 0) continue;
+      const auto copy = [&](const state::Record& record) {
+        data.keyspace.put(db, state::KeyPlace(record.key()), record.value, record.revision,
+                          record.deadline_ms());
+        return true;
+      };
+      for (uint16_t slot = 0; holds_all && slot < state::slots;
+           slot = keys.next_used_slot(db, slot))
+        keys.visit_slot(db, slot, 0, copy);
+      for (const std::string& key : there.keys) {
+        if (const state::Record* record = keys.find(db, state::KeyPlace(key), 0)) copy(*record);
+      }
+    }
+  }
+  return data;
+}
+
+void TransactionReplay::committed(NodeId coordinator,
+                                  const std::shared_ptr<const LoggedTransaction>& transaction) {
+  if (coordinator == node_) committed_.push_back(transaction);
+}
+
+std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const resp::Value* reply,
+                                                   resp::Protocol protocol, uint64_t least) {
+  const auto view = state::CommandView::trusted(request.view());
+  std::vector<std::string_view> args;
+  view.args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *state::command_by_number(view.command()), args);
+  std::vector<Replay> replays = std::exchange(begun_, {});
+  std::erase_if(committed_, [&](const auto& one) { return one->position < least; });
+  for (const auto& transaction : committed_) {
+    if (!transaction->holds(scope)) continue;
+    state::StateData data = transaction->as_one_server();
+    for (const int64_t time_ms : transaction->times_ms) {
+      if (std::exchange(data.now_ms, time_ms) != time_ms) replays.push_back({transaction, data});
+    }
+  }
+  other_reply_.clear();
+  std::optional<uint64_t> first;
+  for (Replay& replay : replays) {
+    const LoggedTransaction& transaction = *replay.transaction;
+    if (transaction.position < least || !transaction.holds(scope)) continue;
+    if (!transaction.guards_hold && view.command() != state::number::exec) continue;
+    const resp::Value expected = transaction.guards_hold
+                                     ? reply_of_one_server(replay.state, view, protocol)
+                                     : as_received("*-1\r\n");
+    if (reply != nullptr && !replies_agree(expected, *reply, !transaction.holds_all)) {
+      other_reply_ = resp::describe(expected);
+      continue;
+    }
+    first = std::min(first.value_or(UINT64_MAX), transaction.position);
+    begun_.push_back(std::move(replay));
+  }
+  return first;
+}
+
+}  // namespace coterie::trial

@@ -1,0 +1,77 @@
+// Puts each transaction across groups together again from the groups' logs. The logs have its locks and
+// its writes, but neither its requests nor their replies. So the keys that it held are gathered into one
+// unsharded state, on which a request gives the reply that a single server would have given.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/resp/reply_conversion.h"
+#include "coterie/server/resp/value.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/scope.h"
+
+namespace coterie::trial {
+
+struct LoggedTransaction {
+  struct Held {
+    state::Keyspace keyspace;  // all of that group
+    std::set<std::string> keys;
+  };
+
+  // `group` has just granted the lock. `control` is the state of the control group.
+  void add(const state::Lock& lock, const state::Locked& granted, const state::StateData& group,
+           const state::StateData& control);
+  bool holds(const state::Scope& scope) const;
+  // Its keys as they were before it, with the scripts, settings and tables of the control group.
+  state::StateData as_one_server() const;
+
+  std::map<GroupId, Held> held;
+  std::set<std::string> names;
+  bool holds_all = false, guards_hold = true;
+  state::StateData without_keys;
+  // After each grant. The coordinator has rehearsed at one of these times.
+  std::vector<int64_t> times_ms;
+  size_t first_grants = 0;  // those that extend no earlier one
+  // Once it is committed.
+  uint64_t position = 0;           // as in audit.h
+  std::vector<state::Step> steps;  // of all groups
+};
+
+// Finds the transactions that explain the replies of one connection. A transaction may hold several
+// requests of a pipeline, so each request is also tried on what the one before has left.
+class TransactionReplay {
+ public:
+  explicit TransactionReplay(NodeId node) : node_(node) {}
+
+  void committed(NodeId coordinator, const std::shared_ptr<const LoggedTransaction>& transaction);
+  // The position of the first transaction, from `least` on, in which the request (batch.h) gets this
+  // reply. nullptr stands for any reply. REQUIRES: it is called in the order of the requests
+  std::optional<uint64_t> explain(const Payload& request, const resp::Value* reply,
+                                  resp::Protocol protocol, uint64_t least);
+  // What the last request has got instead, in words. Empty: no transaction held its keys.
+  const std::string& other_reply() const { return other_reply_; }
+
+ private:
+  struct Replay {
+    std::shared_ptr<const LoggedTransaction> transaction;
+    state::StateData state;
+  };
+
+  const NodeId node_;
+  std::vector<std::shared_ptr<const LoggedTransaction>> committed_;
+  std::vector<Replay> begun_;  // they have explained the last request
+  std::string other_reply_;
+};
+
+// Encodes an EXEC of these commands (batch.h) without guards.
+Payload exec_request(uint8_t db, std::string_view commands);
+
+}  // namespace coterie::trial
