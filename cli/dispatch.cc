@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 #include "cli/version.h"
 #include "coterie/base/closest_name.h"

@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/fake_server.h"
 #include "cli/subcommands.h"
 #include "cli/typed_for_test.h"

@@ -1,5 +1,5 @@
 // The program `coterie`.
-#include "cli/program.h"
+#include "cli/common/program.h"
 #include "cli/subcommands.h"
 
 int main(int count, char** words) {

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "coterie/os/child.h"
 #include "coterie/os/own_files.h"
 

@@ -3,7 +3,7 @@
 // and looks after clusters, and starts `coterie-transfer` or `coterie-tools` for the others.
 #pragma once
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 
 namespace coterie::cli {
 

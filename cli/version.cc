@@ -7,7 +7,7 @@
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot_format.h"
 #include "coterie/server/log/state_format.h"
-#include "coterie/server/net/preamble.h"
+#include "coterie/server/net/peers/preamble.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/state/format/snapshot_format.h"
 

@@ -10,7 +10,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/random.h"
-#include "coterie/server/net/frame_compression.h"
+#include "coterie/server/net/peers/frame_compression.h"
 
 namespace coterie {
 namespace {

@@ -8,15 +8,15 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/course/algorithm_runner/adapters/catalogue.h"
 #include "coterie/course/algorithm_runner/node.h"
 #include "coterie/course/algorithm_runner/supervisor.h"
 #include "coterie/os/shell_word.h"
-#include "coterie/server/net/address.h"
+#include "coterie/server/net/sockets/address.h"
 
 namespace coterie::cli {
 

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
 #include "cli/subcommands.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/readable.h"

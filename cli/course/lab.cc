@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/exit_codes.h"
 #include "cli/course/lab_pages.h"
 #include "cli/course/lab_predict.h"
 #include "cli/course/lab_progress.h"
-#include "cli/exit_codes.h"
 #include "cli/subcommands.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"

@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
 #include "cli/course/lab_progress.h"
-#include "cli/exit_codes.h"
-#include "cli/files.h"
 #include "coterie/course/lab_runner/page/course.h"
 #include "coterie/course/lab_runner/page/own_values.h"
 #include "coterie/course/lab_runner/verdict.h"

@@ -10,8 +10,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cli/common/exit_codes.h"
 #include "cli/course/lab_predict.h"
-#include "cli/exit_codes.h"
 #include "cli/typed_for_test.h"
 
 namespace coterie::cli {

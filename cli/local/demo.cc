@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/terminal.h"
 #include "cli/local/demo_steps.h"
 #include "cli/subcommands.h"
-#include "cli/terminal.h"
 
 namespace coterie::cli {
 

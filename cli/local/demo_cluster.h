@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "cli/cluster_folder.h"
+#include "cli/common/cluster_folder.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/redis_link.h"
 

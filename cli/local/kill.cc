@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/cluster_folder.h"
-#include "cli/exit_codes.h"
-#include "cli/login_flags.h"
+#include "cli/common/cluster_folder.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/login_flags.h"
 #include "cli/subcommands.h"
 #include "coterie/client/node_view.h"
 

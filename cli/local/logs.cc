@@ -8,8 +8,8 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "cli/cluster_folder.h"
-#include "cli/exit_codes.h"
+#include "cli/common/cluster_folder.h"
+#include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 
 namespace coterie::cli {

@@ -12,10 +12,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/login_flags.h"
+#include "cli/common/terminal.h"
 #include "cli/local/up_security.h"
-#include "cli/login_flags.h"
-#include "cli/terminal.h"
 #include "coterie/operate/certs/layout.h"
 #include "coterie/os/loopback.h"
 #include "coterie/server/serve/serve.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster_folder.h"
+#include "cli/common/cluster_folder.h"
 #include "cli/local/restart_policy.h"
 #include "cli/operate/shard_link.h"
 

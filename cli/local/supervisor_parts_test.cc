@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "cli/cluster_folder.h"
+#include "cli/common/cluster_folder.h"
 #include "cli/local/restart_policy.h"
 
 namespace coterie::cli {

@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/cluster_folder.h"
-#include "cli/exit_codes.h"
+#include "cli/common/cluster_folder.h"
+#include "cli/common/exit_codes.h"
 #include "cli/local/supervisor.h"
 #include "cli/local/up_security.h"
 #include "cli/subcommands.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster_folder.h"
+#include "cli/common/cluster_folder.h"
 
 namespace coterie::cli {
 

@@ -7,13 +7,13 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
-#include "cli/login_flags.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/login_flags.h"
 #include "cli/operate/bench_report.h"
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
-#include "coterie/server/net/descriptors.h"
+#include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/tools/load/run.h"
 
 namespace coterie::cli {

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/certs_report.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"

@@ -10,7 +10,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "coterie/client/node_view.h"
 #include "coterie/client/warning.h"
 #include "coterie/server/state/data/drains.h"

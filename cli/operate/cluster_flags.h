@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/flags.h"
-#include "cli/login_flags.h"
+#include "cli/common/flags.h"
+#include "cli/common/login_flags.h"
 #include "coterie/base/result.h"
 #include "coterie/client/client.h"
 

@@ -6,12 +6,12 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/terminal.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/examine.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"
-#include "cli/terminal.h"
 
 namespace coterie::cli {
 

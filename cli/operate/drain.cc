@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/serve/serve_options.h"

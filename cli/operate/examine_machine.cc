@@ -14,8 +14,8 @@
 #include "cli/operate/examine.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/readable.h"
-#include "coterie/server/net/descriptors.h"
 #include "coterie/server/net/files/file_system.h"
+#include "coterie/server/net/sockets/descriptors.h"
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/serve/system_memory.h"
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/terminal.h"
+#include "cli/common/terminal.h"
 
 namespace coterie::cli {
 

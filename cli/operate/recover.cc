@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/data_directory.h"
-#include "cli/exit_codes.h"
+#include "cli/common/data_directory.h"
+#include "cli/common/exit_codes.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"
 #include "coterie/base/written_number.h"

@@ -7,7 +7,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/login_flags.h"
+#include "cli/common/login_flags.h"
 #include "cli/operate/diagnosis.h"
 #include "coterie/base/readable.h"
 

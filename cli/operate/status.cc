@@ -6,19 +6,19 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/login_flags.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/login_flags.h"
+#include "cli/common/terminal.h"
 #include "cli/operate/shard_facts.h"
 #include "cli/operate/view_print.h"
 #include "cli/subcommands.h"
-#include "cli/terminal.h"
 #include "coterie/client/warning.h"
 
 namespace coterie::cli {
 
 namespace {
 
-constexpr Duration patience = milliseconds(1'000);
+constexpr Duration status_patience = milliseconds(1'000);
 
 // `url` and the other nodes that `coterie up` has started in the usual folder, when it is one of
 // them: any of them can then tell about the others when that one is down.
@@ -34,7 +34,7 @@ std::vector<client::RedisUrl> with_neighbours(const client::RedisUrl& url) {
 }
 
 Result<client::ClusterView> view_of_one(const client::RedisUrl& url) {
-  COTERIE_TRY(node, client::ask_node(url, patience));
+  COTERIE_TRY(node, client::ask_node(url, status_patience));
   return client::ClusterView{.nodes = {node}, .leader = node.leader};
 }
 
@@ -99,7 +99,7 @@ int status(Arguments arguments) {
   const Result<client::ClusterView> view =
       only_ready ? view_of_one(urls->front())
                  : client::ask_cluster(urls->size() > 1 ? *urls : with_neighbours(urls->front()),
-                                       patience);
+                                       status_patience);
   if (!view) {
     fmt::print(stderr, "coterie status: no node answers: {}{}\n", view.error().message,
                view.error().fault == Fault::refused

@@ -18,7 +18,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/recipes/watchdog.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/system_call.h"

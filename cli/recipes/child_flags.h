@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/client/client.h"

@@ -2,7 +2,7 @@
 // docs/recipes/schedule.md.
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"

@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/files.h"
+#include "cli/common/files.h"
 #include "coterie/base/readable.h"
 #include "coterie/server/resp/request_parser.h"
 

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/recipes/queue_verb.h"
 #include "cli/recipes/report.h"
 #include "coterie/base/readable.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "coterie/client/recipes/queue.h"
 

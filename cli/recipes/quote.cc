@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/recipes/report.h"
 #include "cli/subcommands.h"
 

@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "coterie/client/recipes/registry.h"
 
 namespace coterie::cli {

@@ -10,8 +10,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/report.h"

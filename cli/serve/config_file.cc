@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <toml++/toml.h>
 
-#include "cli/files.h"
+#include "cli/common/files.h"
 #include "cli/serve/serve_options.h"
 #include "coterie/base/closest_name.h"
 #include "coterie/base/written_text.h"

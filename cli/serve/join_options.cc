@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/files.h"
-#include "cli/login_flags.h"
+#include "cli/common/files.h"
+#include "cli/common/login_flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/member_link.h"
 #include "coterie/base/host.h"

@@ -11,7 +11,7 @@
 #include "cli/serve/join_options.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
-#include "coterie/server/net/peer_tls.h"
+#include "coterie/server/net/peers/peer_tls.h"
 #include "coterie/server/tls/reloadable.h"
 
 namespace coterie::cli {

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/data_directory.h"
-#include "cli/exit_codes.h"
+#include "cli/common/data_directory.h"
+#include "cli/common/exit_codes.h"
 #include "cli/serve/peer_tls_options.h"
 #include "cli/serve/serve_options.h"
 #include "cli/subcommands.h"

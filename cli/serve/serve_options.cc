@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/files.h"
+#include "cli/common/files.h"
 #include "cli/operate/own_node.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/serve/join_options.h"

@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/files.h"
+#include "cli/common/files.h"
 #include "coterie/base/test_paths.h"
 
 namespace coterie::cli {

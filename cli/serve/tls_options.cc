@@ -10,7 +10,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
-#include "coterie/server/net/tls_acceptor.h"
+#include "coterie/server/net/sockets/tls_acceptor.h"
 
 namespace coterie::cli {
 

@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/files.h"
+#include "cli/common/files.h"
 #include "coterie/base/written_text.h"
 #include "coterie/server/connection/commands/all_commands.h"
-#include "coterie/server/state/user_changes.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 
 namespace coterie::cli {
 

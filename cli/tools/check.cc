@@ -12,10 +12,10 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
+#include "cli/common/terminal.h"
 #include "cli/subcommands.h"
-#include "cli/terminal.h"
 #include "cli/tools/check_models.h"
 #include "coterie/tools/checker/check_history.h"
 #include "coterie/tools/checker/json_lines.h"

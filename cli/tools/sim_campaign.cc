@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
-#include "cli/terminal.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
+#include "cli/common/terminal.h"
 #include "cli/tools/sim_run.h"
 #include "coterie/tools/checker/timeline.h"
 

@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
-#include "cli/terminal.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
+#include "cli/common/terminal.h"
 #include "coterie/tools/checker/json_lines.h"
 #include "coterie/tools/picture/space_time_html.h"
 #include "coterie/tools/picture/text.h"

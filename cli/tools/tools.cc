@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <string_view>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/other_programs.h"
 #include "cli/subcommands.h"
 

@@ -17,11 +17,11 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
-#include "cli/files.h"
-#include "cli/login_flags.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/files.h"
+#include "cli/common/login_flags.h"
+#include "cli/common/terminal.h"
 #include "cli/subcommands.h"
-#include "cli/terminal.h"
 #include "coterie/os/own_files.h"
 #include "coterie/os/process.h"
 #include "coterie/tools/checker/check_history.h"

@@ -7,7 +7,7 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/subcommands.h"
 #include "cli/transfer/backup_flags.h"

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/operate/progress.h"
 #include "cli/recipes/report.h"

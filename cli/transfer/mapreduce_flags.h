@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "coterie/data/mapreduce/request.h"
 
 namespace coterie::cli {

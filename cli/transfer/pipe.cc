@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/progress.h"
 #include "cli/recipes/child_flags.h"
 #include "cli/recipes/signals.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/transfer/pipe_table_flags.h"
 #include "coterie/base/result.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/flags.h"
+#include "cli/common/flags.h"
 #include "coterie/base/result.h"
 #include "coterie/data/pipe/column.h"
 #include "coterie/data/pipe/sink.h"

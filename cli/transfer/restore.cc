@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/operate/cluster_flags.h"
 #include "cli/serve/encryption_options.h"
 #include "cli/subcommands.h"

@@ -1,7 +1,7 @@
 // The subcommands of coterie-transfer. See subcommands.h.
 #include <cstdio>
 
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
 #include "cli/subcommands.h"
 
 namespace coterie::cli {

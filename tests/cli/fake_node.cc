@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "coterie/os/loopback.h"
-#include "coterie/server/net/address.h"
+#include "coterie/server/net/sockets/address.h"
 #include "coterie/server/resp/request_parser.h"
 
 namespace {

@@ -150,7 +150,7 @@ class Reference(ClusterTest):
     def test_exit_codes(self):
         page = read_page("exit-codes.md")
         meanings = dict(re.findall(r"^\| \d+ \| `(\w+)` \| (.*) \|$", page, re.M))
-        codes = re.findall(r"int exit_(\w+) = (\d+);(?: *// (.*))?", (ROOT / "cli/exit_codes.h").read_text())
+        codes = re.findall(r"int exit_(\w+) = (\d+);(?: *// (.*))?", (ROOT / "cli/common/exit_codes.h").read_text())
         rows = [(number, f"`{name}`", meanings.get(name, comment)) for name, number, comment in codes]
         self.expect_page("exit-codes.md", with_table(page, ("code", "name", "meaning"), rows))
 

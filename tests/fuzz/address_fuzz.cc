@@ -7,7 +7,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/client/redis_url.h"
 #include "coterie/client/warning.h"
-#include "coterie/server/net/address.h"
+#include "coterie/server/net/sockets/address.h"
 #include "coterie/tools/torture/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

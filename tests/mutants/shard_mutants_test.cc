@@ -14,7 +14,7 @@
 #include "coterie/base/test_paths.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 #include "coterie/server/shard/router/testing/memory_cluster.h"
-#include "coterie/server/state/catalog.h"
+#include "coterie/server/state/sharding/catalog.h"
 #include "coterie/tools/trial/trial.h"
 #include "tests/mutants/hunt.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "coterie/course/algorithm_runner/participant.h"
-#include "coterie/server/net/socket.h"
+#include "coterie/server/net/sockets/socket.h"
 
 namespace coterie::algorithm_runner {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "coterie/server/net/poller.h"
+#include "coterie/server/net/loop/poller.h"
 
 namespace coterie::algorithm_runner {
 

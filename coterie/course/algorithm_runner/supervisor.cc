@@ -13,7 +13,7 @@
 #include "coterie/base/written_number.h"
 #include "coterie/course/algorithm_runner/lines.h"
 #include "coterie/os/process.h"
-#include "coterie/server/net/signal_events.h"
+#include "coterie/server/net/loop/signal_events.h"
 
 namespace coterie::algorithm_runner {
 

@@ -11,9 +11,9 @@
 #include "coterie/base/written_text.h"
 #include "coterie/operate/backup/logged_commands.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/keywords.h"
-#include "coterie/server/state/user_changes.h"
 
 namespace coterie::backup {
 

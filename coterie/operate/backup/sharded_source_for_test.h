@@ -9,7 +9,7 @@
 
 #include "coterie/operate/backup/shipper.h"
 #include "coterie/server/shard/sharded_node_test_util.h"
-#include "coterie/server/state/backup_times.h"
+#include "coterie/server/state/commands/admin/backup_times.h"
 
 namespace coterie::backup::testing {
 

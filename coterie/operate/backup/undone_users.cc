@@ -6,9 +6,9 @@
 
 #include "coterie/operate/backup/logged_commands.h"
 #include "coterie/operate/backup/replay.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/user_changes.h"
 
 namespace coterie::backup {
 

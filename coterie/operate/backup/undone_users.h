@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "coterie/operate/backup/log_walk.h"
-#include "coterie/server/state/users.h"
+#include "coterie/server/state/acl/users.h"
 
 namespace coterie::backup {
 

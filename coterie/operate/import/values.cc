@@ -9,8 +9,8 @@
 #include "coterie/base/digest.h"
 #include "coterie/operate/import/documents.h"
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/rdb/dump.h"
 #include "coterie/server/state/values/stream.h"
 

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "coterie/server/audit/chained_file.h"
-#include "coterie/server/net/signal_events.h"
+#include "coterie/server/net/loop/signal_events.h"
 
 namespace coterie::audit {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "coterie/base/result.h"
-#include "coterie/server/net/socket.h"
+#include "coterie/server/net/sockets/socket.h"
 
 namespace coterie::audit {
 

@@ -16,15 +16,15 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/format/batch.h"
-#include "coterie/server/state/script_info.h"
+#include "coterie/server/state/scripting/script_info.h"
 #include "coterie/server/state/text/errors.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

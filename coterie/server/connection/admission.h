@@ -4,7 +4,7 @@
 // command is executed (server/state/access.h).
 //
 // The checks come in the order of Redis, so that a request with two faults gets the same error. The
-// commands that a script calls are checked by the state machine (server/state/script_host.cc),
+// commands that a script calls are checked by the state machine (server/state/scripting/script_host.cc),
 // because every replica runs the script.
 #pragma once
 

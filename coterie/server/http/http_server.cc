@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 
 #include "coterie/base/coverage_mark.h"
-#include "coterie/server/net/send_queue.h"
-#include "coterie/server/net/tcp_listener.h"
-#include "coterie/server/net/tls_acceptor.h"
+#include "coterie/server/net/sockets/send_queue.h"
+#include "coterie/server/net/sockets/tcp_listener.h"
+#include "coterie/server/net/sockets/tls_acceptor.h"
 
 namespace coterie::http {
 

@@ -12,7 +12,7 @@
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
 #include "coterie/server/net/net_world.h"
-#include "coterie/server/net/socket.h"
+#include "coterie/server/net/sockets/socket.h"
 
 namespace coterie::world {
 struct TlsPort;

@@ -4,7 +4,7 @@
 
 #include "coterie/server/http/health_pages.h"
 #include "coterie/server/http/http_server.h"
-#include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/net/testing/loop_for_test.h"
 
 namespace coterie::http {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "coterie/server/net/signal_events.h"
+#include "coterie/server/net/loop/signal_events.h"
 
 namespace coterie::http {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "coterie/server/http/http_server.h"
-#include "coterie/server/net/poller.h"
+#include "coterie/server/net/loop/poller.h"
 
 namespace coterie::http {
 

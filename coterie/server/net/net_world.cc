@@ -13,10 +13,10 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/system_call.h"
-#include "coterie/server/net/loop_watcher.h"
-#include "coterie/server/net/net_disk.h"
-#include "coterie/server/net/peer_network.h"
-#include "coterie/server/net/signal_events.h"
+#include "coterie/server/net/files/net_disk.h"
+#include "coterie/server/net/loop/loop_watcher.h"
+#include "coterie/server/net/loop/signal_events.h"
+#include "coterie/server/net/peers/peer_network.h"
 
 namespace coterie::world {
 

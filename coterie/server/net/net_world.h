@@ -20,8 +20,8 @@
 
 #include "coterie/base/result.h"
 #include "coterie/server/net/files/file_calls.h"
-#include "coterie/server/net/net_options.h"
-#include "coterie/server/net/timers.h"
+#include "coterie/server/net/loop/timers.h"
+#include "coterie/server/net/options/net_options.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::world {

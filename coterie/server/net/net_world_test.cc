@@ -6,9 +6,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/net/faulty_calls_for_test.h"
-#include "coterie/server/net/loop_for_test.h"
-#include "coterie/server/net/no_threads_for_test.h"
+#include "coterie/server/net/testing/faulty_calls_for_test.h"
+#include "coterie/server/net/testing/loop_for_test.h"
+#include "coterie/server/net/testing/no_threads_for_test.h"
 
 namespace coterie::world {
 namespace {

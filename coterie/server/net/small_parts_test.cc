@@ -2,11 +2,11 @@
 // files.
 #include <gtest/gtest.h>
 
-#include "coterie/server/net/address.h"
-#include "coterie/server/net/backoff.h"
-#include "coterie/server/net/preamble.h"
-#include "coterie/server/net/sync_pace.h"
-#include "coterie/server/net/timers.h"
+#include "coterie/server/net/files/sync_pace.h"
+#include "coterie/server/net/loop/timers.h"
+#include "coterie/server/net/peers/backoff.h"
+#include "coterie/server/net/peers/preamble.h"
+#include "coterie/server/net/sockets/address.h"
 
 namespace coterie::world {
 namespace {

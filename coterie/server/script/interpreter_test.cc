@@ -1,5 +1,5 @@
 // Budgets, the sandbox, and that a run has no history. What the libraries answer is compared with
-// Redis in server/state/redis_scripts_test.cc.
+// Redis in server/state/scripting/redis_scripts_test.cc.
 #include "coterie/server/script/interpreter.h"
 
 #include <cstdlib>

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/host.h"
-#include "coterie/server/net/own_address.h"
+#include "coterie/server/net/sockets/own_address.h"
 
 namespace coterie::server {
 

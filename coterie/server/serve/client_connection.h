@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "coterie/server/connection/clients/byte_stream.h"
-#include "coterie/server/net/poller.h"
-#include "coterie/server/net/send_queue.h"
-#include "coterie/server/net/socket_batch.h"
-#include "coterie/server/net/tls_acceptor.h"
+#include "coterie/server/net/loop/poller.h"
+#include "coterie/server/net/sockets/send_queue.h"
+#include "coterie/server/net/sockets/socket_batch.h"
+#include "coterie/server/net/sockets/tls_acceptor.h"
 #include "coterie/server/serve/client_listener.h"
 
 namespace coterie::server {

@@ -6,8 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "coterie/server/net/io_threads.h"
-#include "coterie/server/net/socket_batch.h"
+#include "coterie/server/net/loop/io_threads.h"
+#include "coterie/server/net/sockets/socket_batch.h"
 #include "coterie/server/serve/client_connection.h"
 
 namespace coterie::server {

@@ -11,8 +11,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
-#include "coterie/server/net/socket_options.h"
-#include "coterie/server/net/tcp_listener.h"
+#include "coterie/server/net/sockets/socket_options.h"
+#include "coterie/server/net/sockets/tcp_listener.h"
 #include "coterie/server/serve/client_connection.h"
 #include "coterie/server/serve/client_io.h"
 

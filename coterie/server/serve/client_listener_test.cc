@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
-#include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/net/testing/loop_for_test.h"
 
 namespace coterie::server {
 namespace {

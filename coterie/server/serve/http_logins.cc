@@ -6,8 +6,8 @@
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/context/node_context.h"
 #include "coterie/server/serve/node_tokens.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/execution/permission.h"
-#include "coterie/server/state/users.h"
 #include "coterie/server/token/authorization.h"
 
 namespace coterie::server {

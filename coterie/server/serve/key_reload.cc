@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/net/signal_events.h"
+#include "coterie/server/net/loop/signal_events.h"
 #include "coterie/server/serve/node_audit.h"
 
 namespace coterie::server {

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/net/loop_for_test.h"
+#include "coterie/server/net/testing/loop_for_test.h"
 #include "coterie/server/node/testing/node_test_util.h"
 
 namespace coterie::server {

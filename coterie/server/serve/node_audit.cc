@@ -11,9 +11,9 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/serve/audited_commands.h"
 #include "coterie/server/serve/serve.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/text/replies.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

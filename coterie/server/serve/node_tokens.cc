@@ -12,8 +12,8 @@
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/serve/node_audit.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/text/glob.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

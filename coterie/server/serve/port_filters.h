@@ -2,7 +2,7 @@
 // any TLS handshake (docs/secure/quotas.md). A client that is refused is told why in its port's protocol.
 #pragma once
 
-#include "coterie/server/net/address.h"
+#include "coterie/server/net/sockets/address.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::http {

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/net/tls_acceptor.h"
-#include "coterie/server/state/users.h"
+#include "coterie/server/net/sockets/tls_acceptor.h"
+#include "coterie/server/state/acl/users.h"
 
 namespace coterie::server {
 

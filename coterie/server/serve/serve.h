@@ -13,7 +13,7 @@
 #include "coterie/base/time.h"
 #include "coterie/server/connection/context/settings.h"
 #include "coterie/server/log/log.h"
-#include "coterie/server/net/address.h"
+#include "coterie/server/net/sockets/address.h"
 #include "coterie/server/serve/token_options.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/world/world.h"

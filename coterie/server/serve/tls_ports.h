@@ -7,8 +7,8 @@
 
 #include "coterie/server/http/http_server.h"
 #include "coterie/server/net/credentials_watch.h"
-#include "coterie/server/net/descriptors.h"
-#include "coterie/server/net/tls_acceptor.h"
+#include "coterie/server/net/sockets/descriptors.h"
+#include "coterie/server/net/sockets/tls_acceptor.h"
 #include "coterie/server/serve/serve.h"
 
 namespace coterie::server {

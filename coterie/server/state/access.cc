@@ -3,14 +3,14 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
+#include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
-#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/user_changes.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 
@@ -74,7 +74,7 @@ bool refuse_for_account(const StateData& state, const Account* account,
       check_permission(account->rules, internal ? administration_table() : command_table(),
                        *checked, args, state.feature_level);
   if (permission.allowed() && !internal)
-    permission = check_feed_permission(state, account->id, command, db, args);
+    permission = check_feed_permission(command_table(), state, account->id, command, db, args);
   if (permission.allowed()) return false;
   const DeniedRequest denied = denied_request(permission, *account, *checked, context);
   reply.error(denied.error);

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "coterie/base/reply.h"
-#include "coterie/server/state/denial.h"
+#include "coterie/server/state/acl/denial.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/format/batch.h"
 

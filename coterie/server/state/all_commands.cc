@@ -1,10 +1,10 @@
 // See all_commands.h.
 #include "coterie/server/state/all_commands.h"
 
-#include "coterie/server/state/backup_times.h"
+#include "coterie/server/state/commands/admin/backup_times.h"
+#include "coterie/server/state/commands/changes/feed_commands.h"
 #include "coterie/server/state/commands/definitions.h"
-#include "coterie/server/state/feed_commands.h"
-#include "coterie/server/state/json_commands/definitions.h"
+#include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -12,7 +12,6 @@ namespace coterie::state {
 std::span<const CommandDefinition> core_commands();      // executor_wrappers.cc
 std::span<const CommandDefinition> script_commands();    // script_commands.cc
 std::span<const CommandDefinition> eventual_commands();  // eventual/executor_eventual.cc
-std::span<const CommandDefinition> view_commands();      // view_commands.cc
 std::span<const CommandDefinition> shard_commands();     // group_executor.cc
 
 const CommandTable& command_table() {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "coterie/base/ids.h"
-#include "coterie/server/state/data/waiters.h"
+#include "coterie/server/state/requests/waiters.h"
 
 namespace coterie::state {
 

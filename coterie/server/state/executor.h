@@ -17,7 +17,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/execution.h"
 #include "coterie/server/state/format/batch.h"
-#include "coterie/server/state/script_host.h"
+#include "coterie/server/state/scripting/script_host.h"
 
 namespace coterie::state {
 

@@ -1,4 +1,4 @@
-// See executor.h: requests that wait (data/waiters.h), and the offers that are made to them (offers.h).
+// See executor.h: requests that wait (requests/waiters.h), and the offers that are made to them (offers.h).
 #include <algorithm>
 #include <utility>
 
@@ -7,12 +7,12 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/changes/feed_access.h"
 #include "coterie/server/state/commands/stream_claims.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/executor.h"
-#include "coterie/server/state/feed_access.h"
 #include "coterie/server/state/format/cancellation.h"
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/admission.h"
@@ -312,8 +312,8 @@ void Executor::run_waiter(const Waiter& waiter, std::string_view key) {
   std::vector<std::string_view> args;
   command->args(args);
   // Its key may have become a feed since it began to wait.
-  if (const Permission permission =
-          check_feed_permission(state_, command->caller().user, *definition, waiter.db, args);
+  if (const Permission permission = check_feed_permission(
+          command_table(), state_, command->caller().user, *definition, waiter.db, args);
       !permission.allowed())
     return answer(waiter, reply_error(permission_error(permission)));
   ReplyBuilder reply(64, late_reply_bytes_max(state_, waiter.session));

@@ -8,7 +8,9 @@
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
@@ -21,14 +23,12 @@
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/format/offers.h"
-#include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

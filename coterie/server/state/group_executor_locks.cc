@@ -2,12 +2,12 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/catalog.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/time_reset.h"
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
@@ -9,7 +10,6 @@
 #include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/view_copies.h"
 #include "coterie/server/state/data/feeds.h"
@@ -17,7 +18,6 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/slot_import.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

@@ -23,11 +23,11 @@
 #include "coterie/base/payload.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/result.h"
-#include "coterie/server/state/data/effects.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/requests/effects.h"
 
 namespace coterie::state {
 

@@ -1,12 +1,12 @@
 // Users in the state: changes, snapshots, and the checks of entries that a node has let through.
-#include "coterie/server/state/users.h"
+#include "coterie/server/state/acl/users.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/testing/log_driver.h"
-#include "coterie/server/state/user_changes.h"
 
 namespace coterie::state {
 namespace {

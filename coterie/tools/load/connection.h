@@ -8,7 +8,7 @@
 
 #include <netdb.h>
 
-#include "coterie/server/net/poller.h"
+#include "coterie/server/net/loop/poller.h"
 #include "coterie/server/tls/session.h"
 #include "coterie/tools/load/codec.h"
 

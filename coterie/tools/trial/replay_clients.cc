@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/data/fingerprint_table.h"
+#include "coterie/server/state/requests/fingerprint_table.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 
 namespace coterie::trial {

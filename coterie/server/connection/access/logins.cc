@@ -6,9 +6,9 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/access/token_logins.h"
 #include "coterie/server/connection/clients/audit.h"
+#include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/user_changes.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

@@ -1,5 +1,5 @@
 // Who the clients of a node are. Every login passes Logins::log_in, and every end of one
-// Logins::log_out. When the replicated users change (server/state/users.h), open connections follow.
+// Logins::log_out. When the replicated users change (server/state/acl/users.h), open connections follow.
 //
 // A node may be behind, so what it knows of the users may be outdated. The state checks every read and
 // write again when it executes it (server/state/access.h). For the rest:

@@ -4,10 +4,10 @@
 #include <fmt/format.h>
 
 #include "coterie/server/connection/access/logins.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/user_changes.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

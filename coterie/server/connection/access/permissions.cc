@@ -5,10 +5,10 @@
 
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "coterie/server/connection/clients/client.h"
-#include "coterie/server/state/denial.h"
+#include "coterie/server/state/acl/denial.h"
 
 namespace coterie::server {
 

@@ -9,10 +9,10 @@
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/context/host_process.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/data/user_limits.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

@@ -11,7 +11,7 @@
 #include "coterie/server/state/format/batch.h"
 
 namespace coterie::state {
-struct Account;  // server/state/users.h
+struct Account;  // server/state/acl/users.h
 }
 
 namespace coterie::server {

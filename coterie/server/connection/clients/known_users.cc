@@ -1,7 +1,7 @@
 // See known_users.h.
 #include "coterie/server/connection/clients/known_users.h"
 
-#include "coterie/server/state/users.h"
+#include "coterie/server/state/acl/users.h"
 
 namespace coterie::server {
 

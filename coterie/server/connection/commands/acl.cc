@@ -15,11 +15,11 @@
 #include "coterie/server/connection/context/host_process.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/acl/rules.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/permission.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

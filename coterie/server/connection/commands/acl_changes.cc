@@ -1,5 +1,5 @@
 // ACL SETUSER, DELUSER, LOAD and SAVE. The first three become one command in the log
-// (server/state/user_changes.h), in which passwords are replaced by their hashes.
+// (server/state/commands/admin/user_changes.h), in which passwords are replaced by their hashes.
 #include <string>
 #include <vector>
 
@@ -8,10 +8,10 @@
 #include "coterie/server/connection/access/logins.h"
 #include "coterie/server/connection/commands/acl_commands.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/state.h"
-#include "coterie/server/state/user_changes.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

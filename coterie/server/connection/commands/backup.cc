@@ -7,10 +7,10 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/backup_times.h"
+#include "coterie/server/state/commands/admin/backup_times.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

@@ -11,10 +11,10 @@
 #include "coterie/server/connection/commands/client_commands.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/numbers.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

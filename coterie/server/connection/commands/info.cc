@@ -26,7 +26,7 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/memory_limits.h"
-#include "coterie/server/state/script_info.h"
+#include "coterie/server/state/scripting/script_info.h"
 
 namespace coterie::server {
 

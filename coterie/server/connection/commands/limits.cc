@@ -12,9 +12,9 @@
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/user_limits.h"
-#include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/replies.h"
 

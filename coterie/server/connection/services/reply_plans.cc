@@ -10,8 +10,8 @@
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/text/replies.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::server {
 

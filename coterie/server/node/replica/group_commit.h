@@ -44,7 +44,7 @@ class GroupCommit {
   Duration sync_time_;  // the shorter of the last two: one slow sync makes nobody wait
   Instant synced_at_{0};
   Instant replied_at_{0};
-  // Since a turn began during a sync. None does where the loop syncs itself (server/net/sync_pace.h).
+  // Since a turn began during a sync. None does where the loop syncs itself (server/net/files/sync_pace.h).
   uint64_t batches_since_overlap_ = 0;
   bool replying_ = false;
   uint64_t requests_expected_ = 0;  // those that waited then, and as many as were answered

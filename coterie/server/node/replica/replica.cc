@@ -8,11 +8,11 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/observer.h"
-#include "coterie/server/state/user_changes.h"
 namespace coterie::node {
 
 namespace {

@@ -3,8 +3,8 @@
 
 #include <span>
 
+#include "coterie/server/state/acl/denial.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/denial.h"
 
 namespace coterie::shard {
 

@@ -13,7 +13,7 @@
 #include "coterie/server/node/messages/envelope.h"
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/groups/group_status.h"
-#include "coterie/server/state/data/effects.h"
+#include "coterie/server/state/requests/effects.h"
 
 namespace coterie::shard {
 

@@ -6,7 +6,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/catalog.h"
+#include "coterie/server/state/sharding/catalog.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 

@@ -6,8 +6,8 @@
 #include "coterie/server/script/characters.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/data/scan_cursor.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {

@@ -11,7 +11,7 @@
 
 #include "coterie/server/state/changes/record_fields.h"
 #include "coterie/server/state/data/change_journal.h"
-#include "coterie/server/state/data/effects.h"
+#include "coterie/server/state/requests/effects.h"
 
 namespace coterie::state {
 

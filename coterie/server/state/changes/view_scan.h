@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "coterie/base/reply.h"
-#include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/data/view_leases.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 

@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/changes/feed_test_util.h"
 #include "coterie/server/state/changes/view_figures.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 namespace {

@@ -30,14 +30,14 @@ struct Tally {
   }
 };
 
-struct Operation {
+struct BitOperation {
   std::string_view name;
   uint16_t feature_level;
   size_t sources_least;
   uint64_t (*result)(const Tally& of);
 };
 
-constexpr Operation operations[] = {
+constexpr BitOperation operations[] = {
     {"AND", 3, 1, [](const Tally& of) { return of.first & of.all; }},
     {"OR", 3, 1, [](const Tally& of) { return of.first | of.any; }},
     {"XOR", 3, 1, [](const Tally& of) { return of.first ^ of.odd; }},
@@ -50,8 +50,8 @@ constexpr Operation operations[] = {
 
 // Calls write(offset, bytes) for one page of the result after the other.
 template <class Write>
-void combine_bits(const Operation& operation, const std::vector<StringText>& sources, uint64_t size,
-                  Write&& write) {
+void combine_bits(const BitOperation& operation, const std::vector<StringText>& sources,
+                  uint64_t size, Write&& write) {
   std::vector<uint64_t> words;
   std::vector<Tally> tallies;
   for (uint64_t offset = 0; offset < size; offset += PagedString::page_bytes) {
@@ -74,7 +74,7 @@ void combine_bits(const Operation& operation, const std::vector<StringText>& sou
   }
 }
 
-void store_combined_bits(Execution& x, const Operation& operation,
+void store_combined_bits(Execution& x, const BitOperation& operation,
                          const std::vector<StringText>& sources, uint64_t size) {
   if (size > Limits::value_bytes_max && x.has(Feature::long_strings)) {
     Value result(ValueType::paged_string);
@@ -91,7 +91,7 @@ void store_combined_bits(Execution& x, const Operation& operation,
 }
 
 void bitop(Execution& x) {
-  const Operation* operation = std::ranges::find_if(operations, [&](const Operation& one) {
+  const BitOperation* operation = std::ranges::find_if(operations, [&](const BitOperation& one) {
     return same_word(x.arg(0), one.name) && one.feature_level <= x.feature_level();
   });
   if (operation == std::end(operations)) return x.reply().error(errors::syntax);

@@ -22,13 +22,13 @@ thread_local size_t work = 0;
 
 // Objects of static storage may be freed after the thread's own: then nothing is put aside any
 // more.
-thread_local bool ended = false;
+thread_local bool thread_has_ended = false;
 
 struct Backlog {
   std::vector<Piece> pieces;
   ~Backlog() {
     while (free_one()) continue;
-    ended = true;
+    thread_has_ended = true;
   }
   bool free_one() {
     if (pieces.empty()) return false;
@@ -52,13 +52,13 @@ constexpr size_t backlog_share = 64;
 }  // namespace
 
 void reclaim_later(void* garbage, void (*free)(void* garbage)) {
-  if (ended) return free(garbage);
+  if (thread_has_ended) return free(garbage);
   backlog.pieces.push_back({garbage, free, nullptr});
   work += work_of_new_piece;
 }
 
 void reclaim_in_steps(void* garbage, bool (*step)(void* garbage)) {
-  if (ended) {
+  if (thread_has_ended) {
     while (!step(garbage)) continue;
     return;
   }

@@ -11,8 +11,8 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/server/state/data/cluster_settings.h"
-#include "coterie/server/state/data/effects.h"
 #include "coterie/server/state/data/key_events.h"
+#include "coterie/server/state/requests/effects.h"
 #include "coterie/server/state/values/key_usage.h"
 
 namespace coterie::state {

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 

@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/state/data/fence.h"
 #include "coterie/server/state/data/name_limits.h"
-#include "coterie/server/state/data/once.h"
+#include "coterie/server/state/requests/fence.h"
+#include "coterie/server/state/requests/once.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "coterie/base/result.h"
-#include "coterie/server/state/data/prefix_meter.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/keyspace/prefix_meter.h"
 
 namespace coterie::state {
 

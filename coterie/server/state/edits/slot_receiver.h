@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "coterie/base/digest.h"
-#include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/edits/edit_writer.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 

@@ -9,9 +9,9 @@
 #include <memory>
 #include <vector>
 
-#include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/edits/tree_changes.h"
 #include "coterie/server/state/edits/value_edits.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 

@@ -8,6 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/eventual/eventual_write.h"
@@ -18,7 +19,6 @@
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

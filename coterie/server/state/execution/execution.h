@@ -23,13 +23,13 @@
 #include "coterie/base/entry.h"
 #include "coterie/base/features.h"
 #include "coterie/base/reply.h"
-#include "coterie/server/state/data/creations.h"
-#include "coterie/server/state/data/effects.h"
 #include "coterie/server/state/data/key_events.h"
-#include "coterie/server/state/data/keyspace.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/execution/large_reply.h"
 #include "coterie/server/state/format/limits.h"
+#include "coterie/server/state/keyspace/creations.h"
+#include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/requests/effects.h"
 
 namespace coterie::state {
 

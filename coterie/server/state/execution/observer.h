@@ -18,7 +18,7 @@
 
 namespace coterie::state {
 
-struct DeniedRequest;  // server/state/denial.h
+struct DeniedRequest;  // server/state/acl/denial.h
 
 // Whose request is executed.
 struct RequestOrigin {

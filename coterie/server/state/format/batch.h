@@ -34,7 +34,7 @@ inline constexpr uint32_t batch_arguments_max = 1u << 23;  // of one command
 inline constexpr uint32_t batch_arguments_max_level_1 = 1u << 20;
 inline constexpr uint8_t databases = 16;
 
-// For whom a command is executed (server/state/users.h). The initial value stands for the default
+// For whom a command is executed (server/state/acl/users.h). The initial value stands for the default
 // user of a cluster that has never locked it, and takes no bytes.
 struct Caller {
   static constexpr uint32_t confirmed = UINT32_MAX;

@@ -23,17 +23,17 @@ constexpr Tables make_tables() {
   }
   return tables;
 }
-constexpr Tables tables = make_tables();
+constexpr Tables crc_tables = make_tables();
 
 uint16_t crc16(std::string_view bytes) {
   const auto at = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
   unsigned crc = 0;
   for (; bytes.size() >= 4; bytes.remove_prefix(4)) {
-    crc = tables[3][at(0) ^ (crc >> 8)] ^ tables[2][at(1) ^ (crc & 0xffu)] ^ tables[1][at(2)] ^
-          tables[0][at(3)];
+    crc = crc_tables[3][at(0) ^ (crc >> 8)] ^ crc_tables[2][at(1) ^ (crc & 0xffu)] ^
+          crc_tables[1][at(2)] ^ crc_tables[0][at(3)];
   }
   for (size_t i = 0; i < bytes.size(); ++i)
-    crc = ((crc << 8) ^ tables[0][at(i) ^ (crc >> 8)]) & 0xffffu;
+    crc = ((crc << 8) ^ crc_tables[0][at(i) ^ (crc >> 8)]) & 0xffffu;
   return static_cast<uint16_t>(crc);
 }
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::state {

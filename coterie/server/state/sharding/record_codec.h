@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "coterie/base/payload.h"
-#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 

@@ -5,10 +5,10 @@
 
 #include <fmt/format.h>
 
-#include "coterie/server/state/data/scan_cursor.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 

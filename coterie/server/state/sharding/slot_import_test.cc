@@ -9,8 +9,8 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/server/state/data/prefix_meter.h"
 #include "coterie/server/state/edits/slot_sender.h"
+#include "coterie/server/state/keyspace/prefix_meter.h"
 #include "coterie/server/state/testing/random_log.h"
 
 namespace coterie::state {

@@ -5,8 +5,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/containers/tree_digest.h"
-#include "coterie/server/state/data/prefix_meter.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/keyspace/prefix_meter.h"
 
 namespace coterie::state {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "coterie/base/digest.h"
-#include "coterie/server/state/data/keyspace.h"
+#include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::state {

@@ -6,7 +6,9 @@
 
 #include "coterie/base/crc32c.h"
 #include "coterie/base/features.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/quotas.h"
@@ -18,10 +20,8 @@
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/group_executor.h"
-#include "coterie/server/state/limit_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

@@ -5,6 +5,7 @@
 
 #include "coterie/base/crc32c.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/quotas.h"
@@ -15,7 +16,6 @@
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
+#include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/testing/log_driver.h"
-#include "coterie/server/state/users.h"
 
 namespace coterie::state {
 

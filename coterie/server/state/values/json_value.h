@@ -1,4 +1,4 @@
-// A JSON document as a type of value (json_commands/). It is never empty: null, [] and {} are
+// A JSON document as a type of value (commands/json/). It is never empty: null, [] and {} are
 // documents too.
 #pragma once
 

@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/all_commands.h"
-#include "coterie/server/state/data/fence.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/requests/fence.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"

@@ -26,8 +26,8 @@
 #include <vector>
 
 #include "coterie/server/state/data/activity.h"
-#include "coterie/server/state/data/waiters.h"
 #include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/requests/waiters.h"
 #include "coterie/server/state/state.h"
 #include "coterie/tools/trial/checks/group_model.h"
 #include "coterie/tools/workload/model.h"

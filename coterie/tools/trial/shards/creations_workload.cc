@@ -5,7 +5,7 @@
 // millions do in a real cluster.
 #include <fmt/format.h>
 
-#include "coterie/server/state/data/creations.h"
+#include "coterie/server/state/keyspace/creations.h"
 #include "coterie/tools/trial/shards/workloads.h"
 
 namespace coterie::trial {

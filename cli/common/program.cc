@@ -1,0 +1,47 @@
+// See program.h.
+#include "cli/common/program.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include <fcntl.h>
+#include <nss.h>
+#include <unistd.h>
+
+#include "cli/common/exit_codes.h"
+#include "coterie/os/own_files.h"
+
+namespace coterie::cli {
+
+namespace {
+
+// Whoever started us may have closed the standard streams (`>&-`). The next files to be opened
+// would take their numbers, and log lines would be written into the data.
+void fill_standard_streams() {
+  for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; ++stream) {
+    if (::fcntl(stream, F_GETFD) < 0) static_cast<void>(::open("/dev/null", O_RDWR));
+  }
+}
+
+// What was to be printed and is not (a full disk) is a failure, too. A reader that has seen enough
+// is none (`| head`).
+int with_output_written(int code) {
+  errno = 0;
+  const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
+  if (written || errno == EPIPE || code != exit_done) return code;
+  std::fprintf(stderr, "coterie: cannot write to standard output: %s\n", std::strerror(errno));
+  return exit_input_output;
+}
+
+}  // namespace
+
+int run_program(int count, char** words, int (*run)(Arguments)) {
+  fill_standard_streams();
+  // The system's other name services are modules for its own C library, not for the bundled one.
+  if (os::runs_from_tarball()) ::__nss_configure_lookup("hosts", "files dns");
+  const std::vector<std::string> arguments(words + 1, words + count);
+  return with_output_written(run(arguments));
+}
+
+}  // namespace coterie::cli

@@ -1,0 +1,93 @@
+// See creations.h.
+#include "coterie/server/state/keyspace/creations.h"
+
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+
+namespace coterie::state {
+
+namespace {
+
+uint64_t hash_in(uint8_t db, const KeyPlace& place) {
+  return place.hash + db * uint64_t{0x9e3779b97f4a7c15};
+}
+
+uint64_t bucket_of(uint64_t hash) { return hash >> (64 - Creations::bucket_bits); }
+
+}  // namespace
+
+uint64_t CreationTraits::place(Probe number) { return number << (32 - Creations::bucket_bits); }
+
+uint64_t CreationTraits::digest(const CreationBucket& bucket) {
+  Digest digest;
+  digest.add(bucket.number);
+  digest.add(bucket.forgotten.value);
+  for (unsigned i = 0; i < bucket.named; ++i) {
+    digest.add(bucket.creations[i].hash);
+    digest.add(bucket.creations[i].revision.value);
+  }
+  return digest.value();
+}
+
+void Creations::note(uint8_t db, const KeyPlace& place, Revision revision) {
+  const uint64_t hash = hash_in(db, place);
+  CreationBucket* bucket = buckets_.find_for_write(bucket_of(hash));
+  if (bucket == nullptr) {
+    CreationBucket fresh;
+    fresh.number = static_cast<uint32_t>(bucket_of(hash));
+    bucket = buckets_.insert(fresh).first;
+  }
+  const auto begin = bucket->creations.begin();
+  auto end = begin + bucket->named;
+  auto leaves = std::find_if(begin, end, [&](const Creation& one) { return one.hash == hash; });
+  if (leaves == end && bucket->named == CreationBucket::named_max) {
+    leaves = begin;
+    // The step of a transaction across groups can have an older revision than those before it.
+    bucket->forgotten = std::max(bucket->forgotten, begin->revision);
+  }
+  if (leaves != end) {
+    std::move(leaves + 1, end, leaves);
+    --end;
+  }
+  *end = {hash, revision};
+  bucket->named = static_cast<uint32_t>(end - begin) + 1;
+}
+
+void Creations::note_swap(uint8_t db, Revision revision) {
+  swaps_[db] = revision;
+  last_swap_ = std::max(last_swap_, revision);
+}
+
+bool Creations::since(uint8_t db, const KeyPlace& place, Revision revision) const {
+  if (revision < begun_ || revision < swaps_[db]) return true;
+  const uint64_t hash = hash_in(db, place);
+  const CreationBucket* bucket = buckets_.find(bucket_of(hash));
+  if (bucket == nullptr) return false;
+  for (unsigned i = 0; i < bucket->named; ++i) {
+    if (bucket->creations[i].hash == hash) return bucket->creations[i].revision > revision;
+  }
+  return bucket->forgotten > revision;
+}
+
+void Creations::add_to(Digest& digest) const {
+  digest.add(begun_.value);
+  digest.add(buckets_.digest());
+  if (!last_swap_) return;
+  for (const Revision swap : swaps_) digest.add(swap.value);
+}
+
+// The revisions may be in any order, because a step has that of its rehearsal.
+bool Creations::restore(const CreationBucket& bucket) {
+  if (bucket.named == 0 || bucket.named > CreationBucket::named_max) return false;
+  for (unsigned i = 0; i < bucket.named; ++i) {
+    const Creation& one = bucket.creations[i];
+    if (bucket_of(one.hash) != bucket.number) return false;
+    if (COTERIE_MUTANT("shard-snapshot-wants-rising-revisions") && i > 0 &&
+        one.revision < bucket.creations[i - 1].revision)
+      return false;
+  }
+  return buckets_.insert(bucket).second;
+}
+
+}  // namespace coterie::state

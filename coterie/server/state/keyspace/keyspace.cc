@@ -1,0 +1,512 @@
+// See keyspace.h.
+#include "coterie/server/state/keyspace/keyspace.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/keyspace/keyspace_pages.h"
+#include "coterie/server/state/keyspace/prefix_meter.h"
+
+namespace coterie::state {
+
+namespace {
+
+RecordTraits::Probe probe_of(const KeyPlace& place) { return {place.key}; }
+uint64_t place_in_table(const KeyPlace& place) { return RecordTraits::place_of_hash(place.hash); }
+
+bool replaces_deadline(const Record& old, int64_t deadline_ms) {
+  return old.deadline_ms() != deadline_ms && !COTERIE_MUTANT("old-deadline-stays");
+}
+
+}  // namespace
+
+uint64_t RecordTraits::digest(const SharedRecord& shared) {
+  const Record& record = *shared;
+  Digest digest;
+  digest.add(record.key());
+  digest.add(record.revision.value);
+  digest.add(static_cast<uint64_t>(record.deadline_ms()));
+  digest.add(record.value.digest());
+  return digest.value();
+}
+
+Keyspace::Keyspace() = default;
+Keyspace::Keyspace(const Keyspace& other)
+    : databases_(other.databases_),
+      memory_bytes_(other.memory_bytes_),
+      removed_streams_(other.removed_streams_),
+      meter_(other.meter_) {
+  for (Database& database : databases_) {
+    if (database.directory != nullptr) ++database.directory->references;
+  }
+}
+Keyspace::Keyspace(Keyspace&& other) noexcept
+    : databases_(std::move(other.databases_)),
+      memory_bytes_(std::exchange(other.memory_bytes_, 0)),
+      removed_streams_(std::move(other.removed_streams_)),
+      meter_(std::move(other.meter_)) {
+  for (Database& database : other.databases_) database = Database{};
+}
+Keyspace& Keyspace::operator=(const Keyspace& other) {
+  Keyspace copy(other);
+  return *this = std::move(copy);
+}
+Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
+  std::swap(databases_, other.databases_);
+  std::swap(memory_bytes_, other.memory_bytes_);
+  std::swap(removed_streams_, other.removed_streams_);
+  std::swap(meter_, other.meter_);
+  return *this;
+}
+Keyspace::~Keyspace() {
+  for (Database& database : databases_) release(database.directory);
+}
+
+void Keyspace::release(Directory* directory) {
+  if (directory == nullptr || --directory->references > 0) return;
+  for (Page* page : directory->entries) {
+    if (page == nullptr || --page->references > 0) continue;
+    reclaim_in_steps(page, Page::free_next_table);
+  }
+  delete directory;
+}
+
+auto Keyspace::slot_table(uint8_t db, uint16_t slot) const -> const SlotTable* {
+  const Directory* directory = databases_[db].directory;
+  if (directory == nullptr) return nullptr;
+  const Page* page = directory->entries[slot / page_slots];
+  if (page == nullptr) return nullptr;
+  const SlotTable& table = page->tables[slot % page_slots];
+  return table.empty() ? nullptr : &table;
+}
+
+bool Keyspace::page_empty(uint8_t db, uint16_t slot) const {
+  const Directory* directory = databases_[db].directory;
+  const Page* page = directory == nullptr ? nullptr : directory->entries[slot / page_slots];
+  return page == nullptr || page->records == 0;
+}
+
+auto Keyspace::page_for_write(uint8_t db, uint16_t slot) -> Page& {
+  Directory*& directory = databases_[db].directory;
+  if (directory == nullptr) {
+    directory = new Directory;
+  } else if (directory->references > 1) {
+    auto* copy = new Directory(*directory);
+    for (Page* page : copy->entries) {
+      if (page != nullptr) ++page->references;
+    }
+    --directory->references;
+    copy->references = 1;
+    directory = copy;
+  }
+  Page*& page = directory->entries[slot / page_slots];
+  if (page == nullptr) {
+    page = new Page;
+  } else if (page->references > 1) {
+    auto* copy = new Page(*page);
+    --page->references;
+    copy->references = 1;
+    page = copy;
+  }
+  page->digest_known = false;
+  return *page;
+}
+
+const Record* Keyspace::find_stored(uint8_t db, const KeyPlace& place) const {
+  const SlotTable* table = slot_table(db, place.slot);
+  if (table == nullptr) return nullptr;
+  const SharedRecord* record = table->find(probe_of(place), place_in_table(place));
+  return record == nullptr ? nullptr : record->get();
+}
+
+SharedRecord* Keyspace::find_stored_for_write(uint8_t db, const KeyPlace& place) {
+  if (slot_table(db, place.slot) == nullptr) return nullptr;
+  SlotTable& table = page_for_write(db, place.slot).tables[place.slot % page_slots];
+  SharedRecord* record = table.find_for_write(probe_of(place), place_in_table(place));
+  if (watcher_ != nullptr && record != nullptr) [[unlikely]]
+    watcher_->changing(place, record->get());
+  return record;
+}
+
+const Record* Keyspace::find(uint8_t db, const KeyPlace& place, int64_t now_ms) const {
+  const Record* record = find_stored(db, place);
+  return record == nullptr || record->expired(now_ms) ? nullptr : record;
+}
+
+Revision Keyspace::revision(uint8_t db, const KeyPlace& place, int64_t now_ms) const {
+  const Record* record = find(db, place, now_ms);
+  return record == nullptr ? Revision{} : record->revision;
+}
+
+void Keyspace::prefetch(uint8_t db, std::span<const std::string_view> keys) const {
+  constexpr uint64_t records_least = 16'384;  // fewer stay in the cache
+  if (keys.size() < 2 || records(db) < records_least) return;
+  std::array<SlotTable::Prefetcher, prefetch_keys_max> all;
+  size_t count = 0;
+  for (const std::string_view key : keys.first(std::min(keys.size(), all.size()))) {
+    const KeyPlace place(key);
+    if (const SlotTable* table = slot_table(db, place.slot))
+      all[count++] = {*table, place_in_table(place)};
+  }
+  const std::span group(all.data(), count);
+  for (bool more = true; std::exchange(more, false);) {
+    for (auto& prefetcher : group) more |= prefetcher.step();
+  }
+  for (const auto& prefetcher : group) {
+    if (const SharedRecord* record = prefetcher.element()) record->prefetch();
+  }
+}
+
+template <class Content>
+int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& content,
+                              Revision revision, int64_t deadline_ms, const Record** stored) {
+  Page& page = page_for_write(db, place.slot);
+  SlotTable& table = page.tables[place.slot % page_slots];
+  const auto [shared, is_new] = table.find_or_insert(probe_of(place), place_in_table(place));
+  if (watcher_ != nullptr) [[unlikely]]
+    watcher_->changing(place, shared->get());
+  int64_t end_before = INT64_MIN, deadline_before = no_deadline;
+  uint64_t bytes_before = 0;
+  if (is_new) {
+    ++page.records;
+    ++databases_[db].records;
+  } else {
+    const Record& old = **shared;
+    bytes_before = record_bytes(old);
+    if (replaces_deadline(old, deadline_ms)) forget_deadline(db, old);
+    forget_fields(db, old);
+    end_before = old.end_ms();
+    deadline_before = old.deadline_ms();
+    if (old.value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
+  }
+  Record& record = shared->assign(place.key, std::forward<Content>(content), deadline_ms);
+  record.revision = revision;
+  if (deadline_before != deadline_ms) note_deadline(db, record);
+  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
+  note_fields(db, record);
+  if (is_new && table.size() == crowded_keys) [[unlikely]]
+    set_deadlines_apart(db, place.slot);
+  if (stored != nullptr) *stored = &record;
+  return end_before;
+}
+
+int64_t Keyspace::put(uint8_t db, const KeyPlace& place, Value value, Revision revision,
+                      int64_t deadline_ms, const Record** stored) {
+  return put_content(db, place, std::move(value), revision, deadline_ms, stored);
+}
+
+int64_t Keyspace::put(uint8_t db, const KeyPlace& place, std::string_view string, Revision revision,
+                      int64_t deadline_ms, const Record** stored) {
+  return put_content(db, place, string, revision, deadline_ms, stored);
+}
+
+Record* Keyspace::find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms) {
+  SharedRecord* record = find_stored_for_write(db, place);
+  return record == nullptr || (*record)->expired(now_ms) ? nullptr : &record->for_write();
+}
+
+void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
+  find_stored_for_write(db, place)->reallocate();
+}
+
+void Keyspace::update_size(uint8_t db, const Record& record, uint64_t content_bytes_before) {
+  const uint64_t content_bytes = record.value.content_bytes();
+  if (content_bytes != content_bytes_before)
+    resize(db, key_slot(record.key()), record.key(), content_bytes_before, content_bytes);
+}
+
+bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
+  const Record* record = find_stored(db, place);
+  if (record == nullptr) return false;
+  if (watcher_ != nullptr) [[unlikely]]
+    watcher_->changing(place, record);
+  if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
+  const bool live = !record->expired(now_ms);
+  Page& page = page_for_write(db, place.slot);
+  resize(db, place.slot, record->key(), record_bytes(*record), 0);
+  if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
+  forget_fields(db, *record);
+  page.tables[place.slot % page_slots].take(probe_of(place));
+  --page.records;
+  --databases_[db].records;
+  return live;
+}
+
+bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_ms,
+                            Revision revision, int64_t now_ms) {
+  SharedRecord* shared = find_stored_for_write(db, place);
+  if (shared == nullptr || (*shared)->expired(now_ms)) return false;
+  const uint64_t bytes_before = record_bytes(**shared);
+  forget_deadline(db, **shared);
+  forget_fields(db, **shared);
+  Record& record = shared->set_deadline(deadline_ms);
+  record.revision = revision;
+  note_fields(db, record);
+  note_deadline(db, record);
+  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
+  return true;
+}
+
+void Keyspace::swap(uint8_t db, uint8_t other) {
+  for (const uint8_t emptied : {db, other}) {
+    if (records(emptied) > 0) removed_streams_.push_back({emptied, std::nullopt});
+  }
+  std::swap(databases_[db], databases_[other]);
+  if (meter_ != nullptr) meter_for_write().swap(db, other);
+}
+
+void Keyspace::flush(uint8_t db) {
+  if (watcher_ != nullptr && records(db) > 0) watcher_->flushing(db);
+  if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
+  release(databases_[db].directory);
+  memory_bytes_ -= databases_[db].memory_bytes;
+  databases_[db] = Database{};
+  if (meter_ != nullptr) meter_for_write().flush(db);
+}
+
+void Keyspace::release_slot(uint8_t db, uint16_t slot) {
+  if (slot_table(db, slot) == nullptr) return;
+  Page& page = page_for_write(db, slot);
+  SlotTable& table = page.tables[slot % page_slots];
+  page.records -= table.size();
+  table.clear();
+}
+
+auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes)
+    -> SlotTable {
+  Page& page = page_for_write(db, slot);
+  SlotTable& own = page.tables[slot % page_slots];
+  page.records += table.size() - own.size();
+  databases_[db].records += table.size() - own.size();
+  const uint64_t growth = bytes - std::exchange(page.bytes[slot % page_slots], bytes);
+  databases_[db].memory_bytes += growth;
+  memory_bytes_ += growth;
+  return std::exchange(own, std::move(table));
+}
+
+Keyspace Keyspace::records_of(uint8_t db) const {
+  Keyspace copy;
+  Database& own = copy.databases_[db];
+  own.directory = databases_[db].directory;
+  if (own.directory != nullptr) ++own.directory->references;
+  own.records = records(db);
+  own.memory_bytes = copy.memory_bytes_ = memory_bytes(db);
+  return copy;
+}
+
+// REQUIRES: the slot's page was taken for writing
+void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
+                      uint64_t bytes) {
+  const uint64_t growth = bytes - bytes_before;  // modulo 2^64
+  if (growth == 0) return;
+  databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots] += growth;
+  databases_[db].memory_bytes += growth;
+  memory_bytes_ += growth;
+  if (meter_ != nullptr) [[unlikely]]
+    meter_for_write().change(db, key, static_cast<int64_t>(growth));
+}
+
+void Keyspace::forget_deadline(uint8_t db, const Record& record) {
+  if (record.deadline_ms() == no_deadline) return;
+  databases_[db].deadlines.erase(record.deadline_ms(), record.key());
+}
+
+void Keyspace::note_deadline(uint8_t db, const Record& record) {
+  if (record.deadline_ms() == no_deadline) return;
+  databases_[db].deadlines.insert(record.deadline_ms(), record.key());
+}
+
+uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed) {
+  uint64_t removed = 0;
+  for (; removed < most; ++removed) {
+    unsigned earliest = databases;
+    int64_t deadline_ms = now_ms;
+    for (unsigned db = databases; db-- > 0;) {  // of equal deadlines the lowest database goes first
+      const auto& deadlines = databases_[db].deadlines;
+      if (deadlines.empty() || deadlines.first().deadline_ms > deadline_ms) continue;
+      deadline_ms = deadlines.first().deadline_ms;
+      earliest = db;
+    }
+    if (earliest == databases) return removed;
+    const Bytes key = databases_[earliest].deadlines.first().key;
+    erase(static_cast<uint8_t>(earliest), KeyPlace(key.view()), now_ms);
+    if (on_removed) on_removed(static_cast<uint8_t>(earliest), key.view());
+  }
+  return removed;
+}
+
+// Calls visit(tree, time) for each tree that the hash belongs in.
+template <class Visit>
+void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
+  visit(by_first_field, record.value.hash().first_deadline_ms());
+  const int64_t last_ms = record.value.hash().last_deadline_ms();
+  if (last_ms == no_deadline) return;
+  visit(by_last_field, last_ms);
+  if (record.deadline_ms() != no_deadline)
+    visit(by_last_field_and_key, std::max(last_ms, record.deadline_ms()));
+}
+
+void Keyspace::ExpiringHashes::insert(const Record& record) {
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert(ms, record.key()); });
+}
+
+void Keyspace::ExpiringHashes::erase(const Record& record) {
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.erase(ms, record.key()); });
+}
+
+void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
+  Database& own = databases_[db];
+  if (own.deadlines.is_apart(slot)) return;
+  for (DeadlineIndex* index : own.indexes()) index->set_apart(slot);
+  visit_slot(db, slot, 0, [&](const Record& record) {
+    const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record.key()); };
+    if (record.deadline_ms() != no_deadline) move(own.deadlines, record.deadline_ms());
+    if (record.has_field_deadlines()) own.hashes.each_entry(record, move);
+    return true;
+  });
+}
+
+uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
+  return by_last_field.passed(now_ms) - by_last_field_and_key.passed(now_ms);
+}
+
+void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
+                                     const Lost& on_loss, const Removed& before_loss) {
+  for (uint8_t db = 0; db < databases; ++db) {
+    const auto& due = databases_[db].hashes.by_first_field;
+    while (most > 0 && !due.empty() && due.first().deadline_ms <= now_ms) {
+      const Bytes key = due.first().key;
+      const KeyPlace place(key.view());
+      if (before_loss) before_loss(db, key.view());
+      Record* record = find_for_write(db, place, INT64_MIN);
+      COTERIE_ASSERT(record != nullptr);
+      Loss loss = Loss::some_fields;
+      if (record->expired(now_ms)) {
+        loss = record->deadline_ms() <= now_ms ? Loss::expired_key : Loss::all_fields;
+        erase(db, place, now_ms);
+        --most;
+      } else {
+        const uint64_t bytes_before = record->value.content_bytes();
+        forget_fields(db, *record);
+        most -= record->value.hash().remove_expired(now_ms, most);
+        record->revision = revision = revision.next();
+        note_fields(db, *record);
+        update_size(db, *record, bytes_before);
+      }
+      if (on_loss) on_loss(db, key.view(), loss);
+    }
+  }
+}
+
+int64_t Keyspace::next_deadline_ms() const {
+  int64_t next = no_deadline;
+  for (const Database& database : databases_) {
+    if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first().deadline_ms);
+    const auto& hashes = database.hashes.by_first_field;
+    if (!hashes.empty()) next = std::min(next, hashes.first().deadline_ms);
+  }
+  return next;
+}
+
+uint64_t Keyspace::size(uint8_t db, int64_t now_ms) const {
+  const Database& database = databases_[db];
+  if (now_ms == INT64_MAX) return 0;
+  return database.records - database.deadlines.passed(now_ms) - database.hashes.emptied(now_ms);
+}
+
+uint64_t Keyspace::expiring(uint8_t db, int64_t now_ms) const {
+  const Database& database = databases_[db];
+  if (now_ms == INT64_MAX) return 0;
+  return database.deadlines.size() - database.deadlines.passed(now_ms);
+}
+
+uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {
+  const SlotTable* table = slot_table(db, slot);
+  return table == nullptr ? 0 : table->size();
+}
+
+uint64_t Keyspace::slot_bytes(uint8_t db, uint16_t slot) const {
+  if (page_empty(db, slot)) return 0;
+  return databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots];
+}
+
+uint16_t Keyspace::next_used_slot(uint8_t db, uint16_t slot) const {
+  for (unsigned from = slot + 1u; from < slots; from += page_slots - from % page_slots) {
+    if (page_empty(db, static_cast<uint16_t>(from))) continue;
+    const SlotTable* tables = databases_[db].directory->entries[from / page_slots]->tables;
+    const SlotTable* first = tables + from % page_slots;
+    const SlotTable* end = tables + page_slots;
+    const SlotTable* used =
+        std::find_if(first, end, [](const SlotTable& table) { return !table.empty(); });
+    if (used != end) return static_cast<uint16_t>(from + (used - first));
+  }
+  return slots;
+}
+
+const Record* Keyspace::at_rank(uint8_t db, uint64_t rank) const {
+  if (rank >= records(db)) return nullptr;
+  const auto [slot, rank_in_slot] = slot_of_rank(db, rank);
+  return slot_table(db, slot)->at(rank_in_slot)->get();
+}
+
+std::pair<uint16_t, uint64_t> Keyspace::slot_of_rank(uint8_t db, uint64_t rank) const {
+  COTERIE_ASSERT(rank < records(db));
+  const Page* const* entries = databases_[db].directory->entries;
+  unsigned page = 0, table = 0;
+  for (; entries[page] == nullptr || rank >= entries[page]->records; ++page)
+    rank -= entries[page] == nullptr ? 0 : entries[page]->records;
+  for (; rank >= entries[page]->tables[table].size(); ++table)
+    rank -= entries[page]->tables[table].size();
+  return {static_cast<uint16_t>(page * page_slots + table), rank};
+}
+
+uint64_t Keyspace::record_bytes(const Record& record) {
+  constexpr uint64_t bytes_of_any_key = 64, bytes_of_deadline = 32;
+  return bytes_of_any_key + StringValue::content_bytes_of(record.key()) +
+         record.value.content_bytes() +
+         (record.deadline_ms() == no_deadline ? 0 : bytes_of_deadline);
+}
+
+uint64_t Keyspace::page_digest(const Page& page) {
+  if (page.digest_known) return page.digest;
+  uint64_t sum = 0;
+  for (unsigned i = 0; i < page_slots; ++i) {
+    if (page.tables[i].empty()) continue;
+    Digest digest;
+    digest.add(i);
+    digest.add(page.tables[i].digest());
+    sum += digest.value();
+  }
+  auto& cached = const_cast<Page&>(page);
+  cached.digest = sum;
+  cached.digest_known = true;
+  return sum;
+}
+
+uint64_t Keyspace::digest() const {
+  Digest digest;
+  for (const Database& database : databases_) {
+    digest.add(database.records);
+    if (database.records == 0) continue;
+    for (const Page* page : database.directory->entries)
+      digest.add(page == nullptr ? 0 : page_digest(*page));
+  }
+  if (meter_ != nullptr) meter_->add_to(digest);
+  return digest.value();
+}
+
+uint64_t Keyspace::slot_digest(uint16_t slot) const {
+  Digest digest;
+  for (unsigned db = 0; db < databases; ++db) {
+    const SlotTable* table = slot_table(static_cast<uint8_t>(db), slot);
+    if (table == nullptr) continue;
+    digest.add(db);
+    digest.add(table->digest());
+  }
+  return digest.value();
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,299 @@
+// The keyspace: for each of 16 databases an array of 16384 hash slots, each a table of records
+// ordered by the hash of the key, then the key. A copy shares everything; a write copies what it
+// touches: the page of slot references, and the path to the record inside the slot's table
+// (cow_tree.h), so that even a slot with a million keys (hash tags) costs only a path.
+//
+// Expired means deadline_ms <= now_ms. Expired records are not found; they are removed a few at
+// each applied entry, in order of their deadlines. Nobody can tell whether an expired record is
+// still there: it counts as absent everywhere, its revision as 0, and its removal is no change: it
+// takes no revision. A hash is also expired when all its fields are (values/hash.h).
+//
+// Order of keys: slot, hash, key. It is the same on every node and is not disturbed by changes of
+// other keys, so a SCAN cursor is a place in it (scan_cursor.h).
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coterie/base/ids.h"
+#include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/keyspace/deadline_index.h"
+#include "coterie/server/state/keyspace/scan_cursor.h"
+#include "coterie/server/state/values/deadlines.h"
+#include "coterie/server/state/values/record.h"
+#include "coterie/server/state/values/value.h"
+
+namespace coterie::state {
+
+class PrefixMeter;  // prefix_meter.h
+
+// A table has 12 bytes for each key: the upper half of its hash, and the reference to its record.
+struct RecordTraits {
+  using Element = SharedRecord;
+  static constexpr bool ordered = true, uniform_places = true;
+  // Up to some 7 million keys a slot is one leaf, and a search has no inner node to wait for.
+  static constexpr unsigned leaf_max = 510;  // fills a size class
+  struct Probe {
+    std::string_view key;
+    bool operator==(const Probe&) const = default;
+    // Asked only of keys of one place, which are rare.
+    bool operator<(const Probe& other) const {
+      return std::pair(hash_of(key), key) < std::pair(hash_of(other.key), other.key);
+    }
+  };
+  static Probe probe(const SharedRecord& record) { return {record->key()}; }
+  static uint64_t place_of_hash(uint64_t hash) { return hash >> 32; }
+  static uint64_t place(Probe probe) { return place_of_hash(hash_of(probe.key)); }
+  static uint64_t digest(const SharedRecord& record);
+};
+
+// Where a key is: computed once for several uses.
+struct KeyPlace {
+  std::string_view key;
+  uint64_t hash = 0;
+  uint16_t slot = 0;
+
+  KeyPlace() = default;
+  explicit KeyPlace(std::string_view k) : key(k), hash(hash_of(k)), slot(key_slot(k)) {}
+};
+
+// Is told of each change of a keyspace before it is made, also of those that are undone later.
+class KeyspaceWatcher {
+ public:
+  virtual void changing(const KeyPlace& place, const Record* stored) = 0;  // nullptr: a new key
+  virtual void flushing(uint8_t db) = 0;
+
+ protected:
+  ~KeyspaceWatcher() = default;
+};
+
+class Keyspace {
+ public:
+  Keyspace();
+  Keyspace(const Keyspace&);
+  Keyspace& operator=(const Keyspace&);
+  Keyspace(Keyspace&&) noexcept;
+  Keyspace& operator=(Keyspace&&) noexcept;
+  ~Keyspace();
+
+  // The record when it is there and not expired. Valid until the next change.
+  const Record* find(uint8_t db, const KeyPlace& place, int64_t now_ms) const;
+  Revision revision(uint8_t db, const KeyPlace& place, int64_t now_ms) const;  // 0: absent
+  // Brings the records of keys that are about to be used into the processor's cache, which takes
+  // less time for a group than for one after the other. Keys beyond the limit are passed over.
+  static constexpr size_t prefetch_keys_max = 16;
+  void prefetch(uint8_t db, std::span<const std::string_view> keys) const;
+
+  // Inserts or overwrites. The deadline is as given: what was there before is forgotten. Returns
+  // the end_ms() of what was there, INT64_MIN when nothing was. `stored`, if given, gets the record.
+  int64_t put(uint8_t db, const KeyPlace& place, Value value, Revision revision,
+              int64_t deadline_ms, const Record** stored = nullptr);
+  // The same for a string, which is copied once, and over the old one if that is about as long and
+  // not shared.
+  int64_t put(uint8_t db, const KeyPlace& place, std::string_view string, Revision revision,
+              int64_t deadline_ms, const Record** stored = nullptr);
+  // The record for changing its value or revision, not its key or deadline. After the change,
+  // update_size() with the value's content_bytes() of before. nullptr: absent or expired. Valid
+  // until the next change.
+  Record* find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms);
+  void update_size(uint8_t db, const Record& record, uint64_t content_bytes_before);
+  // Moves a record into an allocation that fits its value. REQUIRES: it is there
+  void reallocate(uint8_t db, const KeyPlace& place);
+  // Before and after a change of the value: the deadlines of its fields leave and enter the index.
+  void forget_fields(uint8_t db, const Record& record) {
+    if (record.has_field_deadlines()) databases_[db].hashes.erase(record);
+  }
+  void note_fields(uint8_t db, const Record& record) {
+    if (record.has_field_deadlines()) databases_[db].hashes.insert(record);
+  }
+  // False: absent (an expired record is removed all the same, and false is returned).
+  bool erase(uint8_t db, const KeyPlace& place, int64_t now_ms);
+  bool set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_ms, Revision revision,
+                    int64_t now_ms);
+  void swap(uint8_t db, uint8_t other);  // exchanges all keys, in constant time
+  void flush(uint8_t db);                // removes all keys
+  // For a frozen copy that is read once: lets go of a slot's records, so that their old versions can
+  // be freed. Counts and deadlines stay, so the copy is fit only for reading the other slots.
+  void release_slot(uint8_t db, uint16_t slot);
+  // A copy with the records of one database, and without the indexes of their deadlines.
+  Keyspace records_of(uint8_t db) const;
+  // For slots that move between groups; neither tells the watcher. They exchange whole tables, and
+  // read no key of a slot that has ever had `crowded_keys`, unless prefixes are measured.
+  // REQUIRES: the slots that `arrived` has ever used are empty here
+  static constexpr uint64_t crowded_keys = 16'384;
+  void take_slots(const Keyspace& arrived);
+  void drop_slots(std::span<const uint16_t> dropped);  // their memory is freed later
+  // The watcher belongs to this object: no copy or assignment passes it on. nullptr: none.
+  void watch_by(KeyspaceWatcher* watcher) { watcher_ = watcher; }
+
+  // The streams that were erased or overwritten, in whichever way, since they were last taken:
+  // consumers that wait for them must be told. No part of the state: none outlasts an entry.
+  struct RemovedStream {
+    uint8_t db = 0;
+    std::optional<Bytes> key;  // none: all that the database had
+  };
+  bool has_removed_streams() const { return !removed_streams_.empty(); }
+  std::vector<RemovedStream> take_removed_streams() { return std::exchange(removed_streams_, {}); }
+
+  // Removes up to `most` records whose deadline has passed, the earliest first. Returns how many.
+  using Removed = std::function<void(uint8_t db, std::string_view key)>;
+  uint64_t remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed = {});
+  // Removes up to `most` expired fields of hashes; a hash that has no others goes whole, and counts
+  // as one. A hash that stays has changed, and takes the next `revision`. `before_loss` is called
+  // while the hash is still as it was.
+  enum class Loss : uint8_t { some_fields, all_fields, expired_key };
+  using Lost = std::function<void(uint8_t db, std::string_view key, Loss)>;
+  void remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
+                             const Lost& on_loss = {}, const Removed& before_loss = {});
+  int64_t next_deadline_ms() const;  // of any record or field, no_deadline: none
+
+  uint64_t size(uint8_t db, int64_t now_ms) const;      // without the expired
+  uint64_t expiring(uint8_t db, int64_t now_ms) const;  // of them those that have a deadline
+  // An estimate that depends on keys and values alone. Eviction goes by it, so it is the same in
+  // every version, however that lays out its memory.
+  uint64_t memory_bytes() const { return memory_bytes_; }
+  static uint64_t record_bytes(const Record& record);  // its share of that
+  uint64_t memory_bytes(uint8_t db) const { return databases_[db].memory_bytes; }
+  uint64_t slot_bytes(uint8_t db, uint16_t slot) const;
+  // The same for the keys with certain prefixes. nullptr: no prefix is measured.
+  const PrefixMeter* meter() const { return meter_.get(); }
+  void set_meter(std::shared_ptr<PrefixMeter> meter) { meter_ = std::move(meter); }
+  // Counts some more of the keys that are older than their prefix. REQUIRES: meter()->counting()
+  void count_for_meter();
+  const DeadlineIndex& deadlines(uint8_t db) const { return databases_[db].deadlines; }
+  uint64_t slot_size(uint8_t db, uint16_t slot) const;  // with the expired not yet removed
+  // The first slot behind this one that has a record; `slots`: none.
+  uint16_t next_used_slot(uint8_t db, uint16_t slot) const;
+
+  // Calls visit(const Record&) for live records in order, from a cursor (0: the start), until
+  // `count` records were looked at and all of the last one's position. Returns the cursor to go on
+  // from, 0 at the end. Besides the records it walks over at most 4096 slots, those in empty pages
+  // not counted.
+  template <class Visit>
+  uint64_t scan(uint8_t db, uint64_t cursor, uint64_t count, int64_t now_ms, Visit&& visit,
+                const CursorForm& form = cursor_form) const;
+  // Calls visit(const Record&) -> bool for all records of a slot, the expired too, from a rank on,
+  // until it returns false.
+  template <class Visit>
+  void visit_slot(uint8_t db, uint16_t slot, uint64_t first, Visit&& visit) const {
+    if (const SlotTable* table = slot_table(db, slot))
+      table->visit(first, [&](const SharedRecord& record) { return visit(*record); });
+  }
+  // The same records; a copy of the table is frozen. nullptr: there are none.
+  using SlotTable = CowTree<RecordTraits>;
+  const SlotTable* slot_table(uint8_t db, uint16_t slot) const;
+  // The record of a rank in the order of keys, the expired not yet removed included. nullptr: rank
+  // too high.
+  const Record* at_rank(uint8_t db, uint64_t rank) const;
+  // The slot of that record, and its rank there. REQUIRES: rank < records(db)
+  std::pair<uint16_t, uint64_t> slot_of_rank(uint8_t db, uint64_t rank) const;
+  uint64_t records(uint8_t db) const {
+    return databases_[db].records;
+  }  // the expired not yet removed included
+
+  uint64_t digest() const;
+  uint64_t slot_digest(uint16_t slot) const;
+
+ private:
+  static constexpr unsigned page_slots = 128;
+  static constexpr unsigned pages = slots / page_slots;
+  struct Page;
+  struct Directory;
+  // The hashes whose fields have deadlines.
+  struct ExpiringHashes {
+    DeadlineIndex by_first_field;
+    // For counting keys: those of which all fields expire; and those of them whose key expires too,
+    // by the later of both times.
+    DeadlineIndex by_last_field, by_last_field_and_key;
+
+    void insert(const Record& record);
+    void erase(const Record& record);
+    // Those that are absent although the deadline of their key has not passed.
+    uint64_t emptied(int64_t now_ms) const;
+    template <class Visit>
+    void each_entry(const Record& record, Visit&& visit);
+  };
+  struct Database {
+    Directory* directory = nullptr;  // counted
+    DeadlineIndex deadlines;
+    ExpiringHashes hashes;
+    uint64_t records = 0;
+    uint64_t memory_bytes = 0;
+
+    std::array<DeadlineIndex*, 4> indexes() {
+      return {&deadlines, &hashes.by_first_field, &hashes.by_last_field,
+              &hashes.by_last_field_and_key};
+    }
+  };
+
+  // Keeps the counts of records and bytes right, but neither deadlines nor the meter. Returns the old table.
+  SlotTable exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes);
+  void set_deadlines_apart(uint8_t db, uint16_t slot);
+  bool page_empty(uint8_t db, uint16_t slot) const;
+  Page& page_for_write(uint8_t db, uint16_t slot);
+  const Record* find_stored(uint8_t db, const KeyPlace& place) const;  // also an expired one
+  SharedRecord* find_stored_for_write(uint8_t db, const KeyPlace& place);
+  template <class Content>
+  int64_t put_content(uint8_t db, const KeyPlace& place, Content&& content, Revision revision,
+                      int64_t deadline_ms, const Record** stored);
+  static void release(Directory* directory);
+  PrefixMeter& meter_for_write();
+  void resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
+              uint64_t bytes);
+  void forget_deadline(uint8_t db, const Record& record);
+  void note_deadline(uint8_t db, const Record& record);
+  static uint64_t page_digest(const Page& page);
+
+  std::array<Database, databases> databases_;
+  uint64_t memory_bytes_ = 0;  // of all databases
+  std::vector<RemovedStream> removed_streams_;
+  std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
+  KeyspaceWatcher* watcher_ = nullptr;
+};
+
+template <class Visit>
+uint64_t Keyspace::scan(uint8_t db, uint64_t cursor, uint64_t count, int64_t now_ms, Visit&& visit,
+                        const CursorForm& form) const {
+  constexpr uint64_t slots_walked_max = 4096;
+  const unsigned below_position = 64 - form.position_bits;
+  auto [slot, hash] = decode_cursor(cursor, form);
+  uint64_t looked_at = 0, walked = 0;
+  for (; slot < slots; ++slot, hash = 0) {
+    if (looked_at >= count) return encode_cursor({slot, 0}, form);
+    if (page_empty(db, static_cast<uint16_t>(slot))) {
+      slot |= page_slots - 1;  // the page's last
+      continue;
+    }
+    if (walked++ >= slots_walked_max) return encode_cursor({slot, 0}, form);
+    const SlotTable* table = slot_table(db, static_cast<uint16_t>(slot));
+    if (table == nullptr) continue;
+    std::optional<uint64_t> stop;  // the position of the record that used up `count`
+    uint64_t last = 0;
+    bool more = false;
+    const uint64_t first = hash;
+    table->visit(table->rank_of_place(RecordTraits::place_of_hash(hash)),
+                 [&](const SharedRecord& record) {
+                   const uint64_t own = hash_of(record->key()), here = own >> below_position;
+                   if (own < first) return true;  // a cursor can be finer than a place
+                   if (stop && here != *stop) return more = true, false;
+                   last = here;
+                   if (!record->expired(now_ms)) visit(*record);
+                   if (++looked_at >= count) stop = last;
+                   return true;
+                 });
+    if (more) return encode_cursor({slot, (last + 1) << below_position}, form);
+  }
+  return 0;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,78 @@
+// Whole slots enter and leave a Keyspace (keyspace.h). Clients wait meanwhile, so as little as possible
+// is done for each key.
+#include <utility>
+#include <vector>
+
+#include "coterie/base/assert.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/keyspace/keyspace_pages.h"
+#include "coterie/server/state/keyspace/prefix_meter.h"
+
+namespace coterie::state {
+
+namespace {
+
+using DroppedTables = std::vector<Keyspace::SlotTable>;
+
+// `sign`: 1 for a table that arrives, and -1 for one that leaves.
+void measure_table(PrefixMeter& meter, uint8_t db, const Keyspace::SlotTable& table, int64_t sign) {
+  table.visit(0, [&](const SharedRecord& record) {
+    meter.change(db, record->key(), sign * static_cast<int64_t>(Keyspace::record_bytes(*record)));
+    return true;
+  });
+}
+
+bool free_last_table(void* garbage) {
+  auto* tables = static_cast<DroppedTables*>(garbage);
+  tables->pop_back();
+  if (!tables->empty()) return false;
+  delete tables;
+  return true;
+}
+
+}  // namespace
+
+void Keyspace::take_slots(const Keyspace& arrived) {
+  for (uint8_t db = 0; db < databases; ++db) {
+    if (arrived.records(db) == 0) continue;
+    for (uint16_t slot = 0; slot < slots; slot = arrived.next_used_slot(db, slot)) {
+      const SlotTable* table = arrived.slot_table(db, slot);
+      if (table == nullptr) continue;
+      const SlotTable old = exchange_table(db, slot, *table, arrived.slot_bytes(db, slot));
+      COTERIE_ASSERT(old.empty());
+      if (meter_ != nullptr) measure_table(meter_for_write(), db, *table, 1);
+    }
+    Database& own = databases_[db];
+    const Database& other = arrived.databases_[db];
+    if (!COTERIE_MUTANT("shard-adopted-keys-never-removed")) own.deadlines.merge(other.deadlines);
+    own.hashes.by_first_field.merge(other.hashes.by_first_field);
+    own.hashes.by_last_field.merge(other.hashes.by_last_field);
+    own.hashes.by_last_field_and_key.merge(other.hashes.by_last_field_and_key);
+  }
+}
+
+void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
+  DroppedTables tables;
+  for (uint8_t db = 0; db < databases; ++db) {
+    if (records(db) == 0) continue;
+    Database& own = databases_[db];
+    for (const uint16_t slot : dropped) {
+      if (own.deadlines.is_apart(slot)) {
+        for (DeadlineIndex* index : own.indexes()) index->drop(slot);
+      } else if (!own.deadlines.empty() || !own.hashes.by_first_field.empty()) {
+        visit_slot(db, slot, 0, [&](const Record& record) {
+          forget_deadline(db, record);
+          forget_fields(db, record);
+          return true;
+        });
+      }
+      if (slot_table(db, slot) == nullptr) continue;
+      tables.push_back(exchange_table(db, slot, {}, 0));
+      if (meter_ != nullptr) measure_table(meter_for_write(), db, tables.back(), -1);
+    }
+  }
+  if (!tables.empty()) reclaim_in_steps(new DroppedTables(std::move(tables)), free_last_table);
+}
+
+}  // namespace coterie::state

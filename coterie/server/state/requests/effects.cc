@@ -1,0 +1,15 @@
+// See effects.h.
+#include "coterie/server/state/requests/effects.h"
+
+namespace coterie::state {
+
+void ApplyEffects::clear() {
+  replies.clear();
+  published.clear();
+  opened.clear();
+  closed.clear();
+  unblocked.clear();
+  users_changed = false;
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,395 @@
+// See script_host.h.
+#include "coterie/server/state/scripting/script_host.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/features.h"
+#include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
+#include "coterie/server/script/shebang.h"
+#include "coterie/server/state/access.h"
+#include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/commands/changes/feed_access.h"
+#include "coterie/server/state/commands/definitions.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/undo.h"
+#include "coterie/server/state/execution/command_table.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/scripting/script_memory.h"
+#include "coterie/server/state/scripting/script_pubsub.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/text/errors.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+#include "coterie/server/state/text/replies.h"
+
+namespace coterie::state {
+
+namespace {
+
+using script::Words;
+
+constexpr std::string_view not_allowed = "ERR This Redis command is not allowed from script";
+constexpr std::string_view too_many_messages =
+    "OOM too many messages and notifications at once: publish less at a time";
+
+bool is_about_node(std::string_view name, uint16_t feature_level) {
+  return std::ranges::any_of(commands_about_node(), [&](const CommandDefinition& one) {
+    return same_word(name, one.name) && is_known_at(one, feature_level);
+  });
+}
+
+bool is_callable(const CommandDefinition& command) {
+  if (command.run == nullptr) return command.has(flag_of_script_host);
+  return (command.flags & flag_noscript) == 0;
+}
+
+// TIME is of class write only to get the time of a new entry.
+bool changes_state(const CommandDefinition& command) {
+  return (command.flags & flag_write) != 0 ||
+         (command.kind == CommandClass::write && !command.has(flag_keeps_data));
+}
+
+// nullptr: the user may do everything. The script's own command has been checked, so the user exists.
+const Account* restricted_account(const StateData& state, uint32_t user) {
+  const Account* account = state.users == nullptr ? nullptr : state.users->find(user);
+  return account == nullptr || account->unrestricted() ? nullptr : account;
+}
+
+bool is_unchecked() { return COTERIE_MUTANT("acl-script-calls-unchecked"); }
+
+class StateHost final : public script::Host {
+ public:
+  // `may_grow`: it may go on when the state is out of memory.
+  StateHost(Execution& execution, bool may_write, bool may_grow)
+      : state_(execution.state()),
+        executor_(may_write ? execution.executor() : nullptr),
+        rehearsal_(execution.context().rehearsal),
+        db_(execution.db()),
+        chance_(execution.chance().value_or(0)),
+        may_grow_(may_grow),
+        user_(execution.context().user),
+        account_(restricted_account(state_, execution.context().user)) {}
+
+  Answer call(Words words, uint64_t steps_left) override {
+    reply_ = {};
+    ReplyBuilder reply(64, script_bytes_max(state_));
+    const CommandDefinition* command = find(words);
+    uint64_t steps = 50, matching_steps = 0;
+    if (account_ != nullptr && deny(command, words, reply, matching_steps)) {
+      // The reply is the error.
+    } else if (const std::string error = refusal(command, words); !error.empty()) {
+      reply.error(error);
+      if (command != nullptr && state_.observer != nullptr)
+        state_.observer->refused(*command, error);
+    } else if (&checked_as(*command, words) != command) {
+      // Only the control group counts subscribers.
+      if (state_.shard != nullptr && state_.shard->map == nullptr) return leave_group();
+      if (rehearsal_ != nullptr) rehearsal_->need_control();
+      const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
+      steps = steps_of(state_, db_, *command, words) +
+              answer_pubsub(state_.subscribers, checked_as(*command, words), words.subspan(2),
+                            steps_left, reply);
+    } else if (state_.shard != nullptr && command->run != nullptr &&
+               !script_may_call(state_, *command, words.subspan(command->name_words))) {
+      return leave_group();
+    } else if ((command->flags & flag_denyoom) != 0 && has_outgrown(state_, counted_before_)) {
+      return stop_with(out_of_memory_error(state_));
+    } else if (const std::string over = refusal_by_quota(*command, words); !over.empty()) {
+      return stop_with(over);
+    } else {
+      steps = steps_of(state_, db_, *command, words);
+      if (steps <= steps_left) steps += execute(*command, words, reply);
+      if (rehearsal_ != nullptr && rehearsal_->must_stop()) return leave_group();
+      // A command that finds no room must not leave the script half done.
+      if (failure_of(reply.view()) == Failure::out_of_memory)
+        return stop_with(error_text(reply.view()));
+      if (undo_ && executor_->has_published_too_much()) return stop_with(too_many_messages);
+    }
+    if (reply.too_large() || memory_.exceeded())
+      return {
+          .reply = {}, .steps = UINT64_MAX, .out_of_memory = state_.has(Feature::memory_limits)};
+    reply_ = reply.take();
+    return {reply_.view(), steps + matching_steps + reply_.size() / 16};
+  }
+
+  bool is_command(Words words) const override {
+    return find(words) != nullptr || is_about_node(words[0], 1);  // without those of later levels
+  }
+
+  // The table of the state lacks the categories of the other commands of connections.
+  Leave may_call(Words words) const override {
+    if (account_ == nullptr) return {};
+    const CommandDefinition* command = find(words);
+    if (command == nullptr || (command->run == nullptr && command->group.empty() &&
+                               &checked_as(*command, words) == command))
+      return {.allowed = false};
+    const Permission permission = permission_for(*command, words);
+    return {permission.allowed(), permission.steps};
+  }
+
+  void log(int level, std::string_view text) override {
+    constexpr int notice = 2, lines_max = 100;
+    if (level >= notice && state_.observer != nullptr && ++lines_ <= lines_max)
+      state_.observer->logged(text);
+  }
+
+  // Why the script was stopped for the sake of the cluster's memory; empty: it was not.
+  const std::string& memory_error() const { return memory_error_; }
+
+  // It was stopped because it needs what this state does not have.
+  bool left_group() const { return left_group_; }
+
+  void roll_back() {
+    if (undo_) executor_->roll_back(*undo_);
+  }
+  void finish_accesses(Words keys) { accesses_.finish(keys); }
+
+ private:
+  Answer stop_with(std::string_view error) {
+    memory_error_ = fmt::format("{} (the script was stopped and its changes were undone)", error);
+    return {.reply = {}, .out_of_memory = true};
+  }
+
+  Answer leave_group() {
+    left_group_ = true;
+    return {.reply = {}, .out_of_memory = true};  // an ending that the script cannot catch
+  }
+
+  const CommandDefinition* find(Words words) const {
+    const CommandDefinition* command = command_table().find(words);
+    if (command == nullptr || !is_known_at(*command, state_.feature_level)) return nullptr;
+    return command->subcommands.empty() || words.size() == 1 ? command : nullptr;
+  }
+
+  // The table of the state knows PUBSUB only by its name.
+  const CommandDefinition& checked_as(const CommandDefinition& command, Words words) const {
+    const CommandDefinition* subcommand = pubsub_in_script(command, words, state_.feature_level);
+    return subcommand != nullptr ? *subcommand : command;
+  }
+
+  Permission permission_for(const CommandDefinition& named, Words words) const {
+    const CommandDefinition& command = checked_as(named, words);
+    const Words args = words.subspan(command.name_words);
+    const Permission of_rules =
+        check_permission(account_->rules, command_table(), command, args, state_.feature_level);
+    if (!of_rules.allowed()) return of_rules;
+    Permission of_feeds = check_feed_permission(command_table(), state_, user_, command, db_, args);
+    of_feeds.steps = of_rules.steps;
+    return of_feeds;
+  }
+
+  // True: the user may not call it, and that has been answered. A call that nobody may make passes.
+  bool deny(const CommandDefinition* command, Words words, ReplyBuilder& reply,
+            uint64_t& steps) const {
+    if (command == nullptr || !is_callable(checked_as(*command, words)) ||
+        !arity_fits(*command, words.size(), state_.feature_level))
+      return false;
+    const Permission permission = permission_for(*command, words);
+    steps = permission.steps;
+    if (permission.allowed() || is_unchecked()) return false;
+    const DeniedRequest denied =
+        denied_request(permission, *account_, *command, DeniedRequest::Context::lua);
+    reply.error(denied.error);
+    if (state_.observer != nullptr) state_.observer->denied(denied);
+    return true;
+  }
+
+  // Empty: it may be executed.
+  std::string refusal(const CommandDefinition* command, Words words) const {
+    if (command == nullptr && !is_about_node(words[0], state_.feature_level))
+      return "ERR Unknown Redis command called from script";
+    if (command != nullptr) command = &checked_as(*command, words);
+    if (command != nullptr && !arity_fits(*command, words.size(), state_.feature_level))
+      return "ERR Wrong number of args calling Redis command from script";
+    if (command == nullptr || !is_callable(*command)) return std::string(not_allowed);
+    if (command->asks_to_wait != nullptr && command->asks_to_wait(words.subspan(1)))
+      return fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
+                         command->name);
+    if (changes_state(*command) && executor_ == nullptr)
+      return "ERR Write commands are not allowed from read-only scripts.";
+    if ((command->flags & flag_denyoom) != 0 && !may_grow_ && is_out_of_memory(state_))
+      return std::string(out_of_memory_error(state_));
+    return {};
+  }
+
+  std::string refusal_by_quota(const CommandDefinition& command, Words words) const {
+    if (state_.quotas == nullptr || COTERIE_MUTANT("quota-ignored-by-scripts")) return {};
+    return quota_refusal(state_, command, db_, words.subspan(command.name_words),
+                         may_grow_ ? QuotaMargin::allowance : QuotaMargin::none);
+  }
+
+  // Returns the steps that steps_of() could not foresee.
+  uint64_t execute(const CommandDefinition& command, Words words, ReplyBuilder& reply) {
+    const Words args = words.subspan(command.name_words);
+    const Observation observation(state_.observer, command, db_, args, reply);
+    if (command.run == nullptr) {
+      answer(command, args, reply);
+      return 0;
+    }
+    const bool changes = changes_state(command);
+    if (changes && !undo_) executor_->begin_undo(undo_);
+    Execution::Context context = changes ? executor_->context(command) : reading_context(state_);
+    context.user = user_;
+    context.rehearsal = rehearsal_;
+    context.chance = mix_seed(chance_, ++calls_);
+    context.undo = changes ? &*undo_ : nullptr;
+    // As in Redis, a script that has begun to write is not stopped half way.
+    may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
+    const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
+    Execution execution(context, command, db_, args, reply);
+    memory_.before(context, command, db_, words);
+    run_function(execution);
+    memory_.after(context, command, words);
+    accesses_.after_command();
+    const uint64_t bytes = changes ? state_.keyspace.memory_bytes() : 0;
+    return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
+  }
+
+  void answer(const CommandDefinition& command, Words args, ReplyBuilder& reply) {
+    if (command.number == number::select) return select(args[0], reply);
+    if (command.number == number::info) return info(args, reply);
+    if (args.size() > 1) return reply.error("ERR wrong number of arguments for 'ping' command");
+    args.empty() ? reply.simple("PONG") : reply.bulk(args[0]);
+  }
+
+  void select(std::string_view text, ReplyBuilder& reply) {
+    const auto db = parse_integer(text);
+    if (!db) return reply.error(errors::not_an_integer);
+    if (*db < 0 || *db >= databases) return reply.error("ERR DB index is out of range");
+    db_ = static_cast<uint8_t>(*db);
+    reply.simple("OK");
+  }
+
+  // The fields that every replica knows alike.
+  void info(Words sections, ReplyBuilder& reply) const {
+    std::string text;
+    const auto begin = [&](std::string_view section) {
+      const bool wanted = sections.empty() || std::ranges::any_of(sections, [&](auto word) {
+                            return same_word(word, section) || same_word(word, "all") ||
+                                   same_word(word, "default") || same_word(word, "everything");
+                          });
+      if (wanted) text += fmt::format("{}# {}\r\n", text.empty() ? "" : "\r\n", section);
+      return wanted;
+    };
+    if (begin("Server"))
+      text += fmt::format("redis_version:{}\r\n", script::redis_version(state_.feature_level));
+    if (begin("Memory")) {
+      text += fmt::format("maxmemory:{}\r\nmaxmemory_policy:{}\r\n", state_.settings.maxmemory,
+                          policy_name(state_.settings.policy()));
+    }
+    if (begin("Replication")) text += "role:master\r\n";
+    const bool with_keyspace = begin("Keyspace");
+    for (uint8_t db = 0; with_keyspace && db < databases; ++db) {
+      if (const uint64_t keys = state_.keyspace.size(db, state_.now_ms); keys > 0) {
+        text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, keys,
+                            state_.keyspace.expiring(db, state_.now_ms));
+      }
+    }
+    reply.bulk(text);
+  }
+
+  const StateData& state_;
+  Executor* executor_;  // nullptr: it may only read
+  Rehearsal* rehearsal_;
+  uint8_t db_;
+  uint64_t chance_;
+  uint64_t counted_before_ = counted_bytes(state_);
+  std::string memory_error_;
+  uint64_t calls_ = 0;
+  int lines_ = 0;  // of redis.log
+  bool may_grow_;
+  bool left_group_ = false;
+  uint32_t user_;
+  const Account* account_;    // nullptr: it may do everything
+  std::optional<Undo> undo_;  // from the first change on
+  ScriptMemory memory_{state_};
+  ScriptAccesses accesses_{state_};
+  Reply reply_;
+};
+
+std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
+                          uint64_t setting) {
+  const uint64_t steps = invocation.steps_max;
+  const auto error = [](uint64_t budget, std::string_view rest) {
+    return fmt::format(
+        "ERR the script was stopped and all its changes were undone: it exceeded its budget of {} "
+        "{}",
+        budget, rest);
+  };
+  if (ending == script::Ending::out_of_memory)
+    return error(invocation.bytes_max, "bytes of memory. Let it do less at a time");
+  if (steps < setting)
+    return error(steps, "steps, which was lowered after other long scripts. Send it again");
+  return error(steps, "steps. Let it do less at a time, or raise script-steps-max");
+}
+
+}  // namespace
+
+uint64_t ScriptBudget::next(uint64_t usual, uint16_t feature_level) const {
+  // What follows from the budget grows with it only up to this size, from feature level 5 on.
+  constexpr uint64_t moderate_steps = 50'000'000;
+  const uint64_t base = level_has(feature_level, Feature::large_script_budgets)
+                            ? std::min(usual, moderate_steps)
+                            : usual;
+  const uint64_t least = base / 1024;
+  if (used_ > std::max(100 * base, 2 * usual)) return least;
+  return std::max(least, usual >> std::min<uint64_t>(overruns_, 63));
+}
+
+uint64_t script_bytes_max(const StateData& state) {
+  return std::min(script::Limits::heap_bytes_max, working_bytes(state));
+}
+
+ScriptCache::Rules script_cache_rules(const StateData& state) {
+  if (!state.has(Feature::script_eviction)) return {};
+  return {.by_recent_use = true,
+          .room_bytes = std::min(ScriptCache::bytes_max, script_bytes_max(state) / 4)};
+}
+
+void run_script(Execution& x, script::Invocation invocation, std::optional<uint8_t> flags) {
+  const bool read_only_command = (x.command().flags & flag_readonly) != 0;
+  const bool no_writes = (flags.value_or(0) & script::flag_no_writes) != 0;
+  const bool allow_oom = (flags.value_or(0) & script::flag_allow_oom) != 0;
+  if (flags && !no_writes) {
+    if (read_only_command)
+      return x.reply().error("ERR Can not execute a script with write flag using *_ro command.");
+    if (!allow_oom && is_out_of_memory(x.state()))
+      return x.reply().error(out_of_memory_error(x.state()));
+  }
+  const auto setting = static_cast<uint64_t>(x.settings().script_steps_max);
+  ScriptBudget of_read;
+  ScriptBudget& budget = x.executor() == nullptr ? of_read : x.executor()->script_budget();
+  invocation.steps_max = budget.next(setting, x.feature_level());
+  invocation.bytes_max = script_bytes_max(x.state());
+  invocation.feature_level = x.feature_level();
+  invocation.seed = x.chance().value_or(0);
+  StateHost host(x, !read_only_command && !no_writes, allow_oom);
+  const script::Outcome outcome = script::run(invocation, host);
+  const bool exceeded = outcome.ending != script::Ending::answered;
+  budget.note(outcome.steps, exceeded && !host.left_group());
+  if (!exceeded) x.reply().share(outcome.reply);
+  // In a transaction the reply may have less room than the script had for it.
+  const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();
+  if ((exceeded || refused) && !COTERIE_MUTANT("script-not-undone")) host.roll_back();
+  host.finish_accesses(invocation.keys);
+  if (refused) {
+    x.reply().take();
+    return x.reply().error(reply_refused_error(x.reply().bytes_max()));
+  }
+  if (!exceeded) return;
+  if (host.left_group()) {
+    if (x.executor() != nullptr) x.executor()->note_script_left_group();
+    return x.reply().raw(refusal_answer(Refusal::spans).view());
+  }
+  if (!host.memory_error().empty()) return x.reply().error(host.memory_error());
+  x.reply().error(overrun_error(outcome.ending, invocation, setting));
+}
+
+}  // namespace coterie::state

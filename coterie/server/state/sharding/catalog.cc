@@ -1,0 +1,115 @@
+// See catalog.h.
+#include "coterie/server/state/sharding/catalog.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "coterie/base/codec.h"
+#include "coterie/server/script/shebang.h"
+#include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::state {
+
+// Not in the anonymous namespace, where the codec would not find it.
+static bool operator==(const Quota& a, const Quota& b) {
+  return a.name == b.name && a.prefix == b.prefix && a.db == b.db && a.bytes_max == b.bytes_max;
+}
+
+namespace {
+
+struct Catalog {
+  std::string users;                  // empty: none was ever changed
+  std::vector<std::string> settings;  // name, value, name, value ...
+  std::vector<std::string> libraries;
+  std::vector<Quota> quotas;
+  uint64_t script_flushes = 0;
+  uint64_t time_resets_asked = 0;  // these two as in TimeResets
+  uint64_t time_resets_catalog = 0;
+
+  static constexpr size_t wire_fields_min = 5;
+};
+
+bool install_users(StateData& state, const std::string& encoded) {
+  if (encoded.empty()) return true;
+  Result<Users> users = Users::decode(encoded);
+  if (!users) return false;
+  state.users = std::make_shared<const Users>(*std::move(users));
+  return true;
+}
+
+// Only a library that has changed is compiled.
+bool install_libraries(StateData& state, const std::vector<std::string>& sources) {
+  Libraries libraries;
+  for (const std::string& source : sources) {
+    const auto name = script::library_name(source);
+    const Library* known = name ? state.libraries.find(*name) : nullptr;
+    uint64_t steps_left = script::Limits::load_steps_max;
+    const Result<Library> library = known != nullptr && known->source.view() == source
+                                        ? *known
+                                        : Library::load(source, steps_left);
+    if (!library || !libraries.add(*library)) return false;
+  }
+  state.libraries = std::move(libraries);
+  return true;
+}
+
+bool adopt_quotas(StateData& state, const std::vector<Quota>& wanted) {
+  const std::vector<Quota> before =
+      state.quotas != nullptr ? state.quotas->all : std::vector<Quota>();
+  for (const Quota& old : before) {
+    if (std::ranges::count(wanted, old.name, &Quota::name) == 0) delete_quota(state, old.name);
+  }
+  for (const Quota& quota : wanted) {
+    if (std::find(before.begin(), before.end(), quota) != before.end()) continue;
+    const std::string bytes = std::to_string(quota.bytes_max);
+    const std::string db = std::to_string(quota.db.value_or(0));
+    std::vector<std::string_view> words{quota.name, bytes};
+    if (!quota.prefix.empty()) words.insert(words.end(), {"PREFIX", quota.prefix});
+    if (quota.db) words.insert(words.end(), {"DB", db});
+    if (!set_quota(state, words)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+Payload encode_catalog(const StateData& control) {
+  Catalog catalog;
+  if (control.users != nullptr) catalog.users = control.users->encode();
+  for (const ClusterSetting& setting : cluster_setting_table()) {
+    // Where the leader of a data group should be is said by the map.
+    if (setting.zone != nullptr || setting.feature_level > control.feature_level) continue;
+    catalog.settings.emplace_back(setting.name);
+    catalog.settings.push_back(setting.print(control.settings));
+  }
+  for (uint64_t rank = 0; rank < control.libraries.size(); ++rank)
+    catalog.libraries.emplace_back(control.libraries.at(rank).source.view());
+  if (control.quotas != nullptr) catalog.quotas = control.quotas->all;
+  catalog.script_flushes = control.shard->script_flushes;
+  catalog.time_resets_asked = control.settings.time_resets.asked;
+  catalog.time_resets_catalog = control.settings.time_resets.catalog;
+  return to_wire(catalog);
+}
+
+bool install_catalog(StateData& state, const Payload& contents) {
+  const Result<Catalog> catalog = from_wire<Catalog>(contents);
+  if (!catalog) return false;
+  const std::vector<std::string_view> words(catalog->settings.begin(), catalog->settings.end());
+  if (!state.settings.set(words, state.feature_level)) return false;
+  if (state.has(Feature::time_resets)) {
+    state.settings.time_resets.asked = catalog->time_resets_asked;
+    state.settings.time_resets.catalog = catalog->time_resets_catalog;
+  }
+  ShardState& shard = shard_for_write(state);
+  shard.maxmemory_of_cluster = static_cast<uint64_t>(state.settings.maxmemory);
+  share_maxmemory(state);
+  if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
+    state.scripts = {};
+  return install_users(state, catalog->users) && install_libraries(state, catalog->libraries) &&
+         adopt_quotas(state, catalog->quotas);
+}
+
+}  // namespace coterie::state
