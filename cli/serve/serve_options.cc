@@ -16,10 +16,10 @@
 #include "cli/serve/limit_options.h"
 #include "cli/serve/login_options.h"
 #include "cli/serve/peer_tls_options.h"
-#include "cli/serve/site_options.h"
 #include "cli/serve/tls_folder.h"
 #include "cli/serve/tls_options.h"
 #include "cli/serve/user_options.h"
+#include "cli/serve/zone_options.h"
 #include "coterie/base/host.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
@@ -571,7 +571,7 @@ Result<server::ServeOptions> check_serve_settings(const ServeSettings& given, st
   COTERIE_CHECK(parse_peer_tls(settings, options));
   COTERIE_CHECK(parse_join(settings, options));
   COTERIE_CHECK(check_limit_settings(settings, options));
-  COTERIE_CHECK(parse_site_options(settings, options));
+  COTERIE_CHECK(parse_zone_options(settings, options));
   COTERIE_CHECK(parse_login_options(settings, options));
   COTERIE_CHECK(check_parameters(settings, options));
   COTERIE_CHECK(parse_user_options(settings, options.node_parameters));

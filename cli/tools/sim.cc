@@ -85,7 +85,7 @@ struct SimFlags {
   uint64_t shards = 0;
   bool quotas = false;
   bool documents = false;
-  bool sites = false;
+  bool zones = false;
   bool shard_first = false;
   bool leases = false;
   bool members = false;
@@ -125,7 +125,7 @@ struct SimFlags {
                  "hostile: some limits are set very low, and different ones in each run");
     flags.on("--encryption", encryption,
              "the nodes encrypt their files, and their keys change while faults strike");
-    flags.on("--sites", sites,
+    flags.on("--sites", zones,
              "nodes have zones and are drained, and clients read with bounds on staleness");
     flags.on("--leases", leases, "leaders and followers answer reads under read leases");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
@@ -248,7 +248,7 @@ const char* plan_flags_error(const SimFlags& given) {
     return "--documents does not go with --recipes or --eventual";
   if (given.feeds > 50) return "--feeds takes 0 to 50";
   if (apart && given.feeds > 0 &&
-      (given.recipes + given.eventual + given.restricted > 0 || given.sites))
+      (given.recipes + given.eventual + given.restricted > 0 || given.zones))
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
   if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
   if (given.shards > 16) return "--shards takes 0 to 16";
@@ -256,7 +256,7 @@ const char* plan_flags_error(const SimFlags& given) {
   if (!given.workload.empty() &&
       (given.everything || given.feeds > 0 || given.quotas || given.documents))
     return "--workload does not go with --everything, --feeds, --quotas or --documents";
-  if (given.workload == "evictions" && given.sites)
+  if (given.workload == "evictions" && given.zones)
     return "--workload evictions does not go with --sites";
   if (!given.workload.empty() && given.shards == 0) return "--workload needs --shards";
   if (!given.workload.empty() && !trial::shard_client_of(given.workload))
@@ -290,7 +290,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.members = given.members;
   plan.faults = given.faults != "none";
   plan.encryption = given.encryption;
-  plan.sites = given.sites;
+  plan.zones = given.zones;
   plan.shard_first = given.shard_first;
   plan.leases = given.leases;
   plan.workload = trial::shard_client_of(given.workload);
@@ -348,7 +348,7 @@ int sim(Arguments arguments) {
     if (flags.given(name)) campaign.flags += fmt::format(" {} {}", name, flags.value(name));
   }
   if (given.encryption) campaign.flags += " --encryption";
-  if (given.sites) campaign.flags += " --sites";
+  if (given.zones) campaign.flags += " --sites";
   if (given.shard_first) campaign.flags += " --shard-first";
   if (given.leases) campaign.flags += " --leases";
   if (given.seed.empty()) return run_many(campaign, given.many);

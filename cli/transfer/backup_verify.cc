@@ -79,10 +79,10 @@ Result<void> record_verification(const std::vector<client::RedisUrl>& urls,
     if (one.verdict.problems.empty() && one.chain.manifest->cluster == node.about.cluster)
       until_ms = std::max(until_ms, one.chain.end_ms());
   }
-  if (until_ms > 0) return node.feed.record(true, until_ms);
+  if (until_ms > 0) return node.reader.record(true, until_ms);
   return fail(Fault::invalid,
               fmt::format("no whole chain is a backup of cluster {}, to which {} belongs",
-                          node.about.cluster.text(), node.feed.address()));
+                          node.about.cluster.text(), node.reader.address()));
 }
 
 void print_verdicts(const std::vector<Verified>& all) {

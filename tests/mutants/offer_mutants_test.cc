@@ -38,7 +38,7 @@ TEST_F(OfferMutants, LeaveAWorkerWaiting) {
   EXPECT_THAT(worker_catches_up_by_snapshot(1), HasSubstr("waits"));
 }
 
-TEST_F(OfferMutants, AreFoundByTheAuditOfDrawnRuns) {
+TEST_F(OfferMutants, AreFoundByTheOracleOfDrawnRuns) {
   for (const char* name : {"offer-not-made", "offer-lapses-unnoticed"}) {
     const auto found = trial::hunt_in_test_run(name);
     ASSERT_TRUE(found) << name;

@@ -45,7 +45,7 @@ shard_bug(replica-reads-unconfirmed WholeNodes.DoNotReadFromAReplicaThatHasJustB
 shard_bug(replica-removed-before-successor-votes Replicas.NoneIsGivenUpWhileItsSuccessorIsDown)
 shard_bug(slow-calls-time-out ShardsOnSlowDisks.FailOverWithoutAnError)
 shard_bug(slow-syncs-untold ShardsOnSlowDisks.CommitTransactionsAcrossGroups)
-shard_bug(stream-skips-gap Channel.DeliversEachMessageOnceAndInOrderDespiteLossAndReordering)
+shard_bug(stream-skips-gap StreamEnd.DeliversEachMessageOnceAndInOrderDespiteLossAndReordering)
 
 # Moves and placement
 shard_bug(adopted-keys-never-removed SlotImport.ACrowdedSlotTakesItsDeadlinesWithIt)

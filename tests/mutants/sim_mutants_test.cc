@@ -115,7 +115,7 @@ std::vector<std::string> within_reach() {
     std::erase(names, name);
   // These need clients that use EVENTUAL: eventual_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("eventual-"); });
-  // These need a plan with sites: sites_mutants_test.cc.
+  // These need a plan with zones: zones_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("drain") || name.starts_with("preferred-zone-") ||
            name.starts_with("staleness-") || name.starts_with("read-token-");

@@ -80,7 +80,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
                                    given);
     put_part(store, segment, header, FrameKind::data, entry.bytes.view());
   }
-  const auto chains = read_catalog(store);
+  const auto chains = read_chains(store);
   if (!chains) return 0;
   (void)verify(store, chains->front(), {});
   (void)find_command(store, *chains, {"del", "key"}, {});

@@ -92,9 +92,9 @@ TEST(Backups, CanBeRunAgainAfterAnInterruptionAtAnyPoint) {
     MemoryStore again = store;
     again.changes_left = UINT64_MAX;
     ASSERT_TRUE(source.back_up(again)) << changes;
-    EXPECT_TRUE(verify(again, read_catalog(again)->back(), {})->problems.empty()) << changes;
+    EXPECT_TRUE(verify(again, read_chains(again)->back(), {})->problems.empty()) << changes;
   }
-  EXPECT_NE(read_catalog(store)->front().name, oldest);
+  EXPECT_NE(read_chains(store)->front().name, oldest);
 }
 
 TEST(Backups, GoOnContinuouslyWithoutTheirNodeAndWithoutAGap) {
@@ -110,7 +110,7 @@ TEST(Backups, GoOnContinuouslyWithoutTheirNodeAndWithoutAGap) {
   ASSERT_TRUE(shipper.run());
   EXPECT_GE(shipper.report().head.position.index + 1, source.newest());  // but for its own record
   EXPECT_FALSE(shipper.report().gap_ms);
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   ASSERT_GE(chains.size(), 2u);
   for (size_t i = 1; i < chains.size(); ++i)
     EXPECT_GE(chains[i - 1].head.position.index, chains[i].manifest->position.index);
@@ -154,11 +154,11 @@ TEST(Backups, KeepAnOldChainWhileTheLogOfTheNewOneIsDamaged) {
 // The chain that `source` begins now is restored, continued and kept, though `store` has later times.
 void expect_new_chain_to_count_as_newest(SimulatedSource& source, MemoryStore& store) {
   const std::string newer = source.back_up(store, {.full = true})->head.chain;
-  const auto restored = [&] { return chains_for(*read_catalog(store), {})->front()->name; };
+  const auto restored = [&] { return chains_for(*read_chains(store), {})->front()->name; };
   EXPECT_EQ(restored(), newer);
   source.cluster.fill(source.given, 1, "later");
   EXPECT_EQ(source.back_up(store)->head.chain, newer);
-  removed_chains(store, read_catalog(store)->back().end_ms() * 2);
+  removed_chains(store, read_chains(store)->back().end_ms() * 2);
   EXPECT_EQ(restored(), newer);
 }
 
@@ -171,7 +171,7 @@ TEST(Backups, KeepTheirOrderWhenAClockGoesBack) {
   ASSERT_TRUE(source.back_up(store));
   source.cluster.simulation.step_wall_clock(NodeId(source.given), seconds(-3'600));
   expect_new_chain_to_count_as_newest(source, store);
-  EXPECT_EQ(read_catalog(store)->size(), 1u);
+  EXPECT_EQ(read_chains(store)->size(), 1u);
 }
 
 // As when the image of a machine is put back.
@@ -198,7 +198,7 @@ TEST(Backups, KeepTheirOrderWhenANewClusterHasAnEarlierClock) {
   }
   SimulatedSource source(1);
   expect_new_chain_to_count_as_newest(source, store);
-  EXPECT_NE(read_catalog(store)->back().manifest->cluster, old_cluster);
+  EXPECT_NE(read_chains(store)->back().manifest->cluster, old_cluster);
 }
 
 TEST(Backups, NeedTheirKey) {
@@ -215,7 +215,7 @@ TEST(Backups, ChangeTheirKeyOnlyOnPurpose) {
   SimulatedSource source(1);
   MemoryStore store;
   const std::string chain = source.back_up(store, {.keys = keyring_of('a')})->head.chain;
-  store.objects[next_chain_name(*read_catalog(store), 0, 0) + "/snapshot"] = "interrupted";
+  store.objects[next_chain_name(*read_chains(store), 0, 0) + "/snapshot"] = "interrupted";
   const auto before = store.objects;
   SimulatedSource other(1, 2);
   for (SimulatedSource* cluster : {&source, &other}) {
@@ -250,7 +250,7 @@ TEST(Backups, TakeANewKeyWithoutAGapAndNoWrongOne) {
                    .interval = milliseconds(200)});
   ASSERT_TRUE(shipper.run());
   EXPECT_FALSE(shipper.report().gap_ms);
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   ASSERT_EQ(chains.size(), 3u);
   for (size_t i = 0; i < chains.size(); ++i)
     EXPECT_EQ(chains[i].manifest->master_key, keyring_of("abc"[i])->current());
@@ -340,7 +340,7 @@ TEST(Backups, ShowWhereACommandStands) {
   const Index flushed = source.newest();
   ASSERT_TRUE(source.back_up(store));
   const auto found = [&](const std::vector<std::string>& words) {
-    return find_command(store, *read_catalog(store), words, {});
+    return find_command(store, *read_chains(store), words, {});
   };
   EXPECT_EQ(found({"FLUSHALL"})->newest.at(0).position.index, flushed);
   EXPECT_EQ(found({"del", "b"})->newest.at(0).command, "DEL a b");
@@ -350,12 +350,12 @@ TEST(Backups, ShowWhereACommandStands) {
 
 TEST(BackupReaders, AreBoundedAndLoseTheirPlaceWhenIdle) {
   SimulatedSource source(1);
-  std::deque<Feed> feeds;
+  std::deque<NodeReader> readers;
   for (size_t i = 0; i < node::BackupReaders::readers_max; ++i)
-    ASSERT_TRUE(feeds.emplace_back(feed_of(source)).snapshot());
-  Feed late = feed_of(source);
+    ASSERT_TRUE(readers.emplace_back(reader_of(source)).snapshot());
+  NodeReader late = reader_of(source);
   EXPECT_TRUE(says(late.snapshot().error().message, "TRYAGAIN"));
-  feeds.pop_back();
+  readers.pop_back();
   EXPECT_TRUE(late.snapshot());
   source.wait(node::BackupReaders::idle_limit + seconds(1));
   EXPECT_TRUE(says(late.next().error().message, "has not asked for a piece"));

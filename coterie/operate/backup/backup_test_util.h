@@ -166,7 +166,7 @@ class SimulatedSource final : public Source {
   // Whether the backup gives the state that the committed entries up to `moment` lead to.
   AssertionResult restores(MemoryStore& store, const Moment& moment = {},
                            const store::Keyring* keys = nullptr) const {
-    const std::vector<Chain> chains = *read_catalog(store);
+    const std::vector<Chain> chains = *read_chains(store);
     const auto chosen = chains_for(chains, moment);
     if (!chosen) return AssertionFailure() << chosen.error().message;
     const auto replayed = replay(store, *chosen, moment, {keys});
@@ -197,13 +197,15 @@ class SimulatedSource final : public Source {
   uint64_t readers_ = 0;
 };
 
-inline Feed feed_of(Source& source) { return *Feed::connect(source, source.urls().front()); }
+inline NodeReader reader_of(Source& source) {
+  return *NodeReader::connect(source, source.urls().front());
+}
 
 // The names of the chains that the retention of the newest chain's cluster removes.
 inline std::vector<std::string> removed_chains(MemoryStore& store, int64_t now_ms) {
   std::vector<std::string> names;
   const auto note = [&names](const std::string& name) { names.push_back(name); };
-  const ClusterId cluster = read_catalog(store)->back().manifest->cluster;
+  const ClusterId cluster = read_chains(store)->back().manifest->cluster;
   EXPECT_TRUE(remove_old_chains(store, {cluster, now_ms, seconds(1), note}));
   return names;
 }
@@ -222,7 +224,7 @@ inline SharedKeys keyring_of(char current, std::string_view previous = {}) {
 // Those of all chains, in one text.
 inline std::string problems_in(MemoryStore& store, const store::Keyring* keys = nullptr) {
   std::string text;
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   for (const Chain& chain : chains) {
     const Result<Verdict> verdict = verify(store, chain, {keys});
     if (!verdict) return verdict.error().message;

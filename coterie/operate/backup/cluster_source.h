@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "coterie/operate/backup/feed.h"
+#include "coterie/operate/backup/node_reader.h"
 
 namespace coterie::backup {
 

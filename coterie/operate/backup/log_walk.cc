@@ -5,7 +5,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/operate/backup/feed.h"
+#include "coterie/operate/backup/node_reader.h"
 
 namespace coterie::backup {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/chains.h"
 
 namespace coterie::backup {
 

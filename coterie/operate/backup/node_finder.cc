@@ -40,25 +40,25 @@ Result<ReachedNode> NodeFinder::connect_to(RouteId route) {
   return node;
 }
 
-Result<Feed> NodeFinder::open(RouteId route) {
+Result<NodeReader> NodeFinder::open(RouteId route) {
   if (!knows(route)) return fail(Fault::timed_out, "the node has left the cluster, or has moved");
-  return Feed::connect(*source_, router_.url(route));
+  return NodeReader::connect(*source_, router_.url(route));
 }
 
 // The status comes first, because a node that hangs is given less time for it.
 Result<ReachedNode> NodeFinder::greet(RouteId route) {
-  COTERIE_TRY(feed, open(route));
-  const Result<client::NodeView> view = feed.status();
-  if (!view && feed.failed()) return tl::unexpected(view.error());
-  COTERIE_TRY(piece, feed.log(Index(0)));
+  COTERIE_TRY(reader, open(route));
+  const Result<client::NodeView> view = reader.status();
+  if (!view && reader.failed()) return tl::unexpected(view.error());
+  COTERIE_TRY(piece, reader.log(Index(0)));
   if (!cluster_) cluster_ = piece.about.cluster;
   if (view && piece.about.cluster == cluster_) router_.learn(route, *view, source_->now());
-  return ReachedNode{route, std::move(feed), std::move(piece.about)};
+  return ReachedNode{route, std::move(reader), std::move(piece.about)};
 }
 
-void NodeFinder::learn_members(RouteId route, Feed& feed) {
+void NodeFinder::learn_members(RouteId route, NodeReader& reader) {
   if (!knows(route)) return;
-  if (const auto view = feed.status()) router_.learn(route, *view, source_->now());
+  if (const auto view = reader.status()) router_.learn(route, *view, source_->now());
 }
 
 // Nothing probes the other nodes, so what they did before this connection no longer counts.
@@ -78,7 +78,7 @@ Error NodeFinder::stranger_error(const ReachedNode& node) const {
   return {Fault::timed_out,
           fmt::format("{} is a node of cluster {}, and this backup is of cluster {}. To back up "
                       "the other cluster, start the backup again",
-                      node.feed.address(), node.about.cluster.text(), cluster_.text())};
+                      node.reader.address(), node.about.cluster.text(), cluster_.text())};
 }
 
 }  // namespace coterie::backup

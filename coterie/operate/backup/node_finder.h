@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "coterie/client/router.h"
-#include "coterie/operate/backup/feed.h"
+#include "coterie/operate/backup/node_reader.h"
 
 namespace coterie::backup {
 
@@ -15,7 +15,7 @@ using client::RouteId;
 
 struct ReachedNode {
   RouteId route;
-  Feed feed;
+  NodeReader reader;
   node::BackupPiece about;  // the cluster's identity and time
 };
 
@@ -24,15 +24,15 @@ class NodeFinder {
   // `source` outlives the finder. Without `cluster`, it is that of the first node that answers.
   explicit NodeFinder(Source& source, ClusterId cluster = {});
 
-  // Tries each node once, beginning with those that the user has named. Errors as those of a Feed.
+  // Tries each node once, beginning with those that the user has named. Errors as those of a NodeReader.
   // Fault::invalid: every address that is known leads to another cluster.
   Result<ReachedNode> connect();
   // The rest takes any route, also one whose node has left the cluster.
   Result<ReachedNode> connect_to(RouteId route);
   // A further connection, which has not been asked for its cluster.
-  Result<Feed> open(RouteId route);
+  Result<NodeReader> open(RouteId route);
   // Asks a node that was reached which members there are. A user who may not ask learns nothing.
-  void learn_members(RouteId route, Feed& feed);
+  void learn_members(RouteId route, NodeReader& reader);
   // The next connect() tries this node last.
   void leave(RouteId route);
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/test_golden.h"
-#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/chains.h"
 #include "coterie/operate/backup/memory_store_for_test.h"
 #include "coterie/server/encryption/cryptography.h"
 

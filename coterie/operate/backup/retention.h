@@ -5,7 +5,7 @@
 #include <string>
 
 #include "coterie/base/time.h"
-#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/chains.h"
 
 namespace coterie::backup {
 

@@ -61,7 +61,7 @@ inline AssertionResult backups_under_faults_restore(uint64_t seed) {
     if (done && shipper.report().head.position.index < before)
       return AssertionFailure() << "a backup lacks entry " << before.value;
   }
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   for (const Chain& chain : chains) {
     if (!chain.manifest) continue;
     const Verdict verdict = *verify(store, chain, {});
@@ -126,12 +126,12 @@ inline void write_until_compaction(SimulatedSource& source) {
 
 inline AssertionResult a_reader_holds_the_log_for_one_compaction() {
   SimulatedSource source(1);
-  Feed feed = feed_of(source);
-  const Index next = feed.snapshot()->about.position.index.next();
+  NodeReader reader = reader_of(source);
+  const Index next = reader.snapshot()->about.position.index.next();
   write_until_compaction(source);
-  if (!feed.log(next)) return AssertionFailure() << "the log after the snapshot is gone";
+  if (!reader.log(next)) return AssertionFailure() << "the log after the snapshot is gone";
   write_until_compaction(source);
-  if (feed.log(next)) return AssertionFailure() << "a slow reader holds the log for ever";
+  if (reader.log(next)) return AssertionFailure() << "a slow reader holds the log for ever";
   return AssertionSuccess();
 }
 
@@ -164,7 +164,7 @@ inline Chain chain_of_three_segments(SimulatedSource& source, MemoryStore& store
     source.cluster.fill(1, 3);
     EXPECT_TRUE(source.back_up(store, options));
   }
-  return read_catalog(store)->back();
+  return read_chains(store)->back();
 }
 
 inline AssertionResult each_missing_part_is_named() {
@@ -213,7 +213,7 @@ inline AssertionResult the_last_good_chain_stays() {
   SimulatedSource source(1);
   MemoryStore store;
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(source.back_up(store, {.full = true}));
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   store.objects[part_name(chains[2].name, PartKind::snapshot)].back() ^= 1;
   store.objects["notes.txt"] = "not ours";
   EXPECT_TRUE(removed_chains(store, chains[0].end_ms() + 1'000).empty());
@@ -276,7 +276,7 @@ inline AssertionResult the_log_is_shipped_during_removals() {
   SimulatedSource source(1, 1, [](auto& options) { options.replica.snapshot_log_bytes = 1 << 30; });
   MemoryStore store;
   const Index last = source.back_up(store)->head.position.index;
-  const std::string old = read_catalog(store)->back().name;
+  const std::string old = read_chains(store)->back().name;
   for (uint64_t i = 1; i <= 300; ++i) store.objects[segment_name(old, Index(i), last)] = "";
   EXPECT_TRUE(source.back_up(store, {.full = true}));
   source.wait(seconds(3));
@@ -297,7 +297,7 @@ inline AssertionResult the_log_is_shipped_during_removals() {
   }
   EXPECT_TRUE(Shipper(source, store, {.retain = seconds(2)}).run());
   store.on_request = [](std::string_view) {};
-  EXPECT_NE(read_catalog(store)->front().name, old);
+  EXPECT_NE(read_chains(store)->front().name, old);
   if (longest_pause < seconds(2)) return source.restores(store);
   return AssertionFailure() << "nothing was stored for " << longest_pause.ms() << " ms";
 }

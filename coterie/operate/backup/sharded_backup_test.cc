@@ -21,7 +21,7 @@ std::string account_name(uint64_t number) { return fmt::format("account:{}", num
 
 Result<Replayed> back_up_and_load(ShardedSource& source, MemoryStore& store) {
   COTERIE_CHECK(Shipper(source, store, {.fast = true}).round());
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   return replay(store, *chains_for(chains, {}), {}, {});
 }
 
@@ -136,7 +136,7 @@ TEST_F(ShardedBackupFails, WithoutAGroupAndHoldsNobodyUp) {
   ASSERT_FALSE(restored);
   EXPECT_THAT(restored.error().message, HasSubstr("group 4 has no leader"));
   EXPECT_EQ(restored.error().fault, Fault::timed_out);
-  EXPECT_TRUE(read_catalog(store)->empty());
+  EXPECT_TRUE(read_chains(store)->empty());
   EXPECT_EQ(source.run({"set", "b", "in group 2"}), "+OK\r\n");
 }
 
@@ -151,7 +151,7 @@ TEST_F(ShardedBackupFails, WhenAHolderRestartsAndWorksTheNextTime) {
   const Result<Replayed> restored = back_up_and_load(source, store);
   ASSERT_TRUE(restored) << restored.error().message;
   EXPECT_EQ(restored->state.keys(), 61u);
-  const Result<Verdict> verdict = verify(store, read_catalog(store)->back(), {});
+  const Result<Verdict> verdict = verify(store, read_chains(store)->back(), {});
   EXPECT_THAT(verdict->problems, ::testing::IsEmpty());
   EXPECT_EQ(verdict->keys, 61u);
 }
@@ -169,9 +169,9 @@ TEST_F(ShardedBackupFails, AndTheCopiesOfADeadReaderAreDropped) {
 }
 
 TEST_F(ShardedBackupFails, ToLoadIfAPieceIsMissingOrChanged) {
-  auto feed = Feed::connect(source, {});
+  auto reader = NodeReader::connect(source, {});
   std::vector<std::string> pieces;
-  for (auto piece = feed->snapshot(); !piece->data.empty(); piece = feed->next())
+  for (auto piece = reader->snapshot(); !piece->data.empty(); piece = reader->next())
     pieces.push_back(piece->data);
   const auto loads = [](const std::vector<std::string>& all) {
     MergedGroups groups(true);
@@ -212,12 +212,12 @@ TEST(ShardedBackup, AContinuousBackupEndsWithASnapshotWhenTheClusterIsSharded) {
   const Result<void> ended = Shipper(source, store, {.fast = true}).run();
   ASSERT_FALSE(ended);
   EXPECT_THAT(ended.error().message, HasSubstr("no continuous backup"));
-  const std::vector<Chain> chains = *read_catalog(store);
+  const std::vector<Chain> chains = *read_chains(store);
   ASSERT_EQ(chains.size(), 2u);
   EXPECT_EQ(replay(store, {&chains[0]}, {}, {})->state.keys(), 1u);
   EXPECT_EQ(replay(store, *chains_for(chains, {}), {}, {})->state.keys(), 2u);
   EXPECT_EQ(Shipper(source, store, {}).run().error().fault, Fault::refused);
-  EXPECT_EQ(read_catalog(store)->size(), 2u);
+  EXPECT_EQ(read_chains(store)->size(), 2u);
 }
 
 }  // namespace

@@ -52,24 +52,24 @@ void note_ends_of(const std::vector<Chain>& earlier, PartHeader& manifest) {
 }
 
 // Returns the stored bytes. `meanwhile` is called after each piece.
-Result<uint64_t> copy_snapshot(Source& source, Feed& feed, Piece piece, const PartHeader& header,
-                               object_store::ObjectWriter& out, const BackupOptions& options,
-                               const Meanwhile& meanwhile) {
+Result<uint64_t> copy_snapshot(Source& source, NodeReader& reader, Piece piece,
+                               const PartHeader& header, object_store::ObjectWriter& out,
+                               const BackupOptions& options, const Meanwhile& meanwhile) {
   PartWriter part(out, header, options.keys.get());
   uint64_t bytes = 0;
   int asked = 0;
   while (!piece.about.last || !piece.data.empty()) {
     const Instant began = source.now();
-    for (; asked < pieces_under_way; ++asked) COTERIE_CHECK(feed.ask_next());
+    for (; asked < pieces_under_way; ++asked) COTERIE_CHECK(reader.ask_next());
     if (!piece.data.empty()) COTERIE_CHECK(part.add(FrameKind::data, piece.data));
     options.progress("the snapshot", bytes += piece.data.size());
     COTERIE_CHECK(object_store::give_way(meanwhile));
-    COTERIE_TRY(next, feed.receive());
+    COTERIE_TRY(next, reader.receive());
     piece = std::move(next);
     --asked;
     if (!options.fast) source.wait(std::min(source.now() - began, rest_per_piece_max));
   }
-  for (; asked > 0; --asked) COTERIE_CHECK(feed.receive());
+  for (; asked > 0; --asked) COTERIE_CHECK(reader.receive());
   COTERIE_CHECK(part.finish(piece.about.digest));
   return part.stored_bytes();
 }
@@ -95,8 +95,8 @@ tl::unexpected<Error> no_continuous_backup() {
 }
 
 // A backup is of use without the record, so a failure is only noted.
-bool record_time(Feed& feed, int64_t until_ms, const BackupOptions& options) {
-  const Result<void> recorded = feed.record(false, until_ms);
+bool record_time(NodeReader& reader, int64_t until_ms, const BackupOptions& options) {
+  const Result<void> recorded = reader.record(false, until_ms);
   if (!recorded)
     options.note("the cluster has not recorded the time of this backup: " +
                  recorded.error().message);
@@ -114,7 +114,7 @@ struct Shipper::Unwritten {
 
 Result<void> Shipper::round() {
   Result<void> done = work();
-  drop_failed_feed();
+  drop_failed_reader();
   keys_are_fresh_ = false;
   return done;
 }
@@ -180,24 +180,24 @@ Result<void> Shipper::run() {
   last_round_ = true;
   Result<void> done = round();
   // The node may have gone since the round before.
-  return done || feed_ ? done : round();
+  return done || reader_ ? done : round();
 }
 
 void Shipper::learn_members() {
-  if (source_.now() < learn_at_ || !feed_ || feed_->failed()) return;
-  nodes_.learn_members(node_, *feed_);
+  if (source_.now() < learn_at_ || !reader_ || reader_->failed()) return;
+  nodes_.learn_members(node_, *reader_);
   learn_at_ = source_.now() + learn_interval;
 }
 
-void Shipper::drop_failed_feed() {
-  if (!feed_ || !feed_->failed()) return;
-  feed_.reset();
+void Shipper::drop_failed_reader() {
+  if (!reader_ || !reader_->failed()) return;
+  reader_.reset();
   nodes_.leave(node_);
 }
 
 Result<void> Shipper::connect() {
-  drop_failed_feed();
-  if (feed_) return {};
+  drop_failed_reader();
+  if (reader_) return {};
   COTERIE_CHECK(read_from(nodes_.connect()));
   reload_keys();
   return {};
@@ -205,11 +205,11 @@ Result<void> Shipper::connect() {
 
 Result<void> Shipper::read_from(Result<ReachedNode> node) {
   if (!node) return tl::unexpected(node.error());
-  if (continuous_) COTERIE_CHECK(node->feed.announce_continuous());
-  if (node_) options_.note("reading from " + node->feed.address());
+  if (continuous_) COTERIE_CHECK(node->reader.announce_continuous());
+  if (node_) options_.note("reading from " + node->reader.address());
   cluster_ms_ = node->about.until_ms;
   sharded_ = node->about.sharded;
-  feed_ = std::move(node->feed);
+  reader_ = std::move(node->reader);
   node_ = node->route;
   linked_ = false;
   following_until_ = {INT64_MIN};
@@ -252,7 +252,7 @@ Result<void> Shipper::resume() {
   if (last != own) {
     options_.note(fmt::format(
         "warning: {} is a node of cluster {}, but the newest chain in {} is of cluster {}",
-        feed_->address(), nodes_.cluster().text(), store_.location(), last->cluster.text()));
+        reader_->address(), nodes_.cluster().text(), store_.location(), last->cluster.text()));
   }
   reason_ = "there was no backup of this cluster";
   for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
@@ -269,7 +269,7 @@ Result<void> Shipper::resume() {
 // The address of a node that was removed may have gone to another cluster, such as a trial restore.
 void Shipper::prefer_cluster(ClusterId cluster) {
   if (cluster == nodes_.cluster() || source_.urls().size() == 1) return;
-  const std::string first = feed_->address();
+  const std::string first = reader_->address();
   NodeFinder nodes(source_, cluster);
   if (!read_from(nodes.connect())) return;
   options_.note(fmt::format("warning: {} is passed over, because it is a node of cluster {}", first,
@@ -319,9 +319,9 @@ Result<bool> Shipper::ship_log() {
   if (COTERIE_MUTANT("backup-continues-other-history")) linked_ = true;
   // The chain's last entry is read again, to see that the node has the same one.
   Result<Piece> piece = source_.now() < std::exchange(following_until_, Instant{INT64_MIN})
-                            ? feed_->next()
-                            : feed_->log(linked_ ? log.last.index.next() : log.last.index);
-  for (uint64_t received = 0; piece; piece = feed_->next()) {
+                            ? reader_->next()
+                            : reader_->log(linked_ ? log.last.index.next() : log.last.index);
+  for (uint64_t received = 0; piece; piece = reader_->next()) {
     COTERIE_TRY(fits, gather(*piece, log));
     if (!fits) return false;
     options_.progress("the log", received += piece->data.size());
@@ -352,7 +352,7 @@ Result<bool> Shipper::gather(const Piece& piece, Unwritten& log) {
       return fits = linked_ = log.last.is_same_entry(LogPosition::of(entry));
     }
     if (entry.index != log.last.index.next())
-      return fail(Fault::corrupt, feed_->address() + ": its entries are out of order");
+      return fail(Fault::corrupt, reader_->address() + ": its entries are out of order");
     log.last = LogPosition::of(entry);
     if (entry.kind == EntryKind::membership) learn_at_ = {INT64_MIN};
     return true;
@@ -361,7 +361,7 @@ Result<bool> Shipper::gather(const Piece& piece, Unwritten& log) {
     reason_ = fmt::format(
         "{}: its log does not have the last chain's entry {}: the cluster has "
         "lost the end of that history",
-        feed_->address(), log.last.index);
+        reader_->address(), log.last.index);
     return false;
   }
   if (piece.data.size() == repeated_bytes) return true;
@@ -432,7 +432,7 @@ bool Shipper::is_found_damaged() {
   return is_chain_marked(store_, chain, meanwhile()).value_or(false);
 }
 
-// Keeps the log going during long work. Afterwards `feed_` may be another or none, and `chain_` may
+// Keeps the log going during long work. Afterwards `reader_` may be another or none, and `chain_` may
 // have ended, for `reason_`.
 Meanwhile Shipper::meanwhile() {
   return [this]() -> Result<void> {
@@ -456,25 +456,25 @@ Result<void> Shipper::begin_chain() {
   COTERIE_TRY(earlier, read_chain_ends(store_, meanwhile()));
   const RouteId route = node_;
   const auto leave_node = [&](const Error& error) {
-    if (node_ == route) feed_.reset();
+    if (node_ == route) reader_.reset();
     nodes_.leave(route);
     return tl::unexpected(error);
   };
-  auto feed = nodes_.open(route);
-  if (!feed) return leave_node(feed.error());
-  if (continuous_) (void)feed->announce_continuous();  // a failure shows in the next request
-  auto first = feed->snapshot();
+  auto reader = nodes_.open(route);
+  if (!reader) return leave_node(reader.error());
+  if (continuous_) (void)reader->announce_continuous();  // a failure shows in the next request
+  auto first = reader->snapshot();
   if (!first) return leave_node(first.error());
   if (first->about.cluster != nodes_.cluster())
-    return leave_node({Fault::timed_out, feed->address() + " leads to two clusters"});
+    return leave_node({Fault::timed_out, reader->address() + " leads to two clusters"});
   const bool sharded = sharded_ = first->about.sharded;
   const PartHeader header = header_of_snapshot(first->about, source_, earlier);
   const BackupOptions options = options_;  // the keys may be read again during the copy
   const std::string reason = reason_;
   COTERIE_TRY(out, store_.create(part_name(header.chain, PartKind::snapshot)));
   const auto bytes =
-      copy_snapshot(source_, *feed, *std::move(first), header, *out, options, meanwhile());
-  if (!bytes) return feed->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
+      copy_snapshot(source_, *reader, *std::move(first), header, *out, options, meanwhile());
+  if (!bytes) return reader->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
   OpenChain chain{header, header, options.keys, header.until_ms};
   chain.head.kind = PartKind::head;
   chain.manifest.kind = PartKind::manifest;
@@ -487,7 +487,7 @@ Result<void> Shipper::begin_chain() {
   ship_if_possible();
   adopt_chain(std::move(chain), reason);
   has_sharded_snapshot_ = sharded;
-  feed_ = *std::move(feed);  // its node has kept the log since the snapshot
+  reader_ = *std::move(reader);  // its node has kept the log since the snapshot
   node_ = route;
   linked_ = true;
   following_until_ = {INT64_MIN};
@@ -530,26 +530,27 @@ void Shipper::remove_old() {
 }
 
 void Shipper::record() {
-  if (!feed_ || feed_->failed()) return;
+  if (!reader_ || reader_->failed()) return;
   // Below feature level 7 it is refused each time, which is said once.
   const bool first = std::exchange(record_at_, source_.now() + record_interval).ns == INT64_MIN;
   report_.recorded = first || report_.recorded
-                         ? record_time(*feed_, report_.head.until_ms, options_)
-                         : feed_->record(false, report_.head.until_ms).has_value();
+                         ? record_time(*reader_, report_.head.until_ms, options_)
+                         : reader_->record(false, report_.head.until_ms).has_value();
 }
 
 Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& out,
                                     const BackupOptions& options) {
   COTERIE_TRY(node, NodeFinder(source).connect());
-  Feed& feed = node.feed;
-  COTERIE_TRY(first, feed.snapshot());
+  NodeReader& reader = node.reader;
+  COTERIE_TRY(first, reader.snapshot());
   BackupReport report;
   report.head = header_of_snapshot(first.about, source);
-  COTERIE_TRY(bytes, copy_snapshot(source, feed, std::move(first), report.head, out, options, {}));
+  COTERIE_TRY(bytes,
+              copy_snapshot(source, reader, std::move(first), report.head, out, options, {}));
   report.encrypted = current_key(options.keys.get()) != 0;
   report.snapshots = 1;
   report.stored_bytes = bytes;
-  report.recorded = record_time(feed, report.head.until_ms, options);
+  report.recorded = record_time(reader, report.head.until_ms, options);
   return report;
 }
 

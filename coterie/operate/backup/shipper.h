@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "coterie/operate/backup/catalog.h"
+#include "coterie/operate/backup/chains.h"
 #include "coterie/operate/backup/node_finder.h"
 
 namespace coterie::backup {
@@ -77,8 +77,8 @@ class Shipper {
 
   Result<void> work();
   void learn_members();
-  void drop_failed_feed();
-  Result<void> connect();  // unless the feed works
+  void drop_failed_reader();
+  Result<void> connect();  // unless the reader works
   Result<void> read_from(Result<ReachedNode> node);
   void reload_if_requested();
   void reload_keys();
@@ -111,12 +111,12 @@ class Shipper {
 
   NodeFinder nodes_;
   RouteId node_;
-  std::optional<Feed> feed_;
+  std::optional<NodeReader> reader_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
   bool sharded_ = false;
   bool has_sharded_snapshot_ = false;
-  bool linked_ = false;  // the feed's node is known to have the chain's history
-  // Until then the node keeps the feed's place, which is after the chain's end.
+  bool linked_ = false;  // the reader's node is known to have the chain's history
+  // Until then the node keeps the reader's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
 
   bool resumed_ = false;

@@ -7,7 +7,7 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/connection.h"
 #include "coterie/operate/import/replay.h"
 #include "coterie/operate/import/survey.h"
 #include "coterie/server/state/rdb/rdb_file.h"

@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 
 #include "coterie/operate/import/compare.h"
-#include "coterie/operate/import/feed.h"
 #include "coterie/operate/import/full_copy.h"
 #include "coterie/operate/import/import.h"
 #include "coterie/operate/import/lineage.h"
 #include "coterie/operate/import/replay.h"
+#include "coterie/operate/import/replication.h"
 
 namespace coterie::importer {
 
@@ -44,8 +44,8 @@ class ServerImport {
   Result<void> attempt();
   Result<void> discover();
   // These two return false if the source forbids PSYNC.
-  Result<bool> open_feeds();
-  Result<bool> request_feeds(const std::vector<Bookmark>& marks);
+  Result<bool> open_replications();
+  Result<bool> request_replications(const std::vector<Bookmark>& marks);
   Result<Origin> origin_of_copies();
   // False: nothing has been written.
   Result<bool> write_copies();
@@ -72,9 +72,9 @@ class ServerImport {
   int copies_without_catching_up_ = 0;
   Instant worked_at_;  // when the source was last read
 
-  // Of one attempt. Without feeds the source is scanned.
+  // Of one attempt. Without replications the source is scanned.
   Source source_;
-  std::vector<std::unique_ptr<Feed>> feeds_;
+  std::vector<std::unique_ptr<Replication>> replications_;
   std::vector<Bookmark> marks_;  // where their streams begin
   std::vector<Replay> replays_;
   std::vector<char> buffer_ = std::vector<char>(256u << 10);
@@ -96,7 +96,7 @@ Result<Report> ServerImport::run() {
     COTERIE_CHECK(target_.suspend());
     for (const Replay& replay : replays_) needs_full_copy_ |= replay.needs_full_copy();
     replays_.clear();
-    feeds_.clear();
+    replications_.clear();
     if (copies_without_catching_up_ >= copies_max) {
       return fail(Fault::timed_out,
                   fmt::format("{}. {} full copies have not led to an end: if the source logs that "
@@ -126,9 +126,9 @@ Result<void> ServerImport::discover() {
 
 Result<void> ServerImport::attempt() {
   COTERIE_CHECK(discover());
-  COTERIE_TRY(replicates, options_.scan ? Result<bool>(false) : open_feeds());
+  COTERIE_TRY(replicates, options_.scan ? Result<bool>(false) : open_replications());
   report_.method = replicates ? "psync" : "scan";
-  if (!replicates || feeds_[0]->has_full_copy()) {
+  if (!replicates || replications_[0]->has_full_copy()) {
     COTERIE_TRY(written, write_copies());
     if (!written) return {};
   }
@@ -142,17 +142,18 @@ Result<void> ServerImport::attempt() {
   return finish_import(target_, report_);
 }
 
-// A feed that has a full copy is kept.
-Result<bool> ServerImport::request_feeds(const std::vector<Bookmark>& marks) {
-  std::vector<Feed*> asked;
-  for (size_t i = 0; i < feeds_.size(); ++i) {
-    if (feeds_[i] != nullptr && feeds_[i]->has_full_copy()) continue;
-    feeds_[i] = std::make_unique<Feed>(source_.primaries[i].url(), options_);
-    COTERIE_CHECK(feeds_[i]->request(marks.empty() ? std::nullopt : std::optional(marks[i].place)));
-    asked.push_back(feeds_[i].get());
+// A replication that has a full copy is kept.
+Result<bool> ServerImport::request_replications(const std::vector<Bookmark>& marks) {
+  std::vector<Replication*> asked;
+  for (size_t i = 0; i < replications_.size(); ++i) {
+    if (replications_[i] != nullptr && replications_[i]->has_full_copy()) continue;
+    replications_[i] = std::make_unique<Replication>(source_.primaries[i].url(), options_);
+    COTERIE_CHECK(
+        replications_[i]->request(marks.empty() ? std::nullopt : std::optional(marks[i].place)));
+    asked.push_back(replications_[i].get());
   }
-  for (Feed* feed : asked) {
-    const Result<void> answered = feed->await_answer();
+  for (Replication* replication : asked) {
+    const Result<void> answered = replication->await_answer();
     if (answered) continue;
     if (answered.error().fault != Fault::refused) return tl::unexpected(answered.error());
     const std::string why = fmt::format("the source forbids PSYNC ({})", answered.error().message);
@@ -162,14 +163,14 @@ Result<bool> ServerImport::request_feeds(const std::vector<Bookmark>& marks) {
                                       "stop its writers and import without --follow");
     }
     options_.say(why + ": copying with SCAN and DUMP, which misses later writes");
-    feeds_.clear();
+    replications_.clear();
     return false;
   }
   return true;
 }
 
 // The keys of all primaries are mixed in the target, so if one of them starts anew, all do.
-Result<bool> ServerImport::open_feeds() {
+Result<bool> ServerImport::open_replications() {
   marks_.clear();
   COTERIE_TRY(status, target_.status());
   if (!needs_full_copy_ && can_resume(status, name_, options_)) {
@@ -177,17 +178,17 @@ Result<bool> ServerImport::open_feeds() {
     if (can_resume(taken_over, name_, options_))
       marks_ = bookmarks_in(taken_over.position, source_);
   }
-  feeds_.resize(source_.primaries.size());
-  COTERIE_TRY(allowed, request_feeds(marks_));
+  replications_.resize(source_.primaries.size());
+  COTERIE_TRY(allowed, request_replications(marks_));
   if (!allowed || marks_.empty()) return allowed;
-  if (std::ranges::none_of(feeds_, &Feed::has_full_copy)) {
+  if (std::ranges::none_of(replications_, &Replication::has_full_copy)) {
     report_.resumed = has_begun_ = true;
     lineage_.remember(source_);
     options_.say("resuming where the import was interrupted");
     return true;
   }
   options_.say("the source cannot continue where the import was interrupted: copying all again");
-  return request_feeds({});
+  return request_replications({});
 }
 
 Result<Origin> ServerImport::origin_of_copies() {
@@ -214,8 +215,8 @@ Result<bool> ServerImport::write_copies() {
     Primary& primary = source_.primaries[i];
     worked_at_ = client::Stream::now();
     Findings unread;
-    COTERIE_TRY(file,
-                feeds_.empty() ? copy_by_scan(primary, options_, unread) : feeds_[i]->take_copy());
+    COTERIE_TRY(file, replications_.empty() ? copy_by_scan(primary, options_, unread)
+                                            : replications_[i]->take_copy());
     Result<Survey> survey = survey_rdb(file.bytes(), 0, true, options_);
     if (!survey) {
       return fail(survey.error().fault, fmt::format("the copy from {} {}", primary.url().address(),
@@ -246,19 +247,19 @@ void ServerImport::begin_replays() {
     return target_.add(db, words, joined);
   };
   if (options_.existing != Options::Existing::merge) target_.spare_others();
-  replays_.reserve(feeds_.size());
-  for (size_t i = 0; i < feeds_.size(); ++i) {
-    const Replay::Role role{.in_cluster = feeds_.size() > 1,
+  replays_.reserve(replications_.size());
+  for (size_t i = 0; i < replications_.size(); ++i) {
+    const Replay::Role role{.in_cluster = replications_.size() > 1,
                             .leads_functions = i == 0,
                             .merges = options_.existing == Options::Existing::merge,
                             .force = options_.force};
-    replays_.emplace_back(feeds_[i]->first_offset(), marks_[i].db, role, sink, report_);
+    replays_.emplace_back(replications_[i]->first_offset(), marks_[i].db, role, sink, report_);
   }
   target_.position = [this, layout = source_.layout()] {
     std::string text = std::to_string(layout);
     for (size_t i = 0; i < replays_.size(); ++i)
-      text +=
-          fmt::format(" {} {} {}", feeds_[i]->history(), replays_[i].offset(), replays_[i].db());
+      text += fmt::format(" {} {} {}", replications_[i]->history(), replays_[i].offset(),
+                          replays_[i].db());
     return text;
   };
 }
@@ -268,7 +269,7 @@ Result<bool> ServerImport::advance(size_t primary, int64_t limit, Duration wait)
   Replay& replay = replays_[primary];
   COTERIE_CHECK(replay.run(limit));
   if (replay.offset() >= limit) return false;
-  COTERIE_TRY(bytes, feeds_[primary]->read(buffer_, wait));
+  COTERIE_TRY(bytes, replications_[primary]->read(buffer_, wait));
   worked_at_ = client::Stream::now();
   replay.feed(bytes);
   COTERIE_CHECK(replay.run(limit));
@@ -277,13 +278,14 @@ Result<bool> ServerImport::advance(size_t primary, int64_t limit, Duration wait)
 
 Result<void> ServerImport::commit() {
   COTERIE_CHECK(target_.commit());
-  for (size_t i = 0; i < feeds_.size(); ++i) feeds_[i]->acknowledge(replays_[i].offset());
+  for (size_t i = 0; i < replications_.size(); ++i)
+    replications_[i]->acknowledge(replays_[i].offset());
   return {};
 }
 
 Result<void> ServerImport::catch_up_with(size_t primary, const StreamPlace& place) {
   const Replay& replay = replays_[primary];
-  while (replay.offset() < place.offset && place.history == feeds_[primary]->history()) {
+  while (replay.offset() < place.offset && place.history == replications_[primary]->history()) {
     COTERIE_CHECK(advance(primary, place.offset, milliseconds(100)));
     if (replay.offset() >= place.offset) break;
     options_.progress([&] {
@@ -291,7 +293,7 @@ Result<void> ServerImport::catch_up_with(size_t primary, const StreamPlace& plac
                          mebibytes(static_cast<uint64_t>(place.offset - replay.offset())));
     });
   }
-  if (place.history != feeds_[primary]->history()) {
+  if (place.history != replications_[primary]->history()) {
     return fail(Fault::io, source_.primaries[primary].url().address() +
                                " was restarted or has changed its role");
   }

@@ -132,9 +132,9 @@ Result<void> write_libraries(Primary& primary, const Options& options, state::rd
 }  // namespace
 
 Result<Primary> Primary::connect(const client::RedisUrl& url, Duration patience) {
-  COTERIE_TRY(channel, Channel::open(url, patience));
-  COTERIE_TRY(info, channel.ask({"INFO"}));
-  Primary primary(url, std::move(channel), patience);
+  COTERIE_TRY(connection, Connection::open(url, patience));
+  COTERIE_TRY(info, connection.ask({"INFO"}));
+  Primary primary(url, std::move(connection), patience);
   COTERIE_CHECK(primary.check(info));
   primary.facts_ = info_fields(info.text);
   return primary;
@@ -158,7 +158,7 @@ Result<void> Primary::reopen() {
   COTERIE_TRY(fresh, connect(url_, patience_));
   if (fact(fresh.facts_, "run_id") != fact(facts_, "run_id"))
     return fail(Fault::io, url_.address() + " was restarted");
-  channel_ = std::move(fresh.channel_);
+  connection_ = std::move(fresh.connection_);
   db_ = 0;
   return {};
 }
@@ -173,11 +173,11 @@ Result<resp::Value> Primary::ask(std::initializer_list<std::string_view> words) 
 // If SELECT is refused, its reply is the only one.
 Result<std::vector<resp::Value>> Primary::try_in(uint64_t db, const Requests& requests) {
   if (db != db_) {
-    COTERIE_TRY(selected, channel_.ask({"SELECT", std::to_string(db)}));
+    COTERIE_TRY(selected, connection_.ask({"SELECT", std::to_string(db)}));
     if (selected.is_error()) return std::vector<resp::Value>{std::move(selected)};
     db_ = db;
   }
-  return channel_.ask(requests);
+  return connection_.ask(requests);
 }
 
 // No request changes the source, so each may be repeated. A silent server has had its time.

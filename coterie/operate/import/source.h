@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/connection.h"
 #include "coterie/operate/import/import.h"
 #include "coterie/operate/import/spool.h"
 #include "coterie/server/state/format/slot.h"
@@ -58,8 +58,8 @@ class Primary {
   std::bitset<state::slots> slots;  // that it owns
 
  private:
-  Primary(client::RedisUrl url, Channel channel, Duration patience)
-      : url_(std::move(url)), channel_(std::move(channel)), patience_(patience) {}
+  Primary(client::RedisUrl url, Connection connection, Duration patience)
+      : url_(std::move(url)), connection_(std::move(connection)), patience_(patience) {}
   Result<void> reopen();
   Result<std::vector<resp::Value>> try_in(uint64_t db, const Requests& requests);
   Result<std::vector<resp::Value>> ask_in(uint64_t db, const Requests& requests);
@@ -67,7 +67,7 @@ class Primary {
   Samples samples_of(std::span<const std::string> keys, std::vector<resp::Value> replies) const;
 
   client::RedisUrl url_;
-  Channel channel_;
+  Connection connection_;
   Duration patience_;
   InfoFields facts_;
   uint64_t db_ = 0;

@@ -37,9 +37,9 @@ Result<void> TargetLink::connect() {
 Result<void> TargetLink::open(client::RouteId route) {
   route_ = route;
   foreign_.erase(route);
-  COTERIE_TRY(opened,
-              Channel::open(router_.url(route), std::min(options_.patience, reply_patience_max)));
-  channel_.emplace(std::move(opened));
+  COTERIE_TRY(opened, Connection::open(router_.url(route),
+                                       std::min(options_.patience, reply_patience_max)));
+  connection_.emplace(std::move(opened));
   COTERIE_CHECK(check_cluster());
   return learn_members();
 }
@@ -51,21 +51,21 @@ Result<std::string> TargetLink::repeat_unanswered() {
     COTERIE_TRY(objection, one.to_repeating(std::bind_front(&TargetLink::ask_directly, this)));
     if (!objection.empty()) return objection;
   }
-  for (const Unanswered& one : unanswered_) COTERIE_CHECK(channel_->send(one.requests.bytes));
+  for (const Unanswered& one : unanswered_) COTERIE_CHECK(connection_->send(one.requests.bytes));
   return std::string();
 }
 
 Result<resp::Value> TargetLink::ask_directly(std::initializer_list<std::string_view> words) {
-  COTERIE_TRY(reply, channel_->ask(words));
+  COTERIE_TRY(reply, connection_->ask(words));
   if (reply.is_error() && is_temporary(reply.text)) return fail(Fault::io, readable(reply.text));
   return reply;
 }
 
 Result<void> TargetLink::check_cluster() {
-  COTERIE_TRY(info, channel_->ask({"INFO", "coterie"}));
+  COTERIE_TRY(info, connection_->ask({"INFO", "coterie"}));
   if (info.is_error() && !cluster_.empty()) {
     return fail(is_temporary(info.text) ? Fault::io : Fault::refused,
-                fmt::format("{}: {}", channel_->address(), readable(info.text)));
+                fmt::format("{}: {}", connection_->address(), readable(info.text)));
   }
   return check_id(info_fields(info.text)["cluster"], cluster_);
 }
@@ -74,9 +74,9 @@ Result<void> TargetLink::check_cluster() {
 Result<void> TargetLink::check_id(const std::string& found, std::string& known) {
   if (known.empty()) known = found;
   if (found == known) return {};
-  if (found.empty()) return fail(Fault::io, channel_->address() + " is in no cluster");
+  if (found.empty()) return fail(Fault::io, connection_->address() + " is in no cluster");
   foreign_.insert(route_);
-  return fail(Fault::io, channel_->address() + " belongs to another cluster now");
+  return fail(Fault::io, connection_->address() + " belongs to another cluster now");
 }
 
 // A user who may not ask for the members depends on the given nodes.
@@ -84,8 +84,8 @@ Result<void> TargetLink::learn_members() {
   learn_at_ = client::after(members_interval);
   while (survey_ != Survey::none && knows_route()) {
     const bool by_status = survey_ == Survey::status;
-    COTERIE_TRY(reply, by_status ? channel_->ask({"COTERIE", "STATUS"})
-                                 : channel_->ask({"CLUSTER", "NODES"}));
+    COTERIE_TRY(reply, by_status ? connection_->ask({"COTERIE", "STATUS"})
+                                 : connection_->ask({"CLUSTER", "NODES"}));
     if (reply.is_error() && reply.text.starts_with("NOPERM")) {
       survey_ = by_status ? Survey::cluster_nodes : Survey::none;
       continue;
@@ -105,18 +105,18 @@ bool TargetLink::knows_route() const { return std::ranges::count(router_.routes(
 
 // An import may outlast all the members that it knew at first.
 void TargetLink::send(Requests requests, Objection to_repeating) {
-  const bool learns = channel_ && unanswered_.empty() && client::now() >= learn_at_;
-  if (learns && !learn_members()) channel_.reset();
-  if (channel_ && !channel_->send(requests.bytes)) channel_.reset();
+  const bool learns = connection_ && unanswered_.empty() && client::now() >= learn_at_;
+  if (learns && !learn_members()) connection_.reset();
+  if (connection_ && !connection_->send(requests.bytes)) connection_.reset();
   unanswered_.push_back({std::move(requests), std::move(to_repeating)});
 }
 
 Result<std::vector<resp::Value>> TargetLink::read_oldest() {
-  if (!channel_) return fail(Fault::io, "the connection is closed");
+  if (!connection_) return fail(Fault::io, "the connection is closed");
   std::vector<resp::Value> replies;
   replies.reserve(unanswered_.front().requests.count);
   while (replies.size() < unanswered_.front().requests.count) {
-    COTERIE_TRY(reply, channel_->reply());
+    COTERIE_TRY(reply, connection_->reply());
     if (reply.is_error() && is_temporary(reply.text)) return fail(Fault::io, readable(reply.text));
     replies.push_back(std::move(reply));
   }
@@ -156,7 +156,7 @@ Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
   const auto attempt = [&](client::RouteId route) -> Result<void> {
     const Result<void> repeated = repeat_at(route);
     if (repeated) return {};
-    channel_.reset();
+    connection_.reset();
     Error error = repeated.error();
     if (client::now() < refusals_count_from) error.fault = Fault::io;
     if (is_gone())
@@ -168,7 +168,7 @@ Result<std::vector<resp::Value>> TargetLink::fail_over(Instant deadline) {
       failover::try_nodes(router_, {.kind = client::CallKind::write, .deadline = deadline},
                           {client::now, pause_for}, attempt);
   if (done) return replies;
-  channel_.reset();
+  connection_.reset();
   if (done.error().fault == Fault::refused)
     return fail(Fault::refused, "the target " + done.error().message);
   return fail(Fault::outcome_unknown,

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "coterie/client/call_plan.h"
-#include "coterie/operate/import/channel.h"
+#include "coterie/operate/import/connection.h"
 #include "coterie/operate/import/import.h"
 
 namespace coterie::importer {
@@ -57,8 +57,8 @@ class TargetLink {
 
   const Options& options_;
   client::Router router_;
-  client::RouteId route_;  // of `channel_`
-  std::optional<Channel> channel_;
+  client::RouteId route_;  // of `connection_`
+  std::optional<Connection> connection_;
   std::string cluster_, surveyed_cluster_;  // from INFO, and from the list of members
   std::set<client::RouteId> foreign_;       // the routes that last led to another cluster
   Survey survey_ = Survey::status;

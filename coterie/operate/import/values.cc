@@ -56,9 +56,9 @@ class Decoded {
 std::string id_text(state::StreamId id) { return fmt::format("{}-{}", id.ms, id.sequence); }
 
 // Writes a value as commands. The first error of the sink is latched.
-class Parts {
+class ValueWriter {
  public:
-  Parts(std::string_view key, const CommandSink& sink) : key_(key), sink_(sink) {}
+  ValueWriter(std::string_view key, const CommandSink& sink) : key_(key), sink_(sink) {}
 
   Result<void> write(const Value& value, int64_t deadline_ms) {
     send({"DEL", key_});
@@ -199,7 +199,7 @@ Result<void> restore_whole(const RdbItem& item, const CommandSink& sink) {
 Result<void> write_decoded(const RdbItem& item, const Value& value, const CommandSink& sink) {
   if (std::max<uint64_t>(value.content_bytes(), item.value.bytes.size()) <= whole_bytes_max)
     return restore_whole(item, sink);
-  return Parts(item.name, sink).write(value, item.deadline_ms);
+  return ValueWriter(item.name, sink).write(value, item.deadline_ms);
 }
 
 void add_stream_to(Digest& digest, const state::Stream& stream) {

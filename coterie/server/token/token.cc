@@ -20,11 +20,11 @@ tl::unexpected<Error> bad_token(std::string_view why) {
 }
 
 // Decoded.
-struct Parts {
+struct HeaderAndClaims {
   std::string header, claims;
 };
 
-Result<Parts> split_token(std::string_view token) {
+Result<HeaderAndClaims> split_token(std::string_view token) {
   if (token.size() > token_bytes_max)
     return bad_token(fmt::format("is longer than {} bytes", token_bytes_max));
   const auto dots = std::count(token.begin(), token.end(), '.');
@@ -37,7 +37,7 @@ Result<Parts> split_token(std::string_view token) {
   auto claims = from_base64url(token.substr(first + 1, second - first - 1));
   if (!header || !claims || !from_base64url(token.substr(second + 1)))
     return bad_token("is malformed: a part is not base64url without padding");
-  return Parts{*std::move(header), *std::move(claims)};
+  return HeaderAndClaims{*std::move(header), *std::move(claims)};
 }
 
 Result<std::string_view> algorithm_of(const json_t* header) {

@@ -52,7 +52,7 @@ std::string in_words(const CampaignOptions& options) {
   if (!options.plan.hostile) text += ", limits as in production";
   if (!options.plan.faults) text += ", no faults";
   if (options.plan.encryption) text += ", encryption";
-  if (options.plan.sites) text += ", sites";
+  if (options.plan.zones) text += ", sites";
   if (options.plan.leases) text += ", read leases";
   if (options.plan.pause_mean.ns != 0)
     text += fmt::format(", pause {} us", options.plan.pause_mean.ns / 1'000);

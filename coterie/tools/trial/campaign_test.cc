@@ -85,8 +85,8 @@ TEST(Campaign, FailuresAndVacuousSeedsAreInTheResults) {
 // A name that no path has would excuse nothing, and hide a slip of the pen.
 TEST(Campaign, WhatIsOutOfReachIsThere) {
   for (const OutOfReach& path : out_of_reach()) {
-    const auto sites = coverage_marks();
-    EXPECT_TRUE(std::any_of(sites.begin(), sites.end(), [&](const CoverageMark& site) {
+    const auto marks = coverage_marks();
+    EXPECT_TRUE(std::any_of(marks.begin(), marks.end(), [&](const CoverageMark& site) {
       return path.name == site.name;
     })) << path.name;
     EXPECT_FALSE(path.reason.empty());

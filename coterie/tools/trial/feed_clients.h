@@ -13,7 +13,7 @@ namespace coterie::trial {
 
 class FeedClients {
  public:
-  FeedClients(sim::Simulation& simulation, const Plan& plan, Audit& audit);  // all outlive this
+  FeedClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);  // all outlive this
 
   void start();
   void finish() { finished_ = true; }  // they send nothing more

@@ -15,8 +15,8 @@ constexpr Duration visitor_patience = seconds(4);  // a node that is cut off hol
 constexpr size_t visitors_max = 200;
 }  // namespace
 
-LoginClients::LoginClients(sim::Simulation& simulation, const Plan& plan, Audit& audit)
-    : simulation_(simulation), plan_(plan), audit_(audit), random_(mix_seed(plan.seed, 4'004)) {}
+LoginClients::LoginClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
+    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'004)) {}
 
 void LoginClients::start() {
   if (!plan_.logins) return;
@@ -112,9 +112,9 @@ void LoginClients::ask_for_rights(Visitor& visitor) {
 void LoginClients::check(const Visitor& visitor, int64_t rights, Instant asked) {
   const LoginHistory& user = users_[visitor.user];
   const auto fail = [&](const std::string& how) {
-    audit_.fail(fmt::format("node {} serves {}, who logged in at {:.3f} s, {}",
-                            visitor.connection.at(), user.name(),
-                            (visitor.login.from - Instant{0}).seconds(), how));
+    oracle_.fail(fmt::format("node {} serves {}, who logged in at {:.3f} s, {}",
+                             visitor.connection.at(), user.name(),
+                             (visitor.login.from - Instant{0}).seconds(), how));
   };
   if (rights == rights_of_default_user) return;
   if (!user.accepts(visitor.password, visitor.login)) {

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/checks/audit.h"
 #include "coterie/tools/trial/checks/login_check.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -22,7 +22,7 @@ namespace coterie::trial {
 
 class LoginClients {
  public:
-  LoginClients(sim::Simulation& simulation, const Plan& plan, Audit& audit);
+  LoginClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
   // They work for the plan's duration, if the plan has them.
   void start();
@@ -45,7 +45,7 @@ class LoginClients {
 
   sim::Simulation& simulation_;
   const Plan& plan_;
-  Audit& audit_;
+  Oracle& oracle_;
   Random random_;
   Instant end_;
   std::optional<SimClient> administrator_;

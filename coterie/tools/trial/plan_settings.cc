@@ -10,7 +10,7 @@
 #include "coterie/tools/sim/run_length_codec.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/long_work.h"
-#include "coterie/tools/trial/site_clients.h"
+#include "coterie/tools/trial/zone_clients.h"
 
 namespace coterie::trial {
 
@@ -88,7 +88,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
     options.named[NodeId(i)] = fmt::format("node-{}:7579", i);
   options.resp_address = fmt::format("node-{}:7379", node.value);
   options.zone = planned_zone(plan, node);
-  if (plan.shards > 0 && !plan.sites) options.zone = node.value == 1 ? "far" : near_zone;
+  if (plan.shards > 0 && !plan.zones) options.zone = node.value == 1 ? "far" : near_zone;
   // A run writes little: of larger segments it would hold, and read at each start, mostly zeros.
   options.log.segment_bytes = usual_segment_bytes;
   set(options.log.segment_bytes, knobs.segment_kib << 10);

@@ -40,9 +40,9 @@ bool was_without_effect(const resp::Value& reply) {
 
 }  // namespace
 
-RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audit& audit,
+RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle,
                              const std::function<void(std::string&)>& edit)
-    : audit_(audit) {
+    : oracle_(oracle) {
   std::vector<NodeId> nodes(plan.founders());
   for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
   clients_.reserve(plan.recipes);
@@ -51,9 +51,9 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Audi
                                                       mix_seed(mix_seed(plan.seed, 3'701), i),
                                                       plan.dependent_jobs, edit));
   }
-  audit_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
-  audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
-                       int64_t now_ms) { executed(command, reply, now_ms); });
+  oracle_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
+  oracle_.follow([this](const workload::model::Command& command, const resp::Value& reply,
+                        int64_t now_ms) { executed(command, reply, now_ms); });
 }
 
 RecipeClients::~RecipeClients() = default;
@@ -83,15 +83,15 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
                         .reply = reply,
                         .now_ms = now_ms,
                         .woken = std::exchange(woken_, {})};
-  if (was_without_effect(reply) || audit_.broken()) return;
+  if (was_without_effect(reply) || oracle_.broken()) return;
   std::unique_ptr<RecipeJudge>& judge = judges_[call.key];
   if (!judge) judge = judge_for(function);
   const bool foreseen = !reply.is_error() || call.refused_with("LOST") ||
                         call.refused_with("FULL") || call.refused_with("TAKEN") ||
                         (call.verb == "link" && call.refused_with("NOTFOUND"));
   if (const BrokenPromise broken = foreseen ? judge->judge(call) : "no such error is foreseen") {
-    audit_.fail(fmt::format("{} {} {} answers {}: {}", call.key, call.verb,
-                            fmt::join(call.arguments, " "), resp::describe(reply), *broken));
+    oracle_.fail(fmt::format("{} {} {} answers {}: {}", call.key, call.verb,
+                             fmt::join(call.arguments, " "), resp::describe(reply), *broken));
   }
   if (call.verb == "ack" && !reply.is_error()) ++acknowledged_jobs_;
 }

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "coterie/tools/sim/simulation.h"
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/plan/plan.h"
 #include "coterie/tools/trial/recipes/judges.h"
 
@@ -25,7 +25,7 @@ class RecipeClient;
 class RecipeClients {
  public:
   // `edit`, if there, may change the source of each library before it is loaded. All outlive this.
-  RecipeClients(sim::Simulation& simulation, const Plan& plan, Audit& audit,
+  RecipeClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle,
                 const std::function<void(std::string&)>& edit);
   ~RecipeClients();
 
@@ -40,7 +40,7 @@ class RecipeClients {
   void executed(const workload::model::Command& command, const resp::Value& reply, int64_t now_ms);
   void committed(const LoggedTransaction& transaction);
 
-  Audit& audit_;
+  Oracle& oracle_;
   std::vector<std::unique_ptr<RecipeClient>> clients_;
   std::map<std::string, std::unique_ptr<RecipeJudge>> judges_;  // by the key of the object
   std::set<std::string> woken_;                                 // by the call that is executed

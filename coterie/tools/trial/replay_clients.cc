@@ -47,8 +47,8 @@ bool may_forget_replies_early(const Plan& plan) {
 
 }  // namespace
 
-ReplayClients::ReplayClients(sim::Simulation& simulation, const Plan& plan, Audit& audit)
-    : simulation_(simulation), plan_(plan), audit_(audit), random_(mix_seed(plan.seed, 4'003)) {}
+ReplayClients::ReplayClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle)
+    : simulation_(simulation), plan_(plan), oracle_(oracle), random_(mix_seed(plan.seed, 4'003)) {}
 
 void ReplayClients::start() {
   end_ = simulation_.now() + plan_.duration;
@@ -135,8 +135,8 @@ void ReplayClients::heard(const Words& request, const resp::Value& reply) {
     names_taken_ += reply.is_error() ? 0 : 1;
   } else if (reply.text.starts_with("ONCEEXPIRED") && !may_forget_replies_early(plan_) &&
              std::atoll(request[2].c_str()) > number_ - replies_promised) {
-    audit_.fail(fmt::format("ONCE has forgotten number {} of a client whose highest is {}",
-                            request[2], number_));
+    oracle_.fail(fmt::format("ONCE has forgotten number {} of a client whose highest is {}",
+                             request[2], number_));
   }
 }
 

@@ -6,7 +6,7 @@
 // table of FENCE. With Plan::many_names, a third uses so many names that ONCE retires the first ones,
 // and comes back to them.
 //
-// The audit finds a request that is executed twice and a stale token that is accepted. A reply that is
+// The oracle finds a request that is executed twice and a stale token that is accepted. A reply that is
 // forgotten too early is found here.
 #pragma once
 
@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -24,7 +24,7 @@ namespace coterie::trial {
 
 class ReplayClients {
  public:
-  ReplayClients(sim::Simulation& simulation, const Plan& plan, Audit& audit);
+  ReplayClients(sim::Simulation& simulation, const Plan& plan, Oracle& oracle);
 
   // Those that the plan has work for its duration.
   void start();
@@ -41,7 +41,7 @@ class ReplayClients {
 
   sim::Simulation& simulation_;
   const Plan& plan_;
-  Audit& audit_;
+  Oracle& oracle_;
   Random random_;
   Instant end_;
   std::deque<SimClient> connections_;

@@ -111,7 +111,7 @@ std::string write_scenario(const Scenario& scenario, const Remarks& remarks) {
   text +=
       fmt::format("early {}\nfreeze {}\n", plan.early ? "yes" : "no", plan.freeze ? "yes" : "no");
   if (plan.encryption) text += "encryption yes\n";
-  if (plan.sites) text += "sites yes\n";
+  if (plan.zones) text += "sites yes\n";
   if (plan.shard_first) text += "shard-first yes\n";
   if (plan.leases) text += "leases yes\n";
   if (plan.readers) text += "readers yes\n";

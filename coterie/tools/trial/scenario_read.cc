@@ -153,7 +153,7 @@ const std::vector<Setting>& scenario_settings() {
       {"many-names", "yes or no", read_plan_switch<&Plan::many_names>},
       {"ambushes", "yes or no", read_plan_switch<&Plan::ambushes>},
       {"shard-first", "yes or no", read_plan_switch<&Plan::shard_first>},
-      {"sites", "yes or no", read_plan_switch<&Plan::sites>},
+      {"sites", "yes or no", read_plan_switch<&Plan::zones>},
       {"freeze", "yes or no", read_plan_switch<&Plan::freeze>},
   };
   return all;

@@ -219,7 +219,7 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.feeds = 0; });
   any |= try_with([](Plan& plan) { plan.early = false; });
   any |= try_with([](Plan& plan) { plan.encryption = false; });
-  any |= try_with([](Plan& plan) { plan.sites = false; });
+  any |= try_with([](Plan& plan) { plan.zones = false; });
   any |= try_with([](Plan& plan) { plan.leases = false; });
   any |= try_with([](Plan& plan) { plan.readers = false; });
   any |= try_with([](Plan& plan) { plan.logins = false; });

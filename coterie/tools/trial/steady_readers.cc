@@ -4,16 +4,16 @@
 #include <algorithm>
 #include <memory>
 
-#include "coterie/tools/trial/connection_audit.h"
+#include "coterie/tools/trial/connection_check.h"
 
 namespace coterie::trial {
 
 SteadyReaders::SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises,
-                             Audit& audit)
+                             Oracle& oracle)
     : simulation_(simulation),
       plan_(plan),
       promises_(promises),
-      audit_(audit),
+      oracle_(oracle),
       random_(mix_seed(plan.seed, 4'002)) {}
 
 void SteadyReaders::start() {
@@ -35,9 +35,9 @@ void SteadyReaders::read_at(NodeId node) {
                                            plan_.shards == 0 ? &promises_ : nullptr);
   std::vector<std::string> read{"EXISTS", "nothing"};
   if (plan_.shards > 0) {
-    read = {"DUMP", audit_.last_changed_key()};
+    read = {"DUMP", oracle_.last_changed_key()};
     connection.tap([this](NodeId at) {
-      return std::make_unique<ConnectionAudit>(audit_, uint32_t{number}, at);
+      return std::make_unique<ConnectionCheck>(oracle_, uint32_t{number}, at);
     });
   }
   connection.command({{}, {}, read, patience}, [](const workload::Answer&) {});

@@ -1,13 +1,13 @@
 // Readers that keep arriving at every node while earlier reads are stuck there (Plan::readers). The
 // other clients wait for their replies, so a node that has been cut off gets no new read just when it
 // is most likely to answer from an old state. promises.h judges the replies. With shards a node's
-// own state says nothing, so they read the key that has changed last, and connection_audit.h judges.
+// own state says nothing, so they read the key that has changed last, and connection_check.h judges.
 #pragma once
 
 #include <deque>
 #include <map>
 
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan/plan.h"
 
@@ -15,7 +15,7 @@ namespace coterie::trial {
 
 class SteadyReaders {
  public:
-  SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises, Audit& audit);
+  SteadyReaders(sim::Simulation& simulation, const Plan& plan, Promises& promises, Oracle& oracle);
 
   // They read for the plan's duration, if the plan has them.
   void start();
@@ -26,7 +26,7 @@ class SteadyReaders {
   sim::Simulation& simulation_;
   const Plan& plan_;
   Promises& promises_;
-  Audit& audit_;
+  Oracle& oracle_;
   Random random_;
   Instant end_;
   std::map<NodeId, std::deque<SimClient>> connections_;

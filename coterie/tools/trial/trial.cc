@@ -18,7 +18,7 @@
 #include "coterie/tools/trial/cluster/served_node.h"
 #include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/cluster/watched_groups.h"
-#include "coterie/tools/trial/connection_audit.h"
+#include "coterie/tools/trial/connection_check.h"
 #include "coterie/tools/trial/eventual_clients.h"
 #include "coterie/tools/trial/feed_clients.h"
 #include "coterie/tools/trial/judge_history.h"
@@ -32,10 +32,10 @@
 #include "coterie/tools/trial/recipe_clients.h"
 #include "coterie/tools/trial/replay_clients.h"
 #include "coterie/tools/trial/shards/sharding.h"
-#include "coterie/tools/trial/site_clients.h"
 #include "coterie/tools/trial/slow_apply.h"
 #include "coterie/tools/trial/steady_readers.h"
 #include "coterie/tools/trial/subscribers.h"
+#include "coterie/tools/trial/zone_clients.h"
 
 namespace coterie::trial {
 
@@ -68,8 +68,8 @@ class Trial {
     if (plan.shards > 0) add_sharding();
     if (options_.decisions) faults_->record(*options_.decisions);
     for (const auto& [number, client] : plan.clients) add_runner(number, client);
-    if (plan.recipes > 0) recipes_.emplace(simulation_, plan_, audit_, options_.edit_recipe);
-    if (plan.feeds > 0) feeds_.emplace(simulation_, plan_, audit_);
+    if (plan.recipes > 0) recipes_.emplace(simulation_, plan_, oracle_, options_.edit_recipe);
+    if (plan.feeds > 0) feeds_.emplace(simulation_, plan_, oracle_);
   }
 
   TrialReport run() {
@@ -79,10 +79,10 @@ class Trial {
     if (live) read_all();
     if (live && report_.passed()) check_data();
     for (auto& runner : runners_) runner->abandon();
-    if (report_.passed()) watched_.finish_audits();
-    if (audit_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
+    if (report_.passed()) watched_.finish_oracles();
+    if (oracle_holds() && report_.passed()) judge_history(plan_, seen_.history, report_);
     if (report_.passed() && !plan_.changes_members()) check_long_work();
-    if (report_.passed()) check_sites();
+    if (report_.passed()) check_zones();
     if (report_.passed()) check_removed_nodes();
     if (report_.passed() && shards_ && plan_.freeze) shards_->lose_a_majority();
     TrialReport result = report();
@@ -125,8 +125,8 @@ class Trial {
     Promises* promises = generated_ || plan_.shards > 0 ? nullptr : &watched_.control().promises;
     auto client = std::make_shared<SimClient>(simulation_, number, nodes, seed, promises);
     client->tap([this, number](NodeId node) -> std::unique_ptr<Wiretap> {
-      std::unique_ptr<Wiretap> audit = std::make_unique<ConnectionAudit>(audit_, number, node);
-      return shards_ ? shards_->tap(number, std::move(audit)) : std::move(audit);
+      std::unique_ptr<Wiretap> oracle = std::make_unique<ConnectionCheck>(oracle_, number, node);
+      return shards_ ? shards_->tap(number, std::move(oracle)) : std::move(oracle);
     });
     return client;
   }
@@ -149,13 +149,13 @@ class Trial {
     if (!simulation_.touched().empty() && !look()) return false;
     if (!seen_.surprise.empty()) return broken(Failure::surprise, seen_.surprise);
     narrate();
-    return audit_holds();
+    return oracle_holds();
   }
 
-  bool audit_holds() {
+  bool oracle_holds() {
     if (access_.broken()) return broken(Failure::judged, *access_.broken());
-    if (sites_.broken()) return broken(Failure::judged, *sites_.broken());
-    if (!holds(watched_.audits())) return false;
+    if (zones_.broken()) return broken(Failure::judged, *zones_.broken());
+    if (!holds(watched_.oracles())) return false;
     return !shards_ || shards_->wrong().empty() || broken(Failure::judged, shards_->wrong());
   }
 
@@ -271,7 +271,7 @@ class Trial {
     for (auto& runner : runners_) runner->start();
     access_.start();
     eventual_.start();
-    sites_.start();
+    zones_.start();
     readers_.start();
     logins_.start();
     replays_.start();
@@ -283,7 +283,7 @@ class Trial {
       for (auto& runner : runners_) runner->move_to(known);
       access_.move_to(known);
       eventual_.move_to(known);
-      sites_.move_to(known);
+      zones_.move_to(known);
       if (recipes_) recipes_->move_to(known);
       if (feeds_) feeds_->move_to(known);
       if (shards_) shards_->move_to(known);
@@ -319,7 +319,7 @@ class Trial {
     }
     access_.finish(healed);
     eventual_.finish();
-    sites_.finish();
+    zones_.finish();
     if (recipes_) recipes_->finish();
     if (feeds_) feeds_->move_to(healed);
     if (!all_end(runners_, healed) || !feed_readers_end()) return false;
@@ -520,7 +520,7 @@ class Trial {
     if (reason) broken(Failure::not_live, *reason);
   }
 
-  void check_sites() {
+  void check_zones() {
     const auto reason = check_maintenance(simulation_, plan_, members_.voters(), waiter());
     if (reason) broken(Failure::not_live, *reason);
   }
@@ -532,7 +532,7 @@ class Trial {
     report.by_kind = faults_->by_kind();
     report.events = simulation_.events();
     report.digest = simulation_.digest();
-    report.acknowledged = generated_ ? audit_.answers_checked : seen_.acknowledged;
+    report.acknowledged = generated_ ? oracle_.answers_checked : seen_.acknowledged;
     report.commands = watched_.counts();
     report.unknown = seen_.unknown;
     report.refused = seen_.refused;
@@ -542,7 +542,7 @@ class Trial {
     report.virtual_time = simulation_.now() - Instant{0};
     // What is in the history is little, or nothing of what was planned has struck.
     report.vacuous = report.acknowledged < 5 * plan_.clients.size() || access_.vacuous() ||
-                     eventual_.vacuous() || sites_.vacuous() || (recipes_ && recipes_->vacuous()) ||
+                     eventual_.vacuous() || zones_.vacuous() || (recipes_ && recipes_->vacuous()) ||
                      (feeds_ && feeds_->vacuous()) || (shards_ && shards_->vacuous()) ||
                      (!plan_.faults.empty() && report.injected == 0);
     report.history = std::move(seen_.history);
@@ -563,13 +563,13 @@ class Trial {
   Seen seen_;
   GroupReplicas groups_{simulation_};
   WatchedGroups watched_{simulation_, keys_.all_keys()};
-  Audit& audit_ = watched_.control().audit;
+  Oracle& oracle_ = watched_.control().oracle;
   AccessClients access_{simulation_, plan_};
   EventualClients eventual_{simulation_, plan_, members_};
-  SiteClients sites_{simulation_, plan_};
-  SteadyReaders readers_{simulation_, plan_, watched_.control().promises, audit_};
-  LoginClients logins_{simulation_, plan_, audit_};
-  ReplayClients replays_{simulation_, plan_, audit_};
+  ZoneClients zones_{simulation_, plan_};
+  SteadyReaders readers_{simulation_, plan_, watched_.control().promises, oracle_};
+  LoginClients logins_{simulation_, plan_, oracle_};
+  ReplayClients replays_{simulation_, plan_, oracle_};
   std::optional<RecipeClients> recipes_;
   std::optional<FeedClients> feeds_;
   std::optional<Sharding> shards_;

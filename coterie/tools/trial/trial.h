@@ -6,7 +6,7 @@
 //   one state  all is healed: every replica must come to the same state;
 //   history    coterie/tools/checker checks what the clients saw.
 //
-// All the while an audit (audit.h) compares replicas and replies with a reference model. The
+// All the while an oracle (oracle.h) compares replicas and replies with a reference model. The
 // cluster may have any number of groups; shards/sharding.h has what a plan with shards adds.
 #pragma once
 
@@ -36,7 +36,7 @@ enum class Failure : uint8_t {
   not_live,          // a client waits, or a node does not come back
   differ,            // two replicas hold different states at one index
   surprise,          // a reply that no store of this kind should give
-  judged,            // the history is violated, or the audit finds a wrong reply or wrong data
+  judged,            // the history is violated, or the oracle finds a wrong reply or wrong data
   bound_met,         // a checker met a bound before it knew
 };
 inline constexpr size_t failures = static_cast<size_t>(Failure::bound_met) + 1;

@@ -1,6 +1,6 @@
 // The clients whose commands are drawn from the command table (command_generator.h), and those that
 // work beside them. They record no history: the simulator judges what they send and receive against
-// the committed log (tools/trial/checks/audit.h).
+// the committed log (tools/trial/checks/oracle.h).
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -113,7 +113,7 @@ class Commands final : public Pipelines {
   }
 
   // The store keeps a string above 32 MiB in pages of about 32 KiB. This one is written across the
-  // end of a page and read, and is gone before a snapshot or the audit would have to copy it.
+  // end of a page and read, and is gone before a snapshot or the oracle would have to copy it.
   Pipeline long_string() {
     const int64_t offset = (int64_t{32} << 20) + random().between(0, 40'000);
     std::string bytes;

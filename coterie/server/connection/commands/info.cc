@@ -15,7 +15,7 @@
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/commands/parameters.h"
-#include "coterie/server/connection/commands/sites.h"
+#include "coterie/server/connection/commands/zones.h"
 #include "coterie/server/connection/pubsub/tracking.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
@@ -389,7 +389,7 @@ std::string coterie_section(const Facts& facts) {
     if (member.node == status.node && member.cluster_port != 0)
       text += fmt::format("cluster_port:{}\r\n", member.cluster_port);
   }
-  text += site_info(status);
+  text += zone_info(status);
   return text;
 }
 

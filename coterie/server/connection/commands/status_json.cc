@@ -20,7 +20,7 @@ boost::json::value node_or_null(NodeId node) {
 }
 
 // Only what is in use.
-void add_site(const node::MemberStatus& member, boost::json::object& out) {
+void add_zone(const node::MemberStatus& member, boost::json::object& out) {
   if (!member.zone.empty()) out["zone"] = member.zone;
   if (member.draining) out["draining"] = true;
   if (member.frame_bytes == 0) return;
@@ -102,7 +102,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   const node::MemberStatus* own = nullptr;
   for (const node::MemberStatus& member : status.members) {
     members.push_back(member_json(member));
-    add_site(member, members.back().as_object());
+    add_zone(member, members.back().as_object());
     add_protection(protections, member.node, members.back().as_object());
     if (status.roster_version != 0)
       members.back().as_object()["read_replica"] = member.read_replica;
@@ -142,7 +142,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
       {"eventual", eventual_json(status.eventual)},
       {"members", std::move(members)},
   };
-  if (own != nullptr) add_site(*own, out);
+  if (own != nullptr) add_zone(*own, out);
   add_protection(protections, status.node, out);
   if (status.log_time.ms > 0) out["log_time_ms"] = status.log_time.ms;
   if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;

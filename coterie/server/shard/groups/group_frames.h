@@ -31,7 +31,7 @@ struct StreamName {
   bool operator==(const StreamName&) const = default;
 };
 
-// See channel.h.
+// See stream_end.h.
 struct Piece {
   Payload bytes = {};
   bool is_last = false;  // of its message
@@ -168,7 +168,7 @@ class Transport {
  public:
   virtual void post(NodeId to, GroupId group, ClusterId identity, GroupMessage message) = 0;
   // Between a link and a service of this node. Nothing is lost on that way, so these need neither an
-  // encoding nor a channel. They keep their order with what is posted.
+  // encoding nor a stream. They keep their order with what is posted.
   virtual void hand_over(GroupId group, ClusterId identity, ToService stream,
                          LinkRequests requests) = 0;
   virtual void hand_over(GroupId group, ClusterId identity, ToLink stream, LinkEvents events) = 0;

@@ -1,8 +1,8 @@
 // Any bytes as a frame about a data group, as the messages of a stream, and as the file `shards`.
 #include "coterie/base/assert.h"
-#include "coterie/server/shard/groups/channel.h"
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/map_file.h"
+#include "coterie/server/shard/groups/stream_end.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace coterie;
@@ -18,11 +18,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!message) return 0;
   COTERIE_ASSERT(decode_message<GroupMessage>(encode_message(*message)).has_value());
   if (auto* to_link = std::get_if<ToLink>(&*message)) {
-    Channel channel(seconds(1));
-    channel.send(bytes);
-    static_cast<void>(channel.next_segment({}, false));
-    static_cast<void>(channel.receive(std::move(to_link->segment), {}));
-    static_cast<void>(channel.next_segment({}, false));
+    StreamEnd end(seconds(1));
+    end.send(bytes);
+    static_cast<void>(end.next_segment({}, false));
+    static_cast<void>(end.receive(std::move(to_link->segment), {}));
+    static_cast<void>(end.next_segment({}, false));
   }
   return 0;
 }

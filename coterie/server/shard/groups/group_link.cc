@@ -129,15 +129,15 @@ void GroupLink::open_stream(NodeId leader) {
   close_stream();
   leader_ = leader;
   ++name_.number;
-  channel_.emplace(patience_);
-  channel_->send(
+  end_.emplace(patience_);
+  end_->send(
       encode_message(LinkRequests{Attach{replica_, session_.id(), session_.awaited(), told_}}));
 }
 
 void GroupLink::close_stream() {
   leader_ = {};
   service_ = {};
-  channel_.reset();
+  end_.reset();
   attached_ = false;
   told_interests_ = {};
   kept_.clear();
@@ -157,7 +157,7 @@ void GroupLink::on_link(NodeId peer, world::LinkChange change) {
   touch();
   if (change == world::LinkChange::outgoing_up && !leader_) has_asked_ = false;
   if (peer != leader_) return;
-  channel_->send_again();
+  end_->send_again();
   if (change != world::LinkChange::outgoing_up) heard_at_ = Instant{INT64_MIN / 2};
 }
 
@@ -191,7 +191,7 @@ void GroupLink::on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, N
   if (service_.run == 0) service_ = message.service;
   if (message.service != service_) return;
   heard_at_ = now.monotonic;
-  const auto messages = channel_->receive(std::move(message.segment), now.monotonic);
+  const auto messages = end_->receive(std::move(message.segment), now.monotonic);
   if (!messages) return close_stream();
   for (const Payload& bytes : *messages) {
     std::optional<LinkEvents> events = decode_message<LinkEvents>(bytes);
@@ -309,17 +309,17 @@ void GroupLink::flush(Now now) {
     for (const NodeId node : candidates_)
       transport_.post(node, options_.group, identity_, WhoLeads{});
   }
-  if (!channel_) return;
+  if (!end_) return;
   // What is not sent to a leader that seems dead can be answered "not executed".
   if (attached_ && is_reachable(now.monotonic)) send_requests(now);
-  while (auto segment = channel_->next_segment(now.monotonic, transport_.is_congested(leader_)))
+  while (auto segment = end_->next_segment(now.monotonic, transport_.is_congested(leader_)))
     transport_.post(leader_, options_.group, identity_,
                     ToService{name_, service_, *std::move(segment)});
 }
 
 void GroupLink::send_requests(Now now) {
   node::fit_into_room(session_, room_in(status_->status));
-  for (uint64_t handed = 0; channel_->has_room() && handed < Channel::window_bytes;) {
+  for (uint64_t handed = 0; end_->has_room() && handed < StreamEnd::window_bytes;) {
     LinkRequests requests;
     if (const Interests wanted = interests(); std::exchange(told_interests_, wanted) != wanted)
       requests.emplace_back(wanted);
@@ -339,7 +339,7 @@ void GroupLink::send_requests(Now now) {
       transport_.hand_over(options_.group, identity_, ToService{name_, service_},
                            std::move(requests));
     } else {
-      channel_->send(encode_message(requests));
+      end_->send(encode_message(requests));
     }
   }
   session_.link_is_busy(now);
@@ -354,11 +354,11 @@ void GroupLink::take_answers(Answers& answers) {
 void GroupLink::end_turn(Now now, Answers& answers) {
   flush(now);
   take_answers(answers);
-  const bool sends = attached_ && is_reachable(now.monotonic) && channel_->has_room();
+  const bool sends = attached_ && is_reachable(now.monotonic) && end_->has_room();
   due_at_ = std::min(session_.next_deadline(sends), asks_at());
   if (sends && reads_sent_ < reads_.size()) touch();
   if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
-  if (channel_) due_at_ = std::min(due_at_, channel_->next_deadline());
+  if (end_) due_at_ = std::min(due_at_, end_->next_deadline());
 }
 
 }  // namespace coterie::shard

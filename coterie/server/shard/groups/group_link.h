@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "coterie/server/node/replica/session.h"
-#include "coterie/server/shard/groups/channel.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/stream_end.h"
 #include "coterie/server/world/world.h"
 
 namespace coterie::state {
@@ -134,7 +134,7 @@ class GroupLink {
   Instant excused_at_{INT64_MIN / 2};
   StreamName name_;
   StreamName service_;
-  std::optional<Channel> channel_;
+  std::optional<StreamEnd> end_;
   bool attached_ = false;
   Interests told_interests_;  // in this stream
   bool was_reachable_ = false;

@@ -106,7 +106,7 @@ GroupService::Stream* GroupService::stream_for(NodeId from, const ToService& mes
     refuse(from, message.link);
     return nullptr;
   }
-  Stream stream{message.link, {term_.value, ++streams_made_}, Channel(patience_), now};
+  Stream stream{message.link, {term_.value, ++streams_made_}, StreamEnd(patience_), now};
   return &streams_.emplace(from, std::move(stream)).first->second;
 }
 
@@ -116,7 +116,7 @@ void GroupService::on_segment(NodeId from, ToService&& message, LinkRequests&& h
   Stream* stream = stream_for(from, message, now);
   if (stream == nullptr) return;
   stream->heard_at = now;
-  const auto messages = stream->channel.receive(std::move(message.segment), now);
+  const auto messages = stream->end.receive(std::move(message.segment), now);
   if (!messages) return end_stream(from);
   for (const Payload& bytes : *messages) {
     std::optional<LinkRequests> requests = decode_message<LinkRequests>(bytes);
@@ -215,7 +215,7 @@ void GroupService::on_read_reply(node::Ticket ticket, Reply reply) {
 
 // Replies are made faster than a network carries them. Returns true if reads go on again.
 bool GroupService::regulate_reads(NodeId node, Stream& stream) {
-  const uint64_t backlog = stream.event_bytes + stream.channel.unacknowledged_bytes();
+  const uint64_t backlog = stream.event_bytes + stream.end.unacknowledged_bytes();
   if (!stream.reads_pause && backlog > backlog_bytes_max) {
     stream.reads_pause = true;
     stream.paused_reads = withdraw_reads(node, nullptr);
@@ -352,7 +352,7 @@ void GroupService::tell_counts(Stream& stream, Instant now) {
 
 // Events are encoded only when there is room, so that those that wait share their bytes with the state.
 void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
-  while (!stream.events.empty() && stream.channel.has_room()) {
+  while (!stream.events.empty() && stream.end.has_room()) {
     LinkEvents events;
     events.reserve(std::min<size_t>(stream.events.size(), events_bytes_max / sizeof(LinkEvent)));
     for (uint64_t taken = 0; !stream.events.empty() && taken < events_bytes_max;) {
@@ -368,10 +368,10 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
       transport_.hand_over(id_, group_.cluster(), ToLink{stream.link, stream.service},
                            std::move(events));
     } else {
-      stream.channel.send(encode_message(events));
+      stream.end.send(encode_message(events));
     }
   }
-  while (auto segment = stream.channel.next_segment(now, transport_.is_congested(node)))
+  while (auto segment = stream.end.next_segment(now, transport_.is_congested(node)))
     transport_.post(node, id_, group_.cluster(),
                     ToLink{stream.link, stream.service, *std::move(segment)});
 }
@@ -407,7 +407,7 @@ void GroupService::announce_to(NodeId node) {
 void GroupService::on_link(NodeId peer, world::LinkChange change) {
   if (change != world::LinkChange::outgoing_up) return;
   if (const auto found = streams_.find(peer); found != streams_.end())
-    found->second.channel.send_again();
+    found->second.end.send_again();
   announce_to(peer);
 }
 
@@ -439,7 +439,7 @@ GroupStatus GroupService::status() const {
 Instant GroupService::next_deadline() const {
   Instant next = announce_at_;
   for (const auto& [node, stream] : streams_) {
-    next = std::min(next, stream.channel.next_deadline());
+    next = std::min(next, stream.end.next_deadline());
     if (stream.expired + stream.evicted > 0) next = std::min(next, stream.tell_counts_at);
   }
   return next;

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "coterie/server/node/control/control_group.h"
-#include "coterie/server/shard/groups/channel.h"
 #include "coterie/server/shard/groups/group_frames.h"
+#include "coterie/server/shard/groups/stream_end.h"
 
 namespace coterie::shard {
 
@@ -60,11 +60,11 @@ class GroupService final : public node::RemoteSessions {
   struct Stream {
     StreamName link;
     StreamName service;
-    Channel channel;
+    StreamEnd end;
     Instant heard_at;
     std::optional<ReplicaId> replica = {};  // none: it is not attached yet
     Advanced told = {};                     // also names the session
-    std::deque<LinkEvent> events = {};      // that are not in the channel yet
+    std::deque<LinkEvent> events = {};      // that are not in `end` yet
     uint64_t event_bytes = 0;
     uint64_t notice_bytes = 0;  // of those
     uint64_t expired = 0;       // keys, of which it has not been told yet

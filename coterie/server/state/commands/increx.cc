@@ -83,7 +83,7 @@ Result<Options> parse_increx_options(std::span<const std::string_view> words) {
 }
 
 // The two numbers of the reply.
-struct Step {
+struct IncrexStep {
   std::string value, added;
   bool refused = false;  // it would leave the bounds, and the key stays as it is
 };
@@ -104,16 +104,16 @@ class IntegerStep {
     return {};
   }
 
-  Result<Step> from(std::string_view text, const Options& options, uint16_t) const {
+  Result<IncrexStep> from(std::string_view text, const Options& options, uint16_t) const {
     const auto old = parse_integer(text);
     if (!old) return refuse_increment(errors::not_an_integer);
     const __int128 sum = __int128{*old} + parse_integer(options.amount.value_or("1")).value_or(0);
     const auto value = static_cast<int64_t>(std::clamp<__int128>(sum, lowest_, highest_));
-    if (value != sum && !options.saturate) return Step{std::string(text), "0", true};
+    if (value != sum && !options.saturate) return IncrexStep{std::string(text), "0", true};
     int64_t added = 0;
     if (__builtin_sub_overflow(value, *old, &added))
       return refuse_increment("ERR applied increment would overflow");
-    return Step{std::to_string(value), std::to_string(added)};
+    return IncrexStep{std::to_string(value), std::to_string(added)};
   }
 
  private:
@@ -141,7 +141,7 @@ class FloatStep {
     return {};
   }
 
-  Result<Step> from(std::string_view text, const Options& options, uint16_t level) const {
+  Result<IncrexStep> from(std::string_view text, const Options& options, uint16_t level) const {
     const FloatText old = parse_float_text(text);
     if (old.kind == FloatText::Kind::invalid) return refuse_increment(errors::not_a_float);
     if (old.kind == FloatText::Kind::infinite)
@@ -149,10 +149,10 @@ class FloatStep {
     Decimal sum = add(old.value, parse_float_text(options.amount.value_or("1")).value);
     const bool too_low = lowest_ && is_below(sum, *lowest_);
     if (too_low || (highest_ && is_below(*highest_, sum))) {
-      if (!options.saturate) return Step{decimal_text(old.value, level), "0", true};
+      if (!options.saturate) return IncrexStep{decimal_text(old.value, level), "0", true};
       sum = too_low ? *lowest_ : *highest_;
     }
-    Step step{decimal_text(sum, level), decimal_text(difference(sum, old.value), level)};
+    IncrexStep step{decimal_text(sum, level), decimal_text(difference(sum, old.value), level)};
     if (parse_float_text(step.value).kind != FloatText::Kind::number)
       return refuse_increment(errors::not_finite);
     return step;

@@ -13,13 +13,13 @@
 
 namespace coterie::trial {
 
-ViewJudge::ViewJudge(Audit& audit) : audit_(audit) {
-  audit_.follow([this](const workload::model::Command& command, const resp::Value& reply,
-                       int64_t now_ms) { executed(command, reply, now_ms); });
-  audit_.follow_steps(std::bind_front(&ViewJudge::stepped, this));
+ViewJudge::ViewJudge(Oracle& oracle) : oracle_(oracle) {
+  oracle_.follow([this](const workload::model::Command& command, const resp::Value& reply,
+                        int64_t now_ms) { executed(command, reply, now_ms); });
+  oracle_.follow_steps(std::bind_front(&ViewJudge::stepped, this));
 }
 
-bool ViewJudge::is_sharded() const { return audit_.state().data().shard != nullptr; }
+bool ViewJudge::is_sharded() const { return oracle_.state().data().shard != nullptr; }
 
 // Each group adds its own keys to a view, as they are at the time of that view.
 void ViewJudge::stepped(const state::Step& step, const state::State& group, int64_t now_ms) {
@@ -44,7 +44,7 @@ void ViewJudge::stepped(const state::Step& step, const state::State& group, int6
 }
 
 state::State ViewJudge::unobserved_state() const {
-  state::State state = audit_.state();
+  state::State state = oracle_.state();
   state.observe_by(nullptr);
   state.report_to(nullptr);
   return state;
@@ -52,7 +52,8 @@ state::State ViewJudge::unobserved_state() const {
 
 const ViewJudge::Opened* ViewJudge::find(const std::string& id) const {
   const auto found = views_.find(id);
-  const bool is_open = found != views_.end() && found->second.deadline_ms > audit_.state().now_ms();
+  const bool is_open =
+      found != views_.end() && found->second.deadline_ms > oracle_.state().now_ms();
   return is_open ? &found->second : nullptr;
 }
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "coterie/tools/trial/changes/mirror.h"
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 
 namespace coterie::trial {
 
@@ -21,7 +21,7 @@ class ViewJudge {
     int64_t ttl_ms = 0, deadline_ms = 0;
   };
 
-  explicit ViewJudge(Audit& audit);  // which outlives this
+  explicit ViewJudge(Oracle& oracle);  // which outlives this
 
   void name_feed(const std::string& feed, const std::vector<std::string>& prefixes) {
     prefixes_[feed] = prefixes;
@@ -32,7 +32,7 @@ class ViewJudge {
   bool has_entry_at(const std::string& feed, const std::string& position) const;
   // Then leases end at another time in each group, and revisions rise only for each key.
   bool is_sharded() const;
-  void fail(std::string reason) { audit_.fail(std::move(reason)); }
+  void fail(std::string reason) { oracle_.fail(std::move(reason)); }
 
   uint64_t comparisons = 0;  // of a mirror that has followed a feed
 
@@ -41,7 +41,7 @@ class ViewJudge {
   void stepped(const state::Step& step, const state::State& group, int64_t now_ms);
   state::State unobserved_state() const;
 
-  Audit& audit_;
+  Oracle& oracle_;
   std::map<std::string, std::vector<std::string>> prefixes_;  // by feed
   std::map<std::string, Opened> views_;                       // by id
 };

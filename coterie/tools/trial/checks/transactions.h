@@ -41,7 +41,7 @@ struct LoggedTransaction {
   std::vector<int64_t> times_ms;
   size_t first_grants = 0;  // those that extend no earlier one
   // Once it is committed.
-  uint64_t position = 0;           // as in audit.h
+  uint64_t position = 0;           // as in oracle.h
   std::vector<state::Step> steps;  // of all groups
 };
 

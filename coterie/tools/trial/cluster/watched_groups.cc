@@ -80,16 +80,16 @@ std::optional<WatchedGroups::Broken> WatchedGroups::look_at(Checks& group) {
   group.promises.observe(group.touched);
   for (const raft::Raft* raft : group.touched) {
     const node::Replica& replica = *replica_at(simulation_, raft->node(), group.name);
-    group.audit.look(*raft, replica.state());
-    group.audit.look_at_clients(replica.session());
+    group.oracle.look(*raft, replica.state());
+    group.oracle.look_at_clients(replica.session());
   }
   if (group.promises.broken()) return Broken{Broken::Kind::promise, *group.promises.broken()};
   return {};
 }
 
-std::optional<WatchedGroups::Broken> WatchedGroups::audits() const {
+std::optional<WatchedGroups::Broken> WatchedGroups::oracles() const {
   for (const auto& [name, group] : all_) {
-    const auto& found = group.audit.broken();
+    const auto& found = group.oracle.broken();
     if (!found) continue;
     return Broken{found->states_differ ? Broken::Kind::state : Broken::Kind::judgement,
                   in_group(name, found->reason)};
@@ -97,14 +97,14 @@ std::optional<WatchedGroups::Broken> WatchedGroups::audits() const {
   return {};
 }
 
-void WatchedGroups::finish_audits() {
-  for (auto& [name, group] : all_) group.audit.finish();
+void WatchedGroups::finish_oracles() {
+  for (auto& [name, group] : all_) group.oracle.finish();
 }
 
 CommandCounts WatchedGroups::counts() const {
   CommandCounts sums;
   for (const auto& [name, group] : all_) {
-    for (const auto& [command, count] : group.audit.counts()) {
+    for (const auto& [command, count] : group.oracle.counts()) {
       CommandCount& sum = sums[command];
       sum.executed += count.executed;
       sum.succeeded += count.succeeded;

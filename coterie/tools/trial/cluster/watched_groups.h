@@ -1,5 +1,5 @@
 // The checks that follow a log, once for each group: Raft's invariants, the promises (promises.h) and
-// the audit (checks/audit.h). An unsharded cluster has only the control group.
+// the oracle (checks/oracle.h). An unsharded cluster has only the control group.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/promises.h"
 
 namespace coterie::trial {
@@ -20,12 +20,12 @@ class WatchedGroups {
     Checks(WatchedGroups& all, const GroupName& group)
         : name(group),
           promises(all.simulation_, group, all.stored_, invariants),
-          audit(all.shared_) {}
+          oracle(all.shared_) {}
 
     const GroupName name;
     raft::Invariants invariants;
     Promises promises;
-    Audit audit;
+    Oracle oracle;
     Term newest_led;
     std::vector<const raft::Raft*> touched;  // by the last event
   };
@@ -44,9 +44,9 @@ class WatchedGroups {
   const std::vector<Checks*>& find_touched();
   // Then checks these replicas.
   std::optional<Broken> look();
-  // What an audit has found, or was told by clients.
-  std::optional<Broken> audits() const;
-  void finish_audits();
+  // What an oracle has found, or was told by clients.
+  std::optional<Broken> oracles() const;
+  void finish_oracles();
 
   Checks& control() { return control_; }
   CommandCounts counts() const;
@@ -59,7 +59,7 @@ class WatchedGroups {
 
   sim::Simulation& simulation_;
   StoredReplicas stored_;
-  Audit::Shared shared_;
+  Oracle::Shared shared_;
   std::map<GroupName, Checks> all_;
   Checks& control_ = of({});
   std::vector<Checks*> touched_;

@@ -271,7 +271,7 @@ Plan draw_plan(const PlanOptions& options) {
   plan.feeds = options.feeds;
   plan.duration = options.duration;
   plan.encryption = options.encryption;
-  plan.sites = options.sites;
+  plan.zones = options.zones;
   plan.leases = options.leases;
   plan.pause_us = options.pause_mean.ns > 0 ? static_cast<uint64_t>(options.pause_mean.ns / 1'000)
                                             : static_cast<uint64_t>(random.between(3'000, 30'000));
@@ -284,7 +284,7 @@ Plan draw_plan(const PlanOptions& options) {
   draw_job_clients(plan);
   draw_pipelines(Random(mix_seed(options.seed, 80)), plan);
   // Generated commands would flush or evict the data of eventual_clients.h and recipe_clients.h.
-  if ((!plan.sites && plan.eventual == 0 && plan.recipes == 0) || options.quotas ||
+  if ((!plan.zones && plan.eventual == 0 && plan.recipes == 0) || options.quotas ||
       options.documents || plan.feeds > 0)
     draw_generated_clients(plan, options);
   if (options.pause_mean.ns == 0 && Random(mix_seed(options.seed, 81)).chance(share_of_idle))

@@ -108,7 +108,7 @@ struct Plan {
   bool freeze = true;       // at the end a majority is healed first, and the rest stays as it is
   uint64_t frozen_ms = 0;   // for so long after the majority has answered: sessions are closed
   bool encryption = false;  // nodes encrypt their files and change their keys: key_changes.h
-  bool sites = false;       // zones, drains, and reads with bounds: site_clients.h
+  bool zones = false;       // zones, drains, and reads with bounds: zone_clients.h
   std::map<uint32_t, PlannedClient> clients;  // by number
   uint32_t restricted = 0;  // further clients, whose users keep changing: access_clients.h
   // Further clients, which use EVENTUAL: eventual_clients.h. With them snapshots are compressed.
@@ -152,7 +152,7 @@ struct PlanOptions {
   uint32_t eventual = 0;
   uint32_t recipes = 0;
   uint32_t feeds = 0;  // the commands are then generated
-  bool sites = false;
+  bool zones = false;
   bool members = false;  // `nodes` found the cluster, spares join it, and any may be removed
   uint32_t shards = 0;
   std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix

@@ -20,7 +20,7 @@ bool has_client_of(const Plan& plan, workload::Kind kind) {
 // The nodes, the ordinary clients and the faults. The features that are left out here would decide
 // whether commands are generated.
 Plan draw_ordinary_part(Random& random, PlanOptions options) {
-  options.everything = options.sites = false;
+  options.everything = options.zones = false;
   options.eventual = options.recipes = options.feeds = 0;
   const uint32_t nodes = random.chance(0.2) ? 5 : 3;
   if (options.nodes == 0) options.nodes = nodes;
@@ -46,7 +46,7 @@ void draw_further_clients(Random& random, const PlanOptions& options, Plan& plan
   plan.recipes = count(options.recipes, evicts ? 0 : 0.2, 8);
   plan.dependent_jobs |= plan.recipes > 0 && Random(mix_seed(options.seed, 4'021)).chance(0.4);
   plan.feeds = count(options.feeds, has_generated_clients(plan) ? 0.45 : 0.15, 2);
-  plan.sites = random.chance(0.25) || options.sites;
+  plan.zones = random.chance(0.25) || options.zones;
   plan.logins = random.chance(0.3);
   plan.replays = random.chance(0.35);
   plan.many_names = random.chance(0.1);
@@ -118,7 +118,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"recipes", plan.recipes > 0},
       {"replays", plan.replays},
       {"restricted", plan.restricted > 0},
-      {"sites", plan.sites}};
+      {"sites", plan.zones}};
   std::vector<std::string_view> names;
   for (const auto& [name, present] : all) {
     if (present) names.push_back(name);

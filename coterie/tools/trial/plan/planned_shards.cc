@@ -89,7 +89,7 @@ PlannedShardChange draw_shard_change(Random& random, const Plan& plan, uint32_t 
   if (what < 86) return {{}, Kind::remove, {group}};
   if (what < 90) return {{}, Kind::rebalance, {random.chance(0.5) ? 0 : some(50'000, 500'000)}};
   if (what < 94) return {{}, Kind::copies, {group, copies}};
-  if (what < 95 && !plan.sites) return {{}, Kind::zone, {group}};
+  if (what < 95 && !plan.zones) return {{}, Kind::zone, {group}};
   if (what < 98) return {{}, Kind::pin, {group, tag}};
   if (what < 99) return {{}, Kind::unpin, {tag}};
   return {{}, Kind::replace_after, {1}};
@@ -160,7 +160,7 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   // Generated commands would destroy the keys of the workloads.
   const bool generated = has_generated_clients(plan) && !options.workload;
   if (!generated) draw_shard_clients(random, plan);
-  const bool may_evict = !generated && !options.everything && !plan.sites && plan.recipes == 0;
+  const bool may_evict = !generated && !options.everything && !plan.zones && plan.recipes == 0;
   std::optional<ShardClientKind> only = options.workload;
   if (random.chance(0.03) && !only && may_evict) only = ShardClientKind::evictions;
   for (auto& [number, client] : plan.clients) {

@@ -16,7 +16,7 @@ class AccountsWorkload final : public Workload {
   void converse(Talk& talk) override {
     const uint64_t what = talk.random().below(12);
     if (what < 5) return transfer(talk, what);
-    if (what < 8) return audit(talk, false);
+    if (what < 8) return oracle(talk, false);
     if (what < 10) return write_twins(talk);
     talk.ask({on_tagged("MGET", twins, "twin")}, [&talk](const Told& told) {
       const auto& values = told.value.elements;
@@ -24,7 +24,7 @@ class AccountsWorkload final : public Workload {
         talk.wrong("MGET finds different twins: " + resp::describe(told.value));
     });
   }
-  void close(Talk& talk) override { audit(talk, true); }
+  void close(Talk& talk) override { oracle(talk, true); }
 
  private:
   static constexpr uint64_t accounts = 4;
@@ -62,7 +62,7 @@ class AccountsWorkload final : public Workload {
     });
   }
 
-  void audit(Talk& talk, bool insist) {
+  void oracle(Talk& talk, bool insist) {
     Talk::Words read = on_tagged("MGET", accounts, "account");
     read.push_back(ledger_);
     const auto judge = [this, &talk, least = certain_](const Told& told) {

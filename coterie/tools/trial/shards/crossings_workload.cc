@@ -1,4 +1,4 @@
-// Commands whose keys are in several groups. No log has such a command, only its results, so the audit
+// Commands whose keys are in several groups. No log has such a command, only its results, so the oracle
 // cannot judge it. Here each conversation has fresh keys and a reference model of its own.
 #include <memory>
 #include <string_view>

@@ -61,7 +61,7 @@ Sharding::Sharding(TalkSetting setting, const GroupReplicas& groups, WatchedGrou
       watched_(watched),
       await_(std::move(await)),
       steward_(setting_, steward_client),
-      calm_(setting_.plan.faults.empty() && !setting_.plan.ambushes && !setting_.plan.sites &&
+      calm_(setting_.plan.faults.empty() && !setting_.plan.ambushes && !setting_.plan.zones &&
             !setting_.plan.changes_members()) {}
 
 std::unique_ptr<Runner> Sharding::talk(uint32_t number, const PlannedClient& client) {
@@ -101,7 +101,7 @@ bool Sharding::set_up() {
 
 void Sharding::finish() {
   operator_.finish();
-  const auto& shard = watched_.control().audit.state().data().shard;
+  const auto& shard = watched_.control().oracle.state().data().shard;
   slots_have_moved_ = shard != nullptr && !shard->owned.all();
 }
 

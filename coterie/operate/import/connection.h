@@ -25,10 +25,10 @@ struct Requests {
   size_t count = 0;
 };
 
-class Channel {
+class Connection {
  public:
   // Logs in. Fault::refused: the login or the certificate is not accepted. Errors name the address.
-  static Result<Channel> open(const client::RedisUrl& url, Duration patience);
+  static Result<Connection> open(const client::RedisUrl& url, Duration patience);
 
   Result<void> send(std::string_view bytes);
   Result<resp::Value> reply();
@@ -45,7 +45,7 @@ class Channel {
   const std::string& address() const { return address_; }
 
  private:
-  Channel(client::Stream stream, std::string address, Duration patience);
+  Connection(client::Stream stream, std::string address, Duration patience);
   Result<std::string_view> receive();
 
   client::Stream stream_;

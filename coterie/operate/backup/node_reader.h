@@ -50,9 +50,9 @@ struct Piece {
 
 // Errors name the node. Fault::not_found: its log does not have the entry. Fault::refused: the user
 // lacks a permission or a certificate, or the server knows no backups. Fault::timed_out: it may work later, or elsewhere.
-class Feed {
+class NodeReader {
  public:
-  static Result<Feed> connect(Source& source, const client::RedisUrl& node);
+  static Result<NodeReader> connect(Source& source, const client::RedisUrl& node);
 
   Result<client::NodeView> status();
   // Tells the node that sharding would end this backup. An older node does not understand it.
@@ -71,7 +71,7 @@ class Feed {
   bool failed() const { return failed_; }  // use another connection
 
  private:
-  Feed(std::unique_ptr<Link> link, std::string address)
+  NodeReader(std::unique_ptr<Link> link, std::string address)
       : link_(std::move(link)), address_(std::move(address)) {}
   Result<void> send(std::initializer_list<std::string_view> words);
   Result<resp::Value> any_reply(Duration patience);  // an error reply is a value

@@ -1,5 +1,5 @@
 // Two ends of a stream over a network that does its worst, and the forms of frames and files.
-#include "coterie/server/shard/groups/channel.h"
+#include "coterie/server/shard/groups/stream_end.h"
 
 #include <string>
 
@@ -15,10 +15,10 @@ namespace {
 
 constexpr Duration channel_patience = milliseconds(250);
 
-TEST(Channel, DeliversEachMessageOnceAndInOrderDespiteLossAndReordering) {
+TEST(StreamEnd, DeliversEachMessageOnceAndInOrderDespiteLossAndReordering) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Random random(seed);
-    Channel ends[] = {Channel(channel_patience), Channel(channel_patience)};
+    StreamEnd ends[] = {StreamEnd(channel_patience), StreamEnd(channel_patience)};
     std::vector<Payload> sent, received;
     std::vector<std::pair<size_t, Segment>> under_way;  // with the end that it goes to
     Instant now{0};
@@ -47,10 +47,10 @@ TEST(Channel, DeliversEachMessageOnceAndInOrderDespiteLossAndReordering) {
   }
 }
 
-TEST(Channel, SendsNoMoreThanItsWindowUntilThatIsAcknowledged) {
-  Channel sender(channel_patience), receiver(channel_patience);
+TEST(StreamEnd, SendsNoMoreThanItsWindowUntilThatIsAcknowledged) {
+  StreamEnd sender(channel_patience), receiver(channel_patience);
   const Instant now{0};
-  sender.send(Payload::copy_of(std::string(Channel::window_bytes + 1, 'x')));
+  sender.send(Payload::copy_of(std::string(StreamEnd::window_bytes + 1, 'x')));
   EXPECT_FALSE(sender.has_room());
   EXPECT_FALSE(sender.next_segment(now, true));
   while (auto segment = sender.next_segment(now, false))
@@ -60,8 +60,8 @@ TEST(Channel, SendsNoMoreThanItsWindowUntilThatIsAcknowledged) {
   EXPECT_EQ(receiver.receive(sender.next_segment(now, false).value(), now)->size(), 1);
 }
 
-TEST(Channel, RefusesTheAcknowledgementOfWhatItNeverSent) {
-  EXPECT_FALSE(Channel(channel_patience).receive({.received = 1}, Instant{0}));
+TEST(StreamEnd, RefusesTheAcknowledgementOfWhatItNeverSent) {
+  EXPECT_FALSE(StreamEnd(channel_patience).receive({.received = 1}, Instant{0}));
 }
 
 TEST(GroupFrames, AnEnvelopeIsAsTheFormatSays) {

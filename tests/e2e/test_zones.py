@@ -25,7 +25,7 @@ def frame_bytes(sender, receiver):
     return member.get("frame_bytes", 0), member.get("frame_bytes_sent", 0)
 
 
-class Sites(ClusterTest):
+class Zones(ClusterTest):
     def start_in(self, cluster, zones):
         for node, zone in zip(cluster.nodes, zones):
             node.flags += ["--zone", zone]

@@ -1,5 +1,5 @@
-// See feed.h.
-#include "coterie/operate/import/feed.h"
+// See replication.h.
+#include "coterie/operate/import/replication.h"
 
 #include <chrono>
 #include <utility>
@@ -14,23 +14,23 @@ namespace coterie::importer {
 
 namespace {
 
-constexpr Duration feed_tick = milliseconds(50);
+constexpr Duration replication_tick = milliseconds(50);
 constexpr Duration primary_silence_max = seconds(60);  // the default of repl-timeout
 
 }  // namespace
 
-Feed::~Feed() {
+Replication::~Replication() {
   stopping_ = true;
   if (thread_.joinable()) thread_.join();
 }
 
 // An old server refuses the options that it does not know, which does no harm. Valkey writes expiring
 // fields only for a replica that names a version which has them.
-Result<void> Feed::request(const std::optional<StreamPlace>& behind) {
-  COTERIE_TRY(channel, Channel::open(url_, options_.patience));
-  channel_.emplace(std::move(channel));
-  COTERIE_CHECK(channel_->ask_line({"REPLCONF", "capa", "eof", "capa", "psync2"}));
-  COTERIE_CHECK(channel_->ask_line({"REPLCONF", "version", "9.0.0"}));
+Result<void> Replication::request(const std::optional<StreamPlace>& behind) {
+  COTERIE_TRY(connection, Connection::open(url_, options_.patience));
+  connection_.emplace(std::move(connection));
+  COTERIE_CHECK(connection_->ask_line({"REPLCONF", "capa", "eof", "capa", "psync2"}));
+  COTERIE_CHECK(connection_->ask_line({"REPLCONF", "version", "9.0.0"}));
   Requests psync;
   if (behind) {
     psync.add({"PSYNC", behind->history, std::to_string(behind->offset + 1)});
@@ -40,13 +40,13 @@ Result<void> Feed::request(const std::optional<StreamPlace>& behind) {
   } else {
     psync.add({"PSYNC", "?", "-1"});
   }
-  return channel_->send(psync.bytes);
+  return connection_->send(psync.bytes);
 }
 
 // Where the full copy ends. None: the stream continues.
-Result<std::optional<StreamPlace>> Feed::read_answer() {
+Result<std::optional<StreamPlace>> Replication::read_answer() {
   constexpr std::string_view continues = "+CONTINUE", starts_anew = "+FULLRESYNC ";
-  COTERIE_TRY(answer, channel_->line());
+  COTERIE_TRY(answer, connection_->line());
   heard_at_ = client::Stream::now();
   if (answer.starts_with(continues)) {
     const std::lock_guard lock(mutex_);
@@ -62,7 +62,7 @@ Result<std::optional<StreamPlace>> Feed::read_answer() {
               fmt::format("{}: {}", url_.address(), readable(answer.substr(1))));
 }
 
-Result<void> Feed::await_answer() {
+Result<void> Replication::await_answer() {
   COTERIE_TRY(full_copy, read_answer());
   has_full_copy_ = full_copy.has_value();
   if (full_copy) {
@@ -74,7 +74,7 @@ Result<void> Feed::await_answer() {
   first_offset_ = received_offset_;
   thread_ = std::thread([this] {
     Error error = receive().error();
-    channel_.reset();
+    connection_.reset();
     const std::lock_guard lock(mutex_);
     ended_ = std::move(error);
     changed_.notify_all();
@@ -83,7 +83,7 @@ Result<void> Feed::await_answer() {
 }
 
 // It ends only with an error.
-Result<void> Feed::receive() {
+Result<void> Replication::receive() {
   if (has_full_copy_) {
     COTERIE_TRY(rest, receive_copy());
     COTERIE_CHECK(keep(rest));
@@ -94,19 +94,19 @@ Result<void> Feed::receive() {
   }
 }
 
-bool Feed::reconnect() {
+bool Replication::reconnect() {
   constexpr int attempts = 10;
   for (int attempt = 0; attempt < attempts && !stopping_; ++attempt) {
-    pause_for(feed_tick * (1 + attempt));
+    pause_for(replication_tick * (1 + attempt));
     if (!request(StreamPlace{history(), received_offset_})) continue;
     if (const auto full_copy = read_answer()) return !*full_copy;
   }
   return false;
 }
 
-Result<std::string_view> Feed::next_bytes() {
+Result<std::string_view> Replication::next_bytes() {
   if (stopping_) return fail(Fault::refused, "the import has ended");
-  COTERIE_TRY(bytes, channel_->bytes(feed_tick));
+  COTERIE_TRY(bytes, connection_->bytes(replication_tick));
   const Instant now = client::Stream::now();
   if (!bytes.empty()) heard_at_ = now;
   if (now - heard_at_ > std::max(options_.patience, primary_silence_max))
@@ -116,7 +116,7 @@ Result<std::string_view> Feed::next_bytes() {
 
 // "$SIZE" and the file, or from a primary that writes no file "$EOF:MARK", the file and the mark, which
 // is as long as a replication id. Empty lines come first, for as long as the primary is writing.
-Result<std::string> Feed::receive_copy() {
+Result<std::string> Replication::receive_copy() {
   std::string pending;
   while (pending.find("\r\n") == pending.npos && pending.size() < 1'000) {
     COTERIE_TRY(bytes, next_bytes());
@@ -155,26 +155,26 @@ Result<std::string> Feed::receive_copy() {
 
 // After a file with a mark, the primary begins its stream only at an acknowledgement, and overlooks
 // one that comes too early.
-Result<void> Feed::receive_stream() {
+Result<void> Replication::receive_stream() {
   int64_t told = -1;
   Instant told_at;
   while (true) {
     const Duration silent = client::Stream::now() - told_at;
     const bool urgent =
         told != acknowledged_ || (has_full_copy_ && received_offset_ == first_offset_);
-    if (told < 0 || silent >= (urgent ? feed_tick : seconds(1))) {
+    if (told < 0 || silent >= (urgent ? replication_tick : seconds(1))) {
       told = acknowledged_;
       told_at = client::Stream::now();
       Requests acknowledgement;
       acknowledgement.add({"REPLCONF", "ACK", std::to_string(told)});
-      COTERIE_CHECK(channel_->send(acknowledgement.bytes));
+      COTERIE_CHECK(connection_->send(acknowledgement.bytes));
     }
     COTERIE_TRY(bytes, next_bytes());
     COTERIE_CHECK(keep(bytes));
   }
 }
 
-Result<void> Feed::keep(std::string_view bytes) {
+Result<void> Replication::keep(std::string_view bytes) {
   constexpr uint64_t segment_bytes = 256u << 20;
   if (bytes.empty()) return {};
   const std::lock_guard lock(mutex_);
@@ -188,14 +188,14 @@ Result<void> Feed::keep(std::string_view bytes) {
   return {};
 }
 
-std::string Feed::history() {
+std::string Replication::history() {
   const std::lock_guard lock(mutex_);
   return history_;
 }
 
-Result<MappedFile> Feed::take_copy() {
+Result<MappedFile> Replication::take_copy() {
   std::unique_lock lock(mutex_);
-  while (!changed_.wait_for(lock, std::chrono::nanoseconds(feed_tick.ns),
+  while (!changed_.wait_for(lock, std::chrono::nanoseconds(replication_tick.ns),
                             [this] { return copy_ != nullptr || ended_; })) {
     const uint64_t bytes = copy_bytes_;
     lock.unlock();
@@ -207,7 +207,7 @@ Result<MappedFile> Feed::take_copy() {
   return std::exchange(copy_, nullptr)->map();
 }
 
-Result<std::string_view> Feed::read(std::span<char> buffer, Duration wait) {
+Result<std::string_view> Replication::read(std::span<char> buffer, Duration wait) {
   constexpr uint64_t read_bytes_kept = 8u << 20;
   std::unique_lock lock(mutex_);
   if (!segments_.empty() && read_bytes_ == segments_.front()->size() &&

@@ -1,5 +1,5 @@
-// See channel.h.
-#include "coterie/server/shard/groups/channel.h"
+// See stream_end.h.
+#include "coterie/server/shard/groups/stream_end.h"
 
 #include <algorithm>
 #include <utility>
@@ -22,7 +22,7 @@ Payload join_pieces(const std::vector<Payload>& pieces, uint64_t bytes) {
 }
 }  // namespace
 
-void Channel::send(const Payload& message) {
+void StreamEnd::send(const Payload& message) {
   unacknowledged_bytes_ += message.size();
   size_t at = 0;
   do {
@@ -32,13 +32,13 @@ void Channel::send(const Payload& message) {
   } while (at < message.size());
 }
 
-void Channel::send_again() {
+void StreamEnd::send_again() {
   sent_ = 0;
   sent_bytes_ = 0;
   resend_at_ = Instant::never();
 }
 
-void Channel::take_acknowledgement(const Segment& segment, Instant now) {
+void StreamEnd::take_acknowledgement(const Segment& segment, Instant now) {
   const bool advances = segment.received > acknowledged_;
   for (; acknowledged_ < segment.received; ++acknowledged_) {
     const size_t size = pieces_.front().bytes.size();
@@ -58,7 +58,7 @@ void Channel::take_acknowledgement(const Segment& segment, Instant now) {
     send_again();
 }
 
-std::optional<std::vector<Payload>> Channel::receive(Segment&& segment, Instant now) {
+std::optional<std::vector<Payload>> StreamEnd::receive(Segment&& segment, Instant now) {
   if (segment.received > acknowledged_ + pieces_.size()) return std::nullopt;
   take_acknowledgement(segment, now);
   std::vector<Payload> messages;
@@ -82,7 +82,7 @@ std::optional<std::vector<Payload>> Channel::receive(Segment&& segment, Instant 
   return messages;
 }
 
-std::optional<Segment> Channel::next_segment(Instant now, bool congested) {
+std::optional<Segment> StreamEnd::next_segment(Instant now, bool congested) {
   if (now >= resend_at_ && congested) {
     resend_at_ = now + patience_;  // the pieces may not have left yet
   } else if (now >= resend_at_) {
@@ -104,6 +104,8 @@ std::optional<Segment> Channel::next_segment(Instant now, bool congested) {
   return segment;
 }
 
-Instant Channel::next_deadline() const { return std::min({resend_at_, acknowledge_at_, look_at_}); }
+Instant StreamEnd::next_deadline() const {
+  return std::min({resend_at_, acknowledge_at_, look_at_});
+}
 
 }  // namespace coterie::shard

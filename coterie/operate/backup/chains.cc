@@ -1,5 +1,5 @@
-// See catalog.h.
-#include "coterie/operate/backup/catalog.h"
+// See chains.h.
+#include "coterie/operate/backup/chains.h"
 
 #include <algorithm>
 #include <charconv>
@@ -328,7 +328,7 @@ Result<std::vector<Chain>> list_chains(ObjectStore& store, std::vector<Chain> ch
   return chains;
 }
 
-Result<std::vector<Chain>> read_catalog(ObjectStore& store) {
+Result<std::vector<Chain>> read_chains(ObjectStore& store) {
   COTERIE_TRY(chains, read_chain_ends(store));
   return list_chains(store, std::move(chains));
 }

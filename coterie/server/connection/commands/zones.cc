@@ -1,5 +1,5 @@
-// See sites.h.
-#include "coterie/server/connection/commands/sites.h"
+// See zones.h.
+#include "coterie/server/connection/commands/zones.h"
 
 #include <algorithm>
 #include <memory>
@@ -165,7 +165,7 @@ Outcome run_coterie_readtoken(LocalCall& call) {
   return Outcome::done;
 }
 
-std::string site_info(const node::NodeStatus& status) {
+std::string zone_info(const node::NodeStatus& status) {
   std::string text;
   if (!status.zone.empty()) text += fmt::format("zone:{}\r\n", status.zone);
   if (!status.preferred_zone.empty())

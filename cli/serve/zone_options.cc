@@ -1,5 +1,5 @@
-// See site_options.h.
-#include "cli/serve/site_options.h"
+// See zone_options.h.
+#include "cli/serve/zone_options.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 
 namespace coterie::cli {
 
-Result<void> parse_site_options(const ServeSettings& settings, server::ServeOptions& options) {
+Result<void> parse_zone_options(const ServeSettings& settings, server::ServeOptions& options) {
   options.zone = without_blanks(settings.zone);
   if (const auto valid = state::check_zone_name(options.zone); !valid && !options.zone.empty()) {
     return fail(Fault::invalid,

@@ -1,5 +1,5 @@
-// See channel.h.
-#include "coterie/operate/import/channel.h"
+// See connection.h.
+#include "coterie/operate/import/connection.h"
 
 #include <algorithm>
 #include <chrono>
@@ -29,41 +29,41 @@ void Requests::add(Words words) {
   ++count;
 }
 
-Channel::Channel(Stream stream, std::string address, Duration patience)
+Connection::Connection(Stream stream, std::string address, Duration patience)
     : stream_(std::move(stream)),
       address_(std::move(address)),
       patience_(patience),
       buffer_(256u << 10),
       parser_({.reply_bytes_max = SIZE_MAX / 2}) {}
 
-Result<Channel> Channel::open(const client::RedisUrl& url, Duration patience) {
+Result<Connection> Connection::open(const client::RedisUrl& url, Duration patience) {
   Result<Stream> stream = Stream::connect(url, std::min(patience, seconds(5)));
   if (!stream) {
     const Fault fault = stream.error().fault;
     return fail(fault == Fault::timed_out ? Fault::io : fault,
                 fmt::format("{}: {}", url.address(), stream.error().message));
   }
-  Channel channel(*std::move(stream), url.address(), patience);
+  Connection connection(*std::move(stream), url.address(), patience);
   client::Login login(url);
   while (!login.command().empty()) {
     std::string request;
     client::append_request(request, {}, login.command());
-    COTERIE_CHECK(channel.send(request));
-    COTERIE_TRY(answer, channel.reply());
+    COTERIE_CHECK(connection.send(request));
+    COTERIE_TRY(answer, connection.reply());
     login.take(answer);
   }
-  if (login.refusal().empty()) return channel;
+  if (login.refusal().empty()) return connection;
   return fail(is_temporary(login.refusal()) ? Fault::io : Fault::refused,
               fmt::format("{}: {}", url.address(), readable(login.refusal())));
 }
 
-Result<void> Channel::send(std::string_view bytes) {
+Result<void> Connection::send(std::string_view bytes) {
   const Result<void> sent = stream_.send(bytes, Stream::now() + patience_);
   if (sent) return {};
   return fail(Fault::io, fmt::format("{}: {}", address_, sent.error().message));
 }
 
-Result<std::string_view> Channel::bytes(Duration wait) {
+Result<std::string_view> Connection::bytes(Duration wait) {
   if (!unread_.empty()) {
     const size_t count = unread_.copy(buffer_.data(), buffer_.size());
     unread_.erase(0, count);
@@ -75,13 +75,13 @@ Result<std::string_view> Channel::bytes(Duration wait) {
   return fail(received.error().fault, fmt::format("{}: {}", address_, received.error().message));
 }
 
-Result<std::string_view> Channel::receive() {
+Result<std::string_view> Connection::receive() {
   COTERIE_TRY(received, bytes(patience_));
   if (!received.empty()) return received;
   return fail(Fault::io, fmt::format("{}: no reply for {} s", address_, patience_.ms() / 1'000));
 }
 
-Result<std::string> Channel::line() {
+Result<std::string> Connection::line() {
   constexpr size_t line_bytes_max = 64u << 10;
   for (std::string text;;) {
     COTERIE_TRY(received, receive());
@@ -96,14 +96,14 @@ Result<std::string> Channel::line() {
   }
 }
 
-Result<std::string> Channel::ask_line(std::initializer_list<std::string_view> words) {
+Result<std::string> Connection::ask_line(std::initializer_list<std::string_view> words) {
   Requests request;
   request.add(words);
   COTERIE_CHECK(send(request.bytes));
   return line();
 }
 
-Result<resp::Value> Channel::reply() {
+Result<resp::Value> Connection::reply() {
   while (true) {
     Result<std::optional<resp::Value>> next = parser_.next();
     if (!next) return fail(Fault::invalid, address_ + " does not speak the protocol of Redis");
@@ -113,7 +113,7 @@ Result<resp::Value> Channel::reply() {
   }
 }
 
-Result<std::vector<resp::Value>> Channel::ask(const Requests& requests) {
+Result<std::vector<resp::Value>> Connection::ask(const Requests& requests) {
   COTERIE_CHECK(send(requests.bytes));
   std::vector<resp::Value> replies;
   replies.reserve(requests.count);
@@ -124,7 +124,7 @@ Result<std::vector<resp::Value>> Channel::ask(const Requests& requests) {
   return replies;
 }
 
-Result<resp::Value> Channel::ask(std::initializer_list<std::string_view> words) {
+Result<resp::Value> Connection::ask(std::initializer_list<std::string_view> words) {
   Requests request;
   request.add(words);
   COTERIE_CHECK(send(request.bytes));

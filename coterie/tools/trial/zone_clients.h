@@ -1,4 +1,4 @@
-// The clients and the checks of a run with several sites (Plan::sites). The nodes are spread over three
+// The clients and the checks of a run with several zones (Plan::zones). The nodes are spread over three
 // zones. An operator keeps draining nodes and changing the preferred zone, so that all other checks
 // of a trial run through that. A writer raises a counter and fetches read tokens, and readers read
 // the counter at any node:
@@ -20,7 +20,7 @@
 
 namespace coterie::trial {
 
-// Empty in a run without sites.
+// Empty in a run without zones.
 std::string planned_zone(const Plan& plan, NodeId node);
 
 using AwaitCondition =
@@ -31,10 +31,10 @@ std::optional<std::string> check_maintenance(sim::Simulation& simulation, const 
                                              const std::vector<NodeId>& voters,
                                              const AwaitCondition& run_until);
 
-// Does nothing in a run without sites.
-class SiteClients {
+// Does nothing in a run without zones.
+class ZoneClients {
  public:
-  SiteClients(sim::Simulation& simulation, const Plan& plan);
+  ZoneClients(sim::Simulation& simulation, const Plan& plan);
 
   void start();
   void move_to(const std::vector<NodeId>& nodes);  // they know only these from now on
@@ -56,7 +56,7 @@ class SiteClients {
   };
 
   Actor& add_actor();
-  void after_pause(Actor& actor, Duration mean, void (SiteClients::*action)(Actor&));
+  void after_pause(Actor& actor, Duration mean, void (ZoneClients::*action)(Actor&));
   void ask(Actor& actor, Words words, bool same_connection,
            std::function<void(const Response&)> then);
   void operate(Actor& actor);

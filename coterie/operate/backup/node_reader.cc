@@ -1,5 +1,5 @@
-// See feed.h.
-#include "coterie/operate/backup/feed.h"
+// See node_reader.h.
+#include "coterie/operate/backup/node_reader.h"
 
 #include <fmt/format.h>
 
@@ -27,25 +27,25 @@ bool may_connect_later(const Error& error, const client::RedisUrl& node) {
 
 }  // namespace
 
-Result<Feed> Feed::connect(Source& source, const client::RedisUrl& node) {
+Result<NodeReader> NodeReader::connect(Source& source, const client::RedisUrl& node) {
   auto link = source.connect(node);
-  if (link) return Feed(*std::move(link), node.address());
+  if (link) return NodeReader(*std::move(link), node.address());
   return fail(may_connect_later(link.error(), node) ? Fault::timed_out : link.error().fault,
               link.error().message);
 }
 
-tl::unexpected<Error> Feed::failure(Fault fault, std::string_view why) {
+tl::unexpected<Error> NodeReader::failure(Fault fault, std::string_view why) {
   failed_ = failed_ || fault == Fault::timed_out;
   return fail(fault, fmt::format("{}: {}", address_, why));
 }
 
-Result<void> Feed::send(std::initializer_list<std::string_view> words) {
+Result<void> NodeReader::send(std::initializer_list<std::string_view> words) {
   const Result<void> sent = link_->send(std::span(words.begin(), words.size()));
   if (!sent) return failure(Fault::timed_out, sent.error().message);
   return {};
 }
 
-Result<resp::Value> Feed::any_reply(Duration patience) {
+Result<resp::Value> NodeReader::any_reply(Duration patience) {
   Result<resp::Value> value = link_->receive(patience);
   if (!value) {
     failed_ = true;
@@ -63,12 +63,12 @@ Result<resp::Value> Feed::any_reply(Duration patience) {
   return value;
 }
 
-Result<resp::Value> Feed::reply() {
+Result<resp::Value> NodeReader::reply() {
   COTERIE_TRY(value, any_reply(piece_patience));
   return unless_error(std::move(value));
 }
 
-Result<resp::Value> Feed::unless_error(resp::Value value) {
+Result<resp::Value> NodeReader::unless_error(resp::Value value) {
   if (!value.is_error()) return value;
   const std::string text = readable(value.text);
   if (text.starts_with(node::no_log_error))
@@ -82,7 +82,7 @@ Result<resp::Value> Feed::unless_error(resp::Value value) {
   return failure(refused ? Fault::refused : Fault::timed_out, text);
 }
 
-Result<client::NodeView> Feed::status() {
+Result<client::NodeView> NodeReader::status() {
   COTERIE_CHECK(send({"COTERIE", "STATUS"}));
   COTERIE_TRY(any, any_reply(status_patience));
   // A node closes the connection after it has said that it takes no client from there.
@@ -91,15 +91,15 @@ Result<client::NodeView> Feed::status() {
   return client::parse_view(value.text);
 }
 
-Result<void> Feed::announce_continuous() {
+Result<void> NodeReader::announce_continuous() {
   COTERIE_CHECK(send({"COTERIE", "BACKUP", "CONTINUOUS"}));
   COTERIE_CHECK(any_reply(piece_patience));
   return {};
 }
 
-Result<void> Feed::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
+Result<void> NodeReader::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
 
-Result<Piece> Feed::receive() {
+Result<Piece> NodeReader::receive() {
   COTERIE_TRY(value, reply());
   if (value.elements.size() == 2 && value.elements[1].text.size() <= frame_bytes_max) {
     if (auto about = from_wire<node::BackupPiece>(Payload::copy_of(value.elements[0].text)))
@@ -108,22 +108,22 @@ Result<Piece> Feed::receive() {
   return failure(Fault::timed_out, "its reply is no piece of a backup");
 }
 
-Result<Piece> Feed::snapshot() {
+Result<Piece> NodeReader::snapshot() {
   COTERIE_CHECK(send({"COTERIE", "BACKUP", "SNAPSHOT"}));
   return receive();
 }
 
-Result<Piece> Feed::log(Index first) {
+Result<Piece> NodeReader::log(Index first) {
   COTERIE_CHECK(send({"COTERIE", "BACKUP", "LOG", std::to_string(first.value)}));
   return receive();
 }
 
-Result<Piece> Feed::next() {
+Result<Piece> NodeReader::next() {
   COTERIE_CHECK(ask_next());
   return receive();
 }
 
-Result<void> Feed::record(bool verified, int64_t until_ms) {
+Result<void> NodeReader::record(bool verified, int64_t until_ms) {
   COTERIE_CHECK(send(
       {"COTERIE", "BACKUP", "RECORD", verified ? "VERIFIED" : "TAKEN", std::to_string(until_ms)}));
   COTERIE_CHECK(reply());

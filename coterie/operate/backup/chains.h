@@ -51,7 +51,7 @@ std::string part_name(const std::string& chain, PartKind kind);  // not of a seg
 std::string segment_name(const std::string& chain, Index first, Index last);
 
 // The chains, in the order in which they began. Objects with other names are ignored. Backups may be running meanwhile.
-Result<std::vector<Chain>> read_catalog(object_store::ObjectStore& store);
+Result<std::vector<Chain>> read_chains(object_store::ObjectStore& store);
 // The same in two steps, since a chain can have many thousands of objects. The first reads only the
 // manifests and the heads. The second may find no object in a chain, which then is none.
 Result<std::vector<Chain>> read_chain_ends(object_store::ObjectStore& store,

@@ -1,5 +1,5 @@
-// See connection_audit.h.
-#include "coterie/tools/trial/connection_audit.h"
+// See connection_check.h.
+#include "coterie/tools/trial/connection_check.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -63,13 +63,13 @@ bool may_come_from_node(std::string_view error) {
 
 }  // namespace
 
-void ConnectionAudit::fail(const std::string& what) {
-  audit_.fail(fmt::format("client {} at node {}: {}", client_, node_, what));
+void ConnectionCheck::fail(const std::string& what) {
+  oracle_.fail(fmt::format("client {} at node {}: {}", client_, node_, what));
 }
 
-void ConnectionAudit::sent(const Words& words) {
-  if (replay_ == nullptr) replay_ = audit_.begin_replay(node_);
-  Request request{words, audit_.position()};
+void ConnectionCheck::sent(const Words& words) {
+  if (replay_ == nullptr) replay_ = oracle_.begin_replay(node_);
+  Request request{words, oracle_.position()};
   const std::vector<std::string_view> views(words.begin(), words.end());
   const state::CommandDefinition* command = state::command_table().find(views);
   if (words[0] == "EXEC" && transaction_) {
@@ -80,7 +80,7 @@ void ConnectionAudit::sent(const Words& words) {
   } else if (command != nullptr && is_data_command(*command) &&
              state::arity_fits(*command, words.size())) {
     const auto args = std::span(views).subspan(command->name_words);
-    const std::string name = Audit::request_name(*command, db_, args);
+    const std::string name = Oracle::request_name(*command, db_, args);
     const bool publishes = command->name.ends_with("publish");
     PayloadBuilder encoded;
     state::encode_command(encoded, command->number, db_, args);
@@ -95,7 +95,7 @@ void ConnectionAudit::sent(const Words& words) {
       request.command = model_command(*command, db_, args);
       request.any_reply = publishes;
       if (class_of_request(*command, args) == state::CommandClass::read) {
-        request.read = audit_.begin_read({db_, words, request.command});
+        request.read = oracle_.begin_read({db_, words, request.command});
         request.any_reply = has_free_reply(words);
         request.cached = tracking_ && (opted_ ? *tracking_ == "OPTIN" : *tracking_ != "OPTIN");
       }
@@ -106,7 +106,7 @@ void ConnectionAudit::sent(const Words& words) {
   follow_request(words);
 }
 
-void ConnectionAudit::follow_request(const Words& words) {
+void ConnectionCheck::follow_request(const Words& words) {
   const std::string& name = words[0];
   if (name == "SELECT") db_ = static_cast<uint8_t>(std::atoi(words[1].c_str()));
   if (name == "AUTH") logged_in_ = true;
@@ -124,19 +124,19 @@ void ConnectionAudit::follow_request(const Words& words) {
   }
 }
 
-void ConnectionAudit::arrived(Index applied) {
+void ConnectionCheck::arrived(Index applied) {
   const Index before = std::exchange(applied_, applied);
   settled_ = settling_;
-  if (audit_.is_sharded()) {
+  if (oracle_.is_sharded()) {
     std::erase_if(awaited_,
                   [](const Awaited& one) { return is_keyspace_channel(one.message.end()[-2]); });
   }
   if (subscriptions_changing_ > 0 || subscriptions_.empty()) return;
   awaits_ = true;
-  for (const auto& [index, message] : audit_.published_after(before)) {
+  for (const auto& [index, message] : oracle_.published_after(before)) {
     if (index > applied) break;
-    if (audit_.skipped(node_, index)) continue;
-    if (audit_.is_sharded() && is_keyspace_channel(message.channel)) continue;
+    if (oracle_.skipped(node_, index)) continue;
+    if (oracle_.is_sharded() && is_keyspace_channel(message.channel)) continue;
     const std::string kind = message.sharded ? "smessage" : "message";
     if (subscriptions_[kind].contains(message.channel))
       awaited_.push_back({index, {kind, message.channel, message.text}});
@@ -147,7 +147,7 @@ void ConnectionAudit::arrived(Index applied) {
   }
 }
 
-void ConnectionAudit::pushed(const resp::Value& value) {
+void ConnectionCheck::pushed(const resp::Value& value) {
   if (value.elements[0].text == "invalidate") {
     const resp::Value& keys = value.elements.at(1);
     std::erase_if(cache_, [&](const auto& cached) {
@@ -159,7 +159,7 @@ void ConnectionAudit::pushed(const resp::Value& value) {
   if (!awaits_) return;
   Words message;
   for (const resp::Value& element : value.elements) message.push_back(element.text);
-  if (audit_.is_sharded() && is_keyspace_channel(message.end()[-2])) return;
+  if (oracle_.is_sharded() && is_keyspace_channel(message.end()[-2])) return;
   // One message comes once for each subscription that it matches, in any order.
   for (auto it = awaited_.begin(); it != awaited_.end(); ++it) {
     const Words& first = awaited_.front().message;
@@ -174,17 +174,17 @@ void ConnectionAudit::pushed(const resp::Value& value) {
       awaited_.empty() ? "none" : fmt::format("{}", fmt::join(awaited_.front().message, " "))));
 }
 
-void ConnectionAudit::answered(const resp::Value& value) {
+void ConnectionCheck::answered(const resp::Value& value) {
   const Request request = std::move(requests_.front());
   requests_.pop_front();
-  ++audit_.answers_checked;
+  ++oracle_.answers_checked;
   look_at_backlog();
   settling_ = applied_;
   const bool is_denied = logged_in_ && value.text.starts_with("NOPERM");
   const bool from_state = !value.is_error() || !(is_denied || may_come_from_node(value.text));
   if (!request.name.empty() && request.name != "exec " && from_state) {
     const std::optional<Span> span =
-        audit_.is_sharded() ? explain_with_shards(request, value) : explain(request, value);
+        oracle_.is_sharded() ? explain_with_shards(request, value) : explain(request, value);
     if (!span) {
       const std::string& other = replay_->other_reply();
       return fail(fmt::format("{} is answered {:.200}, which the log does not explain{:.240}",
@@ -208,18 +208,18 @@ void ConnectionAudit::answered(const resp::Value& value) {
   if (requests_.empty()) replay_.reset();
 }
 
-Audit::Position ConnectionAudit::latest() const {
-  return audit_.is_sharded() ? audit_.position() : audit_.end_of(applied_);
+Oracle::Position ConnectionCheck::latest() const {
+  return oracle_.is_sharded() ? oracle_.position() : oracle_.end_of(applied_);
 }
 
 // Where in the committed order the request may have taken effect. Another client's equal request
 // with an equal reply explains it as well as its own.
-std::optional<ConnectionAudit::Span> ConnectionAudit::explain(const Request& request,
+std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& request,
                                                               const resp::Value& value) const {
   const Position after = std::max(request.sent_at, last_), up_to = latest();
   std::optional<Span> span;
-  const auto consider = [&](std::span<const Audit::Outcome> outcomes, Position least) {
-    for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Audit::Outcome::to);
+  const auto consider = [&](std::span<const Oracle::Outcome> outcomes, Position least) {
+    for (auto it = std::ranges::lower_bound(outcomes, least, {}, &Oracle::Outcome::to);
          it != outcomes.end() && it->from <= up_to; ++it) {
       if (!request.any_reply && as_received(it->reply, protocol_) != value) continue;
       const Span own{std::max(it->from, after), std::min(it->to, up_to)};
@@ -228,12 +228,12 @@ std::optional<ConnectionAudit::Span> ConnectionAudit::explain(const Request& req
                   : own;
     }
   };
-  consider(audit_.outcomes(request.name), audit_.is_sharded() ? after : after + 1);
+  consider(oracle_.outcomes(request.name), oracle_.is_sharded() ? after : after + 1);
   if (request.read != nullptr) consider(request.read->outcomes, after);
   return span;
 }
 
-std::optional<ConnectionAudit::Span> ConnectionAudit::explain_with_shards(
+std::optional<ConnectionCheck::Span> ConnectionCheck::explain_with_shards(
     const Request& request, const resp::Value& value) {
   const Position after = std::max(request.sent_at, last_);
   // A coordinator refuses what a group has no room for, and commits nothing.
@@ -248,7 +248,7 @@ std::optional<ConnectionAudit::Span> ConnectionAudit::explain_with_shards(
   return Span{*across, latest()};
 }
 
-void ConnectionAudit::follow_reply(const Request& request, const resp::Value& value) {
+void ConnectionCheck::follow_reply(const Request& request, const resp::Value& value) {
   const Words& words = request.words;
   if (words[0] == "HELLO" && !value.is_error())
     protocol_ = words[1] == "3" ? resp::Protocol::resp3 : resp::Protocol::resp2;
@@ -274,22 +274,22 @@ void ConnectionAudit::follow_reply(const Request& request, const resp::Value& va
   }
 }
 
-void ConnectionAudit::look_at_watched(const Request& request, Position executed) {
+void ConnectionCheck::look_at_watched(const Request& request, Position executed) {
   for (const auto& [key, since] : watched_) {
-    if (audit_.changed(key, since, executed - 1))
+    if (oracle_.changed(key, since, executed - 1))
       fail(fmt::format("{} is executed although {} changed after WATCH", request.words[0],
                        key.second));
   }
 }
 
-void ConnectionAudit::look_at_backlog() {
+void ConnectionCheck::look_at_backlog() {
   if (!awaited_.empty() && awaited_.front().index <= settled_) {
     fail(fmt::format("has not received the message on {} that its node applied in entry {}",
                      awaited_.front().message[1], awaited_.front().index));
   }
-  if (audit_.is_sharded()) return;
+  if (oracle_.is_sharded()) return;
   for (const auto& [key, read_at] : cache_) {
-    if (audit_.changed(key, read_at, audit_.end_of(settled_)))
+    if (oracle_.changed(key, read_at, oracle_.end_of(settled_)))
       fail(fmt::format("still caches {}, which has changed by entry {}", key.second, settled_));
   }
 }

@@ -1,5 +1,5 @@
-// See audit.h.
-#include "coterie/tools/trial/checks/audit.h"
+// See oracle.h.
+#include "coterie/tools/trial/checks/oracle.h"
 
 #include <algorithm>
 
@@ -47,7 +47,7 @@ std::string name_of(const state::CommandView& request) {
     return fmt::format("exec {}", fmt::join(names_in(request.arg(1)), ""));
   std::vector<std::string_view> args;
   request.args(args);
-  return Audit::request_name(*command, request.db(), args);
+  return Oracle::request_name(*command, request.db(), args);
 }
 
 std::vector<std::string> names_in(std::string_view commands) {
@@ -62,10 +62,10 @@ std::vector<std::string> names_in(std::string_view commands) {
 
 }  // namespace
 
-Audit::Audit(Shared& shared)
+Oracle::Oracle(Shared& shared)
     : shared_(shared),
-      judged_(shared.models_, {.replied = std::bind_front(&Audit::note_reply, this),
-                               .changed = std::bind_front(&Audit::note_change, this),
+      judged_(shared.models_, {.replied = std::bind_front(&Oracle::note_reply, this),
+                               .changed = std::bind_front(&Oracle::note_change, this),
                                .before_request =
                                    [this] {
                                      execute_reads();
@@ -73,14 +73,14 @@ Audit::Audit(Shared& shared)
                                        request_begun_ = (shared_.position_ += 2) - 1;
                                    }}),
       digests_{judged_.state().digest()} {
-  shared.audits_.push_back(this);
+  shared.oracles_.push_back(this);
 }
 
-void Audit::fail(std::string reason, bool states_differ) {
+void Oracle::fail(std::string reason, bool states_differ) {
   if (!broken_) broken_ = {states_differ, std::move(reason)};
 }
 
-void Audit::look(const raft::Raft& machine, const state::State& state) {
+void Oracle::look(const raft::Raft& machine, const state::State& state) {
   while (!broken_ && judged_.state().applied() < machine.commit()) {
     const Entry* entry = machine.entry_at(judged_.state().applied().next());
     if (entry == nullptr) break;
@@ -101,17 +101,17 @@ void Audit::look(const raft::Raft& machine, const state::State& state) {
        true);
 }
 
-void Audit::look_at_clients(const node::Session& session) {
+void Oracle::look_at_clients(const node::Session& session) {
   judged_.look_at_clients(session.id(), session.last_sent(),
                           [&](uint64_t number) { return session.ticket_of(number) != 0; });
 }
 
-void Audit::finish() {
+void Oracle::finish() {
   if (!broken_) judged_.compare_all();
   if (judged_.broken()) fail(*judged_.broken());
 }
 
-void Audit::apply(const Entry& entry) {
+void Oracle::apply(const Entry& entry) {
   name_requests(entry);
   shared_.position_ += 2;
   request_begun_ = shared_.position_ - 1;
@@ -124,14 +124,14 @@ void Audit::apply(const Entry& entry) {
   if (judged_.broken()) fail(*judged_.broken());
 }
 
-std::string Audit::request_name(const state::CommandDefinition& command, uint8_t db,
-                                std::span<const std::string_view> args) {
+std::string Oracle::request_name(const state::CommandDefinition& command, uint8_t db,
+                                 std::span<const std::string_view> args) {
   Digest digest;
   for (const std::string_view arg : args) digest.add(arg);
   return fmt::format("{} {} {:x};", command.number, db, digest.value());
 }
 
-void Audit::name_requests(const Entry& entry) {
+void Oracle::name_requests(const Entry& entry) {
   if (entry.kind != EntryKind::commands) return;
   const Payload body = entry.body();
   const auto visit = [&](const state::BlockView& block) {
@@ -148,7 +148,7 @@ void Audit::name_requests(const Entry& entry) {
   if (!state::each_block(body.view(), visit)) fail("a committed entry is malformed");
 }
 
-void Audit::note_reply(const JudgedState::Request& request, std::string_view reply) {
+void Oracle::note_reply(const JudgedState::Request& request, std::string_view reply) {
   const Position now = (shared_.position_ += 2) - 1;
   const auto noted = unanswered_.extract(request);
   if (noted.empty()) return;
@@ -163,7 +163,7 @@ void Audit::note_reply(const JudgedState::Request& request, std::string_view rep
     shared_.outcomes_[names[i]].push_back({from, now, replies[i].text()});
 }
 
-void Audit::note_change(const workload::model::Change& change) {
+void Oracle::note_change(const workload::model::Change& change) {
   using Cause = workload::model::Change::Cause;
   // As in Redis, SWAPDB invalidates no cache. A locked key does not expire for its transaction.
   if (change.cause == Cause::swap || (change.cause == Cause::expiry && is_sharded())) return;
@@ -171,12 +171,12 @@ void Audit::note_change(const workload::model::Change& change) {
   if (change.key.first == 0) shared_.last_changed_ = change.key.second;
 }
 
-void Audit::note_operation(const state::Operation& operation, const Reply& reply) {
+void Oracle::note_operation(const state::Operation& operation, const Reply& reply) {
   if (const auto* lock = std::get_if<state::Lock>(&operation)) {
     const auto locked = state::decode_answer<state::Locked>(reply);
     if (locked && locked->outcome == state::Locked::Outcome::granted)
       shared_.undecided_[lock->id].add(*lock, *locked, state().data(),
-                                       shared_.audits_[0]->state().data());
+                                       shared_.oracles_[0]->state().data());
   } else if (const auto* finish = std::get_if<state::Finish>(&operation)) {
     shared_.undecided_.erase(finish->id);
   } else if (const auto* commit = std::get_if<state::Commit>(&operation)) {
@@ -196,31 +196,31 @@ void Audit::note_operation(const state::Operation& operation, const Reply& reply
   }
 }
 
-std::shared_ptr<TransactionReplay> Audit::begin_replay(NodeId coordinator) {
+std::shared_ptr<TransactionReplay> Oracle::begin_replay(NodeId coordinator) {
   std::erase_if(shared_.replays_, [](const auto& replay) { return replay.expired(); });
   auto held = std::make_shared<TransactionReplay>(coordinator);
   shared_.replays_.push_back(held);
   return held;
 }
 
-std::shared_ptr<const Audit::Read> Audit::begin_read(Read read) {
+std::shared_ptr<const Oracle::Read> Oracle::begin_read(Read read) {
   auto held = std::make_shared<Read>(std::move(read));
-  for (Audit* audit : shared_.audits_) {
-    audit->execute(*held);
-    if (audit->judged_.broken()) audit->fail(*audit->judged_.broken());
+  for (Oracle* oracle : shared_.oracles_) {
+    oracle->execute(*held);
+    if (oracle->judged_.broken()) oracle->fail(*oracle->judged_.broken());
   }
   shared_.reads_.push_back(held);
   return held;
 }
 
-void Audit::execute_reads() {
+void Oracle::execute_reads() {
   std::erase_if(shared_.reads_, [](const std::weak_ptr<Read>& read) { return read.expired(); });
   for (const std::weak_ptr<Read>& read : shared_.reads_) execute(*read.lock());
 }
 
-bool Audit::can_answer(const Read& read) const {
+bool Oracle::can_answer(const Read& read) const {
   const auto& shard = state().data().shard;
-  if (shard == nullptr) return this == shared_.audits_[0];
+  if (shard == nullptr) return this == shared_.oracles_[0];
   const auto is_free = [&](std::string_view key) {
     const state::KeyPlace place(key);
     return shard->owned[place.slot] && shard->locks.holder_of(state::lock_of_key(place)) == nullptr;
@@ -230,12 +230,12 @@ bool Audit::can_answer(const Read& read) const {
   state::Scope scope;
   scope.assign(state::command_table(), command, std::span(words).subspan(command.name_words));
   if (scope.needs_transaction) return false;
-  if (scope.control) return this == shared_.audits_[0];
+  if (scope.control) return this == shared_.oracles_[0];
   return scope.keys.empty() ? shard->owned[scope.cursor_slot.value_or(0)]
                             : std::ranges::all_of(scope.keys, is_free);
 }
 
-void Audit::execute(Read& read) {
+void Oracle::execute(Read& read) {
   const Position now = shared_.position_;
   const Reply reply = can_answer(read) ? read_from(state(), read.db, read.words) : Reply();
   if (reply.empty() || state::is_shard_answer(reply)) {
@@ -249,15 +249,15 @@ void Audit::execute(Read& read) {
   if (read.executed_by != nullptr) read.outcomes.back().to = now;
 }
 
-Audit::Snapshot Audit::begin_snapshot() const {
+Oracle::Snapshot Oracle::begin_snapshot() const {
   const state::State& state = judged_.state();
   return {state::SnapshotSource(state), state.digest(), contents_of(state), state.applied()};
 }
 
 // One snapshot is written in small steps while entries are applied. When it is complete another is
-// written at once, and the audit goes on with what that one loads: whatever a snapshot forgets then
+// written at once, and the oracle goes on with what that one loads: whatever a snapshot forgets then
 // shows against the model and the replicas.
-void Audit::continue_snapshot() {
+void Oracle::continue_snapshot() {
   const state::State& state = judged_.state();
   if (!snapshot_) {
     if (state.applied().value % snapshot_every == 0) snapshot_ = begin_snapshot();
@@ -274,7 +274,7 @@ void Audit::continue_snapshot() {
   judged_.compare_all();
 }
 
-std::optional<state::State> Audit::load(Snapshot& snapshot) {
+std::optional<state::State> Oracle::load(Snapshot& snapshot) {
   while (const auto piece = snapshot.source.next(1 << 20)) snapshot.bytes += piece->view();
   state::SnapshotLoader loader;
   const Result<void> fed = loader.feed(snapshot.bytes);
@@ -293,27 +293,27 @@ std::optional<state::State> Audit::load(Snapshot& snapshot) {
   return {};
 }
 
-Audit::Position Audit::end_of(Index index) const {
+Oracle::Position Oracle::end_of(Index index) const {
   return index.value < ends_.size() ? ends_[index.value] : shared_.position_;
 }
 
-std::span<const Audit::Outcome> Audit::outcomes(const std::string& request) const {
+std::span<const Oracle::Outcome> Oracle::outcomes(const std::string& request) const {
   const auto found = shared_.outcomes_.find(request);
   return found == shared_.outcomes_.end() ? std::span<const Outcome>() : found->second;
 }
 
-bool Audit::changed(const workload::model::Key& key, Position after, Position up_to) const {
+bool Oracle::changed(const workload::model::Key& key, Position after, Position up_to) const {
   const auto found = shared_.changes_.find(key);
   if (found == shared_.changes_.end()) return false;
   const auto next = std::ranges::upper_bound(found->second, after);
   return next != found->second.end() && *next <= up_to;
 }
 
-std::span<const Audit::Published> Audit::published_after(Index index) const {
+std::span<const Oracle::Published> Oracle::published_after(Index index) const {
   return {std::ranges::upper_bound(published_, index, {}, &Published::index), published_.end()};
 }
 
-bool Audit::skipped(NodeId node, Index index) const {
+bool Oracle::skipped(NodeId node, Index index) const {
   const auto found = progress_.find(node);
   return found != progress_.end() && std::ranges::any_of(found->second.skipped, [&](auto range) {
            return range.first < index && index <= range.second;

@@ -1,5 +1,5 @@
 // The planted bugs of drains, of the preferred zone and of reads with bounds, which only a plan with
-// sites can show.
+// zones can show.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ using ::testing::HasSubstr;
 
 // Why the first seed fails that passes without the bug; empty: there is none. The runs are short, and
 // have no faults but those of `lines`, which are lines of a scenario.
-std::string found_with_sites(const std::string& mutant, const std::string& lines = "") {
+std::string found_with_zones(const std::string& mutant, const std::string& lines = "") {
   Plan plan = read_scenario("sites yes\nduration 2s\nfreeze no\nclient 0 strings\n" + lines)->plan;
   for (plan.seed = 1; plan.seed <= 40; ++plan.seed) {
     const auto failure = try_plan(mutant, plan);
@@ -22,32 +22,32 @@ std::string found_with_sites(const std::string& mutant, const std::string& lines
   return "";
 }
 
-TEST(SitesMutants, OfTheStalenessBound) {
+TEST(ZonesMutants, OfTheStalenessBound) {
   const std::string distant_third =
       "at 10ms late node 1 peer 3 amount 40 for 2000ms\n"
       "at 10ms late node 2 peer 3 amount 40 for 2000ms\n";
-  EXPECT_THAT(found_with_sites("staleness-counted-from-answer", distant_third),
+  EXPECT_THAT(found_with_zones("staleness-counted-from-answer", distant_third),
               HasSubstr("MAXSTALE"));
   // Read indexes then overtake the entries.
-  EXPECT_THAT(found_with_sites("staleness-ignores-applying",
+  EXPECT_THAT(found_with_zones("staleness-ignores-applying",
                                "knob in-flight-messages 1\nknob append-bytes 64\n" + distant_third),
               HasSubstr("for a counter that had reached"));
 }
 
-TEST(SitesMutants, OfReadTokens) {
-  EXPECT_THAT(found_with_sites("read-token-one-short"), HasSubstr("AFTER"));
+TEST(ZonesMutants, OfReadTokens) {
+  EXPECT_THAT(found_with_zones("read-token-one-short"), HasSubstr("AFTER"));
 }
 
-TEST(SitesMutants, OfDrains) {
-  EXPECT_THAT(found_with_sites("drained-leader-stays"), HasSubstr("goes on leading"));
-  EXPECT_THAT(found_with_sites("drained-node-stands-first"), HasSubstr("is elected first"));
-  EXPECT_THAT(found_with_sites("drain-keeps-clients"), HasSubstr("keeps a blocked client"));
-  EXPECT_THAT(found_with_sites("drain-drops-replies"), HasSubstr("before its reply"));
+TEST(ZonesMutants, OfDrains) {
+  EXPECT_THAT(found_with_zones("drained-leader-stays"), HasSubstr("goes on leading"));
+  EXPECT_THAT(found_with_zones("drained-node-stands-first"), HasSubstr("is elected first"));
+  EXPECT_THAT(found_with_zones("drain-keeps-clients"), HasSubstr("keeps a blocked client"));
+  EXPECT_THAT(found_with_zones("drain-drops-replies"), HasSubstr("before its reply"));
 }
 
-TEST(SitesMutants, OfThePreferredZone) {
-  EXPECT_THAT(found_with_sites("preferred-zone-ignored"), HasSubstr("to the preferred zone"));
-  EXPECT_THAT(found_with_sites("preferred-zone-leads-at-once"), HasSubstr("only just come back"));
+TEST(ZonesMutants, OfThePreferredZone) {
+  EXPECT_THAT(found_with_zones("preferred-zone-ignored"), HasSubstr("to the preferred zone"));
+  EXPECT_THAT(found_with_zones("preferred-zone-leads-at-once"), HasSubstr("only just come back"));
 }
 
 }  // namespace

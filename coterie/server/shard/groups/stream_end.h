@@ -15,13 +15,13 @@
 
 namespace coterie::shard {
 
-class Channel {
+class StreamEnd {
  public:
   static constexpr size_t piece_bytes_max = 256u << 10;
   static constexpr uint64_t window_bytes = 4u << 20;
 
   // `patience`: after so long without an acknowledgement, pieces are sent again.
-  explicit Channel(Duration patience) : patience_(patience) {}
+  explicit StreamEnd(Duration patience) : patience_(patience) {}
 
   // The channel takes any amount, but its owner should wait for room.
   void send(const Payload& message);

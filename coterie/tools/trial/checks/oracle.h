@@ -1,10 +1,10 @@
-// The audit of a group. It applies each entry once more when it is committed (judged_state.h), and so
+// The oracle of a group. It applies each entry once more when it is committed (judged_state.h), and so
 // knows what every replica must hold and every client may be told:
 //
-// - a replica's state equals that of the audit at the same index, however it came by it;
+// - a replica's state equals that of the oracle at the same index, however it came by it;
 // - a snapshot that is written while the state goes on changing loads as the state at its index;
 // - what clients receive is checked against the replies, changes and messages that are kept here
-//   (connection_audit.h). The audits of all groups keep replies and changes together, in the order in
+//   (connection_check.h). The oracles of all groups keep replies and changes together, in the order in
 //   which their entries were committed.
 #pragma once
 
@@ -25,7 +25,7 @@
 
 namespace coterie::trial {
 
-class Audit {
+class Oracle {
  public:
   // A place in the committed order. The end of an entry has an even one, and what happens within
   // entries the odd ones between them.
@@ -42,7 +42,7 @@ class Audit {
     std::vector<std::string> words;
     workload::model::Command command;
     std::vector<Outcome> outcomes = {};
-    const Audit* executed_by = nullptr;  // nullptr: no group can answer it at present
+    const Oracle* executed_by = nullptr;  // nullptr: no group can answer it at present
   };
   struct Published {
     Index index;
@@ -53,11 +53,11 @@ class Audit {
     std::string reason;
   };
   using TransactionFollower = std::function<void(const LoggedTransaction&)>;
-  // What the audits of one cluster share. It outlives them.
+  // What the oracles of one cluster share. It outlives them.
   class Shared {
-    friend Audit;
+    friend Oracle;
     ModelsOfGroups models_;
-    std::vector<Audit*> audits_;  // the control group's is the first
+    std::vector<Oracle*> oracles_;  // the control group's is the first
     Position position_ = 0;
     std::map<std::string, std::vector<Outcome>> outcomes_;
     std::map<workload::model::Key, std::vector<Position>> changes_;
@@ -68,7 +68,7 @@ class Audit {
     std::vector<TransactionFollower> followers_;
   };
 
-  explicit Audit(Shared& shared);
+  explicit Oracle(Shared& shared);
 
   void follow(JudgedState::Follower follower) { judged_.follow(std::move(follower)); }
   void follow_steps(ModelsOfGroups::Follower follower) {
@@ -91,7 +91,7 @@ class Audit {
   const CommandCounts& counts() const { return judged_.counts(); }
 
   const state::State& state() const { return judged_.state(); }
-  bool is_sharded() const { return shared_.audits_[0]->judged_.is_sharded(); }
+  bool is_sharded() const { return shared_.oracles_[0]->judged_.is_sharded(); }
   Position position() const { return shared_.position_; }
   Position end_of(Index index) const;
   std::shared_ptr<const Read> begin_read(Read read);

@@ -274,12 +274,12 @@ TEST_F(ThreeZones, APreferredNodeThatKeepsFailingIsTriedLessAndLessOften) {
   EXPECT_GE(waits.back(), seconds(19));
 }
 
-TEST(SitesInTrials, AreCheckedAndRepeatable) {
+TEST(ZonesInTrials, AreCheckedAndRepeatable) {
   Scenario scenario;
   PlanOptions options;
   options.clients = 4;
   options.duration = seconds(3);
-  options.sites = true;
+  options.zones = true;
   scenario.plan = draw_plan(options);
   const TrialReport report = run_trial(scenario.plan);
   EXPECT_TRUE(report.passed()) << report.reason;

@@ -1,5 +1,5 @@
-// Listens to one connection of a simulated client, and checks what it receives against the audit
-// (audit.h):
+// Listens to one connection of a simulated client, and checks what it receives against the oracle
+// (oracle.h):
 //
 // - a reply is the one that the command got in the log, or that a read gets at some moment between
 //   request and reply; the commands of a pipeline take effect in their order;
@@ -22,16 +22,16 @@
 #include <vector>
 
 #include "coterie/server/resp/reply_conversion.h"
-#include "coterie/tools/trial/checks/audit.h"
+#include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 
 namespace coterie::trial {
 
-class ConnectionAudit final : public Wiretap {
+class ConnectionCheck final : public Wiretap {
  public:
-  // `audit` is the control group's, and outlives it.
-  ConnectionAudit(Audit& audit, uint32_t client, NodeId node)
-      : audit_(audit), client_(client), node_(node) {}
+  // `oracle` is the control group's, and outlives it.
+  ConnectionCheck(Oracle& oracle, uint32_t client, NodeId node)
+      : oracle_(oracle), client_(client), node_(node) {}
 
   void sent(const std::vector<std::string>& words) override;
   void arrived(Index applied) override;
@@ -39,14 +39,14 @@ class ConnectionAudit final : public Wiretap {
   void answered(const resp::Value& value) override;
 
  private:
-  using Position = Audit::Position;
+  using Position = Oracle::Position;
   using Words = std::vector<std::string>;
   struct Request {
     Words words;
     Position sent_at = 0;
     workload::model::Command command = {};
     std::string name = {};  // in the log; empty: it does not reach the state
-    std::shared_ptr<const Audit::Read> read = {};
+    std::shared_ptr<const Oracle::Read> read = {};
     bool any_reply = false;  // the connection has a part in its reply, or chance has
     bool cached = false;
     std::string encoded = {};  // batch.h; while a transaction is queued, its commands
@@ -69,7 +69,7 @@ class ConnectionAudit final : public Wiretap {
   void look_at_backlog();
   void fail(const std::string& what);
 
-  Audit& audit_;
+  Oracle& oracle_;
   const uint32_t client_;
   const NodeId node_;
   std::deque<Request> requests_;

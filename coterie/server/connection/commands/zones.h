@@ -1,4 +1,4 @@
-// The subcommands of COTERIE for clusters with several sites, whose definitions are in coterie.cc.
+// The subcommands of COTERIE for clusters with several zones, whose definitions are in coterie.cc.
 // See topology/drain.h and clients/bounded_reads.h.
 #pragma once
 
@@ -15,6 +15,6 @@ Outcome run_coterie_readonly(LocalCall& call);
 Outcome run_coterie_readtoken(LocalCall& call);
 
 // Lines for INFO; empty if neither zones nor drains are in use.
-std::string site_info(const node::NodeStatus& status);
+std::string zone_info(const node::NodeStatus& status);
 
 }  // namespace coterie::server

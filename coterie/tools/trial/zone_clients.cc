@@ -1,5 +1,5 @@
-// See site_clients.h. check_maintenance() is in site_maintenance.cc.
-#include "coterie/tools/trial/site_clients.h"
+// See zone_clients.h. check_maintenance() is in zone_maintenance.cc.
+#include "coterie/tools/trial/zone_clients.h"
 
 #include <algorithm>
 #include <utility>
@@ -13,10 +13,10 @@
 namespace coterie::trial {
 
 namespace {
-constexpr uint32_t first_site_client = 870;
+constexpr uint32_t first_zone_client = 870;
 constexpr uint64_t planned_zones = 3;
 constexpr Duration between_operations = milliseconds(700), between_counts = milliseconds(20);
-constexpr const char* site_counter = "sites:counter";
+constexpr const char* zone_counter = "sites:counter";
 
 // A suspended machine notices that by its wall clock alone, which a step can hide.
 Duration hidden_suspension(const Plan& plan) {
@@ -31,24 +31,24 @@ Duration hidden_suspension(const Plan& plan) {
 }  // namespace
 
 std::string planned_zone(const Plan& plan, NodeId node) {
-  return plan.sites ? fmt::format("zone-{}", (node.value - 1) % planned_zones + 1) : "";
+  return plan.zones ? fmt::format("zone-{}", (node.value - 1) % planned_zones + 1) : "";
 }
 
-SiteClients::SiteClients(sim::Simulation& simulation, const Plan& plan)
+ZoneClients::ZoneClients(sim::Simulation& simulation, const Plan& plan)
     : simulation_(simulation), plan_(plan), unnoticed_(hidden_suspension(plan)) {}
 
-SiteClients::Actor& SiteClients::add_actor() {
+ZoneClients::Actor& ZoneClients::add_actor() {
   std::vector<NodeId> nodes(plan_.founders());
   for (size_t i = 0; i < nodes.size(); ++i) nodes[i] = NodeId(i + 1);
-  const auto number = first_site_client + static_cast<uint32_t>(actors_.size());
+  const auto number = first_zone_client + static_cast<uint32_t>(actors_.size());
   const uint64_t seed = mix_seed(mix_seed(plan_.seed, 87), number);
   return *actors_.emplace_back(
       new Actor{SimClient(simulation_, number, nodes, seed), Random(mix_seed(seed, 0))});
 }
 
-void SiteClients::start() {
-  if (!plan_.sites) return;
-  after_pause(add_actor(), between_operations, &SiteClients::operate);
+void ZoneClients::start() {
+  if (!plan_.zones) return;
+  after_pause(add_actor(), between_operations, &ZoneClients::operate);
   if (has_generated_clients(plan_)) return;  // they may delete the counter
   for (uint32_t i = 0; i < plan_.nodes; ++i) read_with_bound(add_actor());
   token_readers_.resize(plan_.nodes);
@@ -56,25 +56,25 @@ void SiteClients::start() {
   write(add_actor());
 }
 
-void SiteClients::move_to(const std::vector<NodeId>& nodes) {
+void ZoneClients::move_to(const std::vector<NodeId>& nodes) {
   for (const auto& actor : actors_) actor->connection.move_to(nodes);
 }
 
-void SiteClients::after_pause(Actor& actor, Duration mean, void (SiteClients::*action)(Actor&)) {
+void ZoneClients::after_pause(Actor& actor, Duration mean, void (ZoneClients::*action)(Actor&)) {
   const double pause_ns = actor.random.exponential(static_cast<double>(mean.ns));
   simulation_.after(nanoseconds(static_cast<int64_t>(pause_ns)), [this, &actor, action] {
     if (!finished_) (this->*action)(actor);
   });
 }
 
-void SiteClients::ask(Actor& actor, Words words, bool same_connection,
+void ZoneClients::ask(Actor& actor, Words words, bool same_connection,
                       std::function<void(const Response&)> then) {
   const workload::Step step{{}, {}, std::move(words), seconds(2), same_connection};
   actor.connection.command(
       step, [then = std::move(then)](const workload::Answer& answer) { then(answer.value); });
 }
 
-void SiteClients::operate(Actor& actor) {
+void ZoneClients::operate(Actor& actor) {
   const NodeId node(1 + actor.random.below(plan_.nodes));
   const std::string zone = planned_zone(plan_, node);
   const std::string target = node.value % 2 == 0 ? zone : std::to_string(node.value);
@@ -82,12 +82,12 @@ void SiteClients::operate(Actor& actor) {
                            {"COTERIE", "UNDRAIN", target},
                            {"CONFIG", "SET", "prefer-zone", zone}};
   ask(actor, choices[actor.random.below(std::size(choices))], false,
-      [&](const Response&) { after_pause(actor, between_operations, &SiteClients::operate); });
+      [&](const Response&) { after_pause(actor, between_operations, &ZoneClients::operate); });
 }
 
-void SiteClients::write(Actor& actor) {
-  const auto go_on = [this, &actor] { after_pause(actor, between_counts, &SiteClients::write); };
-  ask(actor, {"INCR", site_counter}, false, [this, &actor, go_on](const Response& counted) {
+void ZoneClients::write(Actor& actor) {
+  const auto go_on = [this, &actor] { after_pause(actor, between_counts, &ZoneClients::write); };
+  ask(actor, {"INCR", zone_counter}, false, [this, &actor, go_on](const Response& counted) {
     if (!counted || counted->is_error()) return go_on();
     const int64_t value = counted->integer;
     acknowledged_.push_back({simulation_.now(), value});
@@ -104,17 +104,17 @@ void SiteClients::write(Actor& actor) {
   });
 }
 
-void SiteClients::read_with_bound(Actor& actor) {
+void ZoneClients::read_with_bound(Actor& actor) {
   constexpr int64_t bounds_ms[] = {0, 10, 50, 200, 1'000};
   const int64_t ms = bounds_ms[actor.random.below(std::size(bounds_ms))];
   const char* timeout_ms = actor.random.chance(0.5) ? "0" : "300";
   read_after(
       actor, {"COTERIE", "READONLY", "MAXSTALE", std::to_string(ms), "TIMEOUT", timeout_ms},
       [this, ms] { return acknowledged_before(simulation_.now() - milliseconds(ms) - unnoticed_); },
-      [this, &actor] { after_pause(actor, between_counts, &SiteClients::read_with_bound); });
+      [this, &actor] { after_pause(actor, between_counts, &ZoneClients::read_with_bound); });
 }
 
-void SiteClients::read_after(Actor& actor, Words choice, std::function<int64_t()> least,
+void ZoneClients::read_after(Actor& actor, Words choice, std::function<int64_t()> least,
                              std::function<void()> then) {
   const std::string chosen = fmt::format("{}", fmt::join(choice, " "));
   const auto check = [this, &actor, chosen](const Response& reply, int64_t at_least) {
@@ -129,7 +129,7 @@ void SiteClients::read_after(Actor& actor, Words choice, std::function<int64_t()
   ask(actor, std::move(choice), false,
       [this, &actor, check, least = std::move(least), then = std::move(then)](const Response& set) {
         if (!set) return then();
-        ask(actor, {"GET", site_counter}, true,
+        ask(actor, {"GET", zone_counter}, true,
             [check, then, at_least = least()](const Response& reply) {
               check(reply, at_least);
               then();
@@ -137,7 +137,7 @@ void SiteClients::read_after(Actor& actor, Words choice, std::function<int64_t()
       });
 }
 
-int64_t SiteClients::acknowledged_before(Instant time) const {
+int64_t ZoneClients::acknowledged_before(Instant time) const {
   const auto later = std::ranges::lower_bound(acknowledged_, time, {}, &Acknowledged::at);
   return later == acknowledged_.begin() ? 0 : std::prev(later)->value;
 }

@@ -5,6 +5,6 @@
 
 namespace coterie::cli {
 
-Result<void> parse_site_options(const ServeSettings& settings, server::ServeOptions& options);
+Result<void> parse_zone_options(const ServeSettings& settings, server::ServeOptions& options);
 
 }  // namespace coterie::cli

@@ -17,10 +17,11 @@
 
 namespace coterie::importer {
 
-class Feed {
+class Replication {
  public:
-  Feed(client::RedisUrl url, const Options& options) : url_(std::move(url)), options_(options) {}
-  ~Feed();
+  Replication(client::RedisUrl url, const Options& options)
+      : url_(std::move(url)), options_(options) {}
+  ~Replication();
 
   // Asks to continue behind a place, or for a full copy. A primary may delay its answer for seconds,
   // to serve several replicas at once, so await_answer() is a call of its own.
@@ -57,7 +58,7 @@ class Feed {
   std::atomic<bool> stopping_ = false;
 
   // The thread's own.
-  std::optional<Channel> channel_;
+  std::optional<Connection> connection_;
   int64_t received_offset_ = 0;
   Instant heard_at_;
 

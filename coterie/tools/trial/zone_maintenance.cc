@@ -1,4 +1,4 @@
-// See check_maintenance() in site_clients.h.
+// See check_maintenance() in zone_clients.h.
 #include <algorithm>
 #include <set>
 
@@ -6,7 +6,7 @@
 
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/tools/trial/cluster/stall.h"
-#include "coterie/tools/trial/site_clients.h"
+#include "coterie/tools/trial/zone_clients.h"
 
 namespace coterie::trial {
 
@@ -175,14 +175,14 @@ class Maintenance {
 std::optional<std::string> end_maintenance(sim::Simulation& simulation, const Plan& plan,
                                            const std::vector<NodeId>& voters,
                                            const AwaitCondition& run_until) {
-  if (!plan.sites) return std::nullopt;
+  if (!plan.zones) return std::nullopt;
   return Maintenance(simulation, plan, voters, run_until).end();
 }
 
 std::optional<std::string> check_maintenance(sim::Simulation& simulation, const Plan& plan,
                                              const std::vector<NodeId>& voters,
                                              const AwaitCondition& run_until) {
-  if (!plan.sites || voters.size() < 3) return std::nullopt;
+  if (!plan.zones || voters.size() < 3) return std::nullopt;
   return Maintenance(simulation, plan, voters, run_until).run();
 }
 
