@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BINARY
+from harness import BINARY, SANITIZER
 
 SOURCE = pathlib.Path(os.environ.get("COTERIE_SOURCE", pathlib.Path(__file__).parents[2]))
 
@@ -69,7 +69,7 @@ class Record(unittest.TestCase):
         self.assertIn("max number of clients", self.bench(*words, "maxclients=20").stderr)
 
     def test_the_training_for_packages_runs_to_its_end(self):
-        said = self.bench("training", "--seconds", "0.02")
+        said = self.bench("training", "--seconds", "0.2" if SANITIZER else "0.02")
         self.assertEqual(said.returncode, 0, said.stderr)
         self.assertFalse((self.folder / "results.jsonl").exists())
 
