@@ -134,6 +134,8 @@ class DiskFull(ClusterTest):
     def test_a_crash_on_a_disk_that_others_have_filled_is_explained(self):
         cluster = self.on_small_disks(1, 64).start()
         node = cluster[1]
+        # Preparing a segment also notes how far the log is durable. If that came last, the restart would need no room.
+        wait_until(lambda: 2 in (node.data / "state").read_bytes()[52::4096], "a slot of the state to name the prepared segment")
         node.client().set("before", "kept")
         node.kill()
         self.take_all_room(node)

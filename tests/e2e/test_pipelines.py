@@ -4,9 +4,10 @@ small and large replies, and clients that never read."""
 import socket
 import unittest
 
-from harness import PATIENCE_S, ClusterTest, wait_until
+from harness import PATIENCE_S, SANITIZER, ClusterTest, wait_until
 
 MIB = 1 << 20
+MANY = 10_000 if SANITIZER else 100_000  # under a sanitizer, the largest request would take a minute
 
 
 def request(*words):
@@ -59,7 +60,7 @@ class Pipelines(ClusterTest):
         leader, follower = cluster.leader(), cluster.followers()[0]
         value = b"v" * 100
         leader.client().set("k", value)
-        count = 300_000
+        count = 3 * MANY
         for node in (leader, follower):
             self.expect(node, request("GET", "k") * count, bulk(value) * count)
             key = f"n{node.number}"
@@ -74,11 +75,11 @@ class Pipelines(ClusterTest):
         cluster = self.cluster()
         client = cluster.followers()[0].client(socket_timeout=PATIENCE_S)
         pipeline = client.pipeline()  # between MULTI and EXEC
-        for i in range(100_000):
+        for i in range(MANY):
             pipeline.set(f"t{i}", i)
-        self.assertEqual(pipeline.execute(), [True] * 100_000)
-        self.assertTrue(client.mset({f"m{i}": i for i in range(600_000)}))
-        self.assertEqual(client.dbsize(), 700_000)
+        self.assertEqual(pipeline.execute(), [True] * MANY)
+        self.assertTrue(client.mset({f"m{i}": i for i in range(6 * MANY)}))
+        self.assertEqual(client.dbsize(), 7 * MANY)
 
     def test_large_replies_wait_for_their_reader(self):
         cluster = self.cluster()
