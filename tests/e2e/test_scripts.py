@@ -29,7 +29,7 @@ class Scripts(ClusterTest):
 
     def test_one_script_deletes_750000_keys_by_default(self):
         client = self.cluster(1)[1].client(socket_timeout=120)
-        for first in range(0, 750_000, 50_000):
+        for first in range(0, 50_000 if SANITIZER else 750_000, 50_000):  # under a sanitizer, all would take minutes
             client.eval("for i = ARGV[1] + 1, ARGV[1] + 50000 do redis.call('set', 'cache:views:' .. i, i) end", 0, first)
         client.eval("for _, key in ipairs(redis.call('keys', ARGV[1])) do redis.call('del', key) end", 0, "cache:*")
         self.assertEqual(client.dbsize(), 0)
@@ -50,11 +50,10 @@ class Scripts(ClusterTest):
         self.assertNotIn("script: two", leader.log_text())
         self.assertEqual(leader.client().execute_command("EVALSHA_RO", sha1, 1, "drawn"), 4)
 
-    @unittest.skipIf(SANITIZER == "tsan", "TSan keeps its shadow of freed memory")
     def test_scripts_without_end_are_undone_and_their_memory_returns(self):
         cluster = self.cluster()
         client = cluster[1].client()
-        client.config_set("script-steps-max", 50_000_000)
+        client.config_set("script-steps-max", 1_000_000 if SANITIZER else 50_000_000)
         client.set("stock", 4)
         before = resident_mib(cluster[1])
         for rest in ("while true do pcall(function() while true do end end) end",
@@ -63,7 +62,8 @@ class Scripts(ClusterTest):
             with self.assertRaisesRegex(redis.ResponseError, "all its changes were undone"):
                 client.eval("redis.call('flushall') " + rest, 0)
             self.assertEqual(int(cluster[2].client().get("stock")), 4)
-        self.assertLess(resident_mib(cluster[1]), before + 32)
+        if not SANITIZER:  # which keeps freed memory
+            self.assertLess(resident_mib(cluster[1]), before + 32)
         cluster.wait_same_state()
 
     def test_a_transaction_of_100000_commands_is_rolled_back_or_applied(self):
