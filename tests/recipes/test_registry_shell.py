@@ -232,6 +232,7 @@ class Watch(ServiceTest):
         self.await_file("out", "a:1 b:1 d:1\n")
         wait_until(lambda: "d:1" in old.log(), "the old watcher to go on")
         self.assertEqual([line for line in old.log().splitlines() if not line.startswith("coterie")], ["a:1 b:1", "a:1 b:1 d:1"])
+        wait_until(lambda: "was updated" in restarted.log(), "the new watcher to log its update")
         self.assertEqual(restarted.log().count("was updated"), 1)
         self.assertEqual([server.poll() for server in servers], [None, None])
 
