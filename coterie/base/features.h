@@ -85,6 +85,8 @@ enum class Feature : uint16_t {
   quota_of_read_keys = 11,
   removal_notices = 11,
   time_resets_of_messages = 11,  // those that XADD IDMP remembers
+
+  true_estimate = 12,  // of memory, and the larger ceiling that it allows
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

@@ -6,6 +6,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/messages/status.h"
 
 namespace coterie::state {
@@ -46,6 +47,7 @@ class NodeView {
   virtual ClusterSize cluster_size() const = 0;  // cheap
   // Cheap. 0: none is known or reached, or this node is handing over.
   virtual NodeId leader() const = 0;
+  virtual MemoryPressure memory_pressure() const { return MemoryPressure::none; }
   // Cheap. How long the clients of this node have to leave. None: it is not draining.
   virtual std::optional<Duration> drain_grace() const = 0;
   // Cheap: without the state's digest.

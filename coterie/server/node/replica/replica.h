@@ -85,6 +85,8 @@ class Replica {
   // Takes the place of end_turn() until what the log has found is durable. Requests only time out,
   // or get `refusal` unless that is empty.
   void await_recovery(std::string_view refusal);
+  void set_pressure(MemoryPressure pressure) { core_.pressure = pressure; }
+  MemoryPressure pressure() const { return core_.pressure; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
   // It leads, and has applied all that earlier leaders have committed.
   bool proposing() const { return proposer_.proposing(); }

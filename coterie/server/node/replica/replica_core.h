@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coterie/server/log/log.h"
+#include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/applying.h"
 #include "coterie/server/node/replica/disk_room.h"
@@ -71,6 +72,7 @@ struct ReplicaCore {
   raft::Membership applied_membership;
   raft::Effects effects = {};  // that have not been carried out yet
   DiskRoom majority_room = {};
+  MemoryPressure pressure = MemoryPressure::none;
 
   void step(raft::Input&& input) { raft.step(std::move(input), io.now(), effects); }
 };
