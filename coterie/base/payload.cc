@@ -55,13 +55,16 @@ FreeList* free_list_for(size_t capacity_bytes) {
   return recycles && size < sizes ? &free_lists[size] : nullptr;
 }
 
+size_t whole_steps(size_t bytes) {
+  const size_t step = recycles ? size_step_bytes : 1;
+  return (bytes + step - 1) / step * step;
+}
+
 void* new_memory(size_t bytes) {
   if (!std::exchange(free_lists_opened, true)) {
     thread_local const OpenFreeLists open;
   }
-  const size_t step = recycles ? size_step_bytes : 1;
-  void* memory = allocate_or_stop((bytes + step - 1) / step * step);
-  return memory;
+  return allocate_or_stop(whole_steps(bytes));
 }
 
 }  // namespace
@@ -76,6 +79,8 @@ Slab* Slab::allocate(size_t capacity_bytes) {
   FreeSlab* const next = list->first->next;
   return new (std::exchange(list->first, next)) Slab(slab);
 }
+
+size_t Slab::allocated_bytes() const { return whole_steps(sizeof(Slab) + capacity_bytes); }
 
 void Slab::deallocate(Slab* slab) {
   FreeList* list = free_list_for(slab->capacity_bytes);

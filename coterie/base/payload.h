@@ -24,6 +24,7 @@ struct Slab {
   // With one reference. REQUIRES: capacity_bytes <= payload_bytes_max
   static Slab* allocate(size_t capacity_bytes);
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
+  size_t allocated_bytes() const;  // with this header
   void release() {
     if (--references == 0) deallocate(this);
   }

@@ -129,6 +129,8 @@ class State {
   const StateData& data() const;  // for the functions of data/
 
  private:
+  friend class Defragmenter;
+
   std::unique_ptr<StateData> impl_;
 };
 

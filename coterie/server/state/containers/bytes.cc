@@ -5,6 +5,8 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/mover.h"
+#include "coterie/server/state/containers/size_class.h"
 
 namespace coterie::state {
 
@@ -100,6 +102,28 @@ char* Bytes::mutable_data() {
   if (!is_long()) return raw_;
   if (slab()->references > 1) *this = Bytes(view());
   return long_data();
+}
+
+void Bytes::defragment(Mover& mover) {
+  if (!is_long()) return;
+  if (slab()->references > 1) return mover.count(1);
+  constexpr size_t trimmed_bytes_max = 128 << 10;  // longer ones have little to spare
+  const size_t whole = sizeof(Slab) + slab()->capacity_bytes, spare = own_room() - size();
+  if (whole <= trimmed_bytes_max && size_class(whole - spare) < size_class(whole)) {
+    *this = Bytes(view());
+    mover.count_copy(size());
+  }
+  Slab* own = slab();
+  mover.offer(own, own->allocated_bytes());
+  std::memcpy(raw_, &own, sizeof(void*));
+}
+
+void Bytes::defragment_with(Mover& mover, Bytes* twin) {
+  mover.count(2);  // for the search
+  if (twin == nullptr || twin->view().data() != view().data()) return;
+  *twin = Bytes();
+  defragment(mover);
+  *twin = *this;
 }
 
 }  // namespace coterie::state

@@ -19,6 +19,8 @@
 
 namespace coterie::state {
 
+class Mover;  // mover.h
+
 class Bytes {
  public:
   static constexpr size_t inline_bytes_max = 15;
@@ -66,6 +68,12 @@ class Bytes {
   // The bytes for changing in place, copied first when they are shared. Valid until the next call
   // of another function.
   char* mutable_data();
+
+  void defragment(Mover& mover);
+  // For bytes that a collection holds twice, as in two trees. If has_one_twin(), it looks for the
+  // other holder, and both move together. nullptr, or one that holds other memory: nothing moves.
+  bool has_one_twin() const { return is_long() && slab()->references == 2; }
+  void defragment_with(Mover& mover, Bytes* twin);
 
  private:
   static constexpr size_t offset_at = 12, tag_at = 15;

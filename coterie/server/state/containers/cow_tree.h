@@ -31,6 +31,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 
@@ -38,6 +39,8 @@
 #include "coterie/server/state/containers/tree_digest.h"
 
 namespace coterie::state {
+
+class Mover;  // mover.h
 
 template <class Traits>
 class CowTree {
@@ -63,6 +66,7 @@ class CowTree {
 
   // By rank. REQUIRES: rank < size(), for insert_at rank <= size().
   const Element* at(uint64_t rank) const;
+  uint64_t place_at(uint64_t rank) const;  // in ordered trees
   Element* at_for_write(uint64_t rank);
   Element* insert_at(uint64_t rank, Element element);
   Element erase_at(uint64_t rank);
@@ -119,6 +123,14 @@ class CowTree {
   // How many elements from `rank` on lie in a node that `other` shares, and are there its elements
   // from `other_rank` on. REQUIRES: both ranks exist
   uint64_t shared_run(uint64_t rank, const CowTree& other, uint64_t other_rank) const;
+
+  // These two are defined in defragment.h.
+  // Joins, shrinks and offers the nodes that no copy shares, and calls each(Element&) for their
+  // elements. That returns nothing, or a bool as this does (mover.h).
+  template <class Each = std::nullptr_t>
+  bool defragment(Mover& mover, Each&& each = nullptr);
+  template <class Probe>
+  Element* find_unshared(const Probe& probe);  // nullptr: there is none, or a copy shares it
 
  private:
   using N = tree::Nodes<Traits>;
@@ -244,6 +256,7 @@ class CowTree {
   template <class Visit>
   static bool visit_from(const Node* node, uint64_t first, Visit& visit);
   static uint64_t digest_of(const Node* node);
+  std::pair<Node*, uint64_t> defragment_path(Mover& mover, uint64_t rank);
 
   Node* root_ = nullptr;
 };

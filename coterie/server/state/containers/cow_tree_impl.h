@@ -21,6 +21,15 @@ auto CowTree<Traits>::at(uint64_t rank) const -> const Element* {
 }
 
 template <class Traits>
+uint64_t CowTree<Traits>::place_at(uint64_t rank) const {
+  const Node* node = root_;
+  ByRank where{.rank = rank};
+  while (where.rank > 0 && node->height > 0)
+    node = N::inner(node).children[where.child(N::inner(node))];
+  return where.rank == 0 ? N::first_place(node) : N::places(node)[where.rank];
+}
+
+template <class Traits>
 auto CowTree<Traits>::at_for_write(uint64_t rank) -> Element* {
   Node** slot = &root_;
   ByRank where{.rank = rank};
@@ -249,6 +258,7 @@ void CowTree<Traits>::erase_from(Node*& slot, Locator& where, Element& out) {
     element->~Element();
     N::move_elements(slot, position, slot, position + 1, slot->count - position - 1u);
     --slot->count;
+    N::trim_leaf(slot);
     return;
   }
   Inner& node = N::inner(slot);

@@ -190,6 +190,13 @@ struct Nodes {
   static void grow_leaf(Node*& slot, unsigned least) {
     if (slot->capacity < least) resize_leaf(slot, least);
   }
+  // Shrinks a leaf of our own that is a third empty, unless that would save little.
+  static void trim_leaf(Node*& slot) {
+    constexpr size_t spare_least = 2 + 128 / (place_bytes + sizeof(Element));
+    const size_t spare = size_t{slot->capacity} - slot->count;
+    if (spare >= spare_least && 3 * spare >= slot->capacity && slot->count > 0)
+      resize_leaf(slot, slot->count + 1u);
+  }
   static void resize_leaf(Node*& slot, unsigned least) {
     Node* resized = new_leaf(least);
     resized->count = slot->count;

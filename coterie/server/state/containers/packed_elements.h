@@ -58,6 +58,8 @@ class PackedElements {
   [[nodiscard]] bool replace_text(Cursor at, std::string_view fresh);
   void erase(Cursor at);
 
+  void defragment(Mover& mover) { items_.defragment(mover); }
+
  private:
   Cursor next_element(Cursor at) const {
     for (unsigned i = 0; i < arity; ++i) at = items_.next(at);

@@ -9,6 +9,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/out_of_memory.h"
+#include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/size_class.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -49,6 +50,11 @@ PackedItems::PackedItems(const Header& header) {
 
 void PackedItems::release() {
   if (--header_->references == 0) std::free(header_);
+}
+
+void PackedItems::defragment(Mover& mover) {
+  if (header_ != nullptr && header_->references == 1)
+    mover.offer(header_, size_class(used_bytes()));
 }
 
 // Four sums of 16 bits each in one word; the product adds them up in its highest quarter.

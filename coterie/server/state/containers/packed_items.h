@@ -21,6 +21,8 @@
 
 namespace coterie::state {
 
+class Mover;  // mover.h
+
 struct PackedItem {
   static constexpr size_t bytes_max = 127;
 
@@ -79,6 +81,7 @@ class PackedItems {
   // Replaces `removed` items from `at` on. `text_bytes` is kept for the owner, who knows which items
   // count as text. REQUIRES: `added` are no views into this sequence; the whole stays below 64 KiB
   void splice(Cursor at, uint64_t removed, std::span<const PackedItem> added, size_t text_bytes);
+  void defragment(Mover& mover);
 
  private:
   static constexpr unsigned size_mask = 0x7f, integer_flag = 0x80;

@@ -48,6 +48,8 @@ class PackedMembers {
   bool erase(std::string_view member);            // false: it is not there
   void erase_at(uint64_t first, uint64_t count);  // REQUIRES: 0 < count <= size() - first
 
+  void defragment(Mover& mover) { items_.defragment(mover); }
+
  private:
   using Cursor = PackedItems::Cursor;  // always that of a member, or the end
 

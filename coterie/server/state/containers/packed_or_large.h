@@ -15,7 +15,11 @@
 #include <new>
 #include <utility>
 
+#include "coterie/server/state/containers/from_malloc.h"
+
 namespace coterie::state {
+
+class Mover;  // mover.h
 
 template <class Packed, class Large>
 class PackedOrLarge {
@@ -50,16 +54,20 @@ class PackedOrLarge {
   // Made from the packed form, or copied if it is shared.
   Large& large_for_write() {
     if (is_packed() || shared()->references > 1) {
-      auto* own = new Shared{1, is_packed() ? Large(packed_) : Large(large())};
+      auto* own = new Shared{{}, 1, is_packed() ? Large(packed_) : Large(large())};
       destroy();
       large_ = reinterpret_cast<uintptr_t>(own) + large_flag;
     }
     return shared()->large;
   }
 
+  // Offers the packed form, or the piece that holds the large one. Returns the large form if nobody
+  // shares it, for the caller to go on with. Defined in defragment.h.
+  Large* defragment(Mover& mover);
+
  private:
   static constexpr uintptr_t large_flag = 1;
-  struct Shared {
+  struct Shared : FromMalloc {
     uint32_t references;
     Large large;
   };
