@@ -17,6 +17,7 @@ import threading
 import time
 
 from harness import Background, Cluster, Node, wait_until
+from heap_load import resident_bytes
 from record import record
 
 COMMAND = "bench/run growth"
@@ -34,10 +35,6 @@ def process_figure(node: Node, file: str, name: str) -> int:
     assert node.process is not None
     words = pathlib.Path(f"/proc/{node.process.pid}/{file}").read_text().split()
     return int(words[words.index(f"{name}:") + 1])
-
-
-def resident_bytes(node: Node, name: str = "VmRSS") -> int:
-    return 1024 * process_figure(node, "status", name)
 
 
 def write_keys(node: Node, first: int, end: int) -> None:

@@ -364,7 +364,7 @@ class ClusterJudge {
       warn(node->id,
            fmt::format("can hold {} of data, but the cluster allows {}",
                        size_in_words(node->own_ceiling_bytes), size_in_words(any.data_limit_bytes)),
-           "Give it more memory, or lower maxmemory: it may run out of memory during a snapshot");
+           "Give it more memory, or lower maxmemory: it may run out of memory");
     }
     return text;
   }

@@ -88,6 +88,7 @@ struct SimFlags {
   bool zones = false;
   bool shard_first = false;
   bool leases = false;
+  bool governor = false;
   bool members = false;
   bool everything = false;
   OneRun one;
@@ -128,6 +129,7 @@ struct SimFlags {
     flags.on("--sites", zones,
              "nodes have zones and are drained, and clients read with bounds on staleness");
     flags.on("--leases", leases, "leaders and followers answer reads under read leases");
+    flags.on("--governor", governor, "each node is short of memory at times, and defragments");
     flags.on("--quotas", quotas, "some clients set memory quotas, and the others send any command");
     flags.on("--documents", documents,
              "half of the clients work on JSON documents, and the others send any command");
@@ -176,10 +178,11 @@ void warn_of_unused_sim_flags(const SimFlags& given, const Flags& flags) {
                     "on a single run");
   if (given.scenario.empty()) return;
   flags.warn_unused(
-      {"--seed",   "--nodes",      "--clients",        "--restricted", "--eventual", "--recipes",
-       "--feeds",  "--shards",     "--workload",       "--duration",   "--pause",    "--faults",
-       "--limits", "--everything", "--quotas",         "--documents",  "--members",  "--encryption",
-       "--sites",  "--leases",     "--dependent-jobs", "--shard-first"},
+      {"--seed",           "--nodes",       "--clients",    "--restricted", "--eventual",
+       "--recipes",        "--feeds",       "--shards",     "--workload",   "--duration",
+       "--pause",          "--faults",      "--limits",     "--everything", "--quotas",
+       "--documents",      "--members",     "--encryption", "--sites",      "--leases",
+       "--dependent-jobs", "--shard-first", "--governor"},
       "with --scenario");
 }
 
@@ -293,6 +296,7 @@ trial::PlanOptions plan_options(const SimFlags& given, const Flags& flags) {
   plan.zones = given.zones;
   plan.shard_first = given.shard_first;
   plan.leases = given.leases;
+  plan.governor = given.governor;
   plan.workload = trial::shard_client_of(given.workload);
   return plan;
 }
@@ -351,6 +355,7 @@ int sim(Arguments arguments) {
   if (given.zones) campaign.flags += " --sites";
   if (given.shard_first) campaign.flags += " --shard-first";
   if (given.leases) campaign.flags += " --leases";
+  if (given.governor) campaign.flags += " --governor";
   if (given.seed.empty()) return run_many(campaign, given.many);
   given.one.mutant = given.mutant;
   given.one.command = fmt::format("coterie sim --seed {}{}", given.seed, campaign.flags);

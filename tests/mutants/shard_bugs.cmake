@@ -33,6 +33,7 @@ shard_bug(tracking-hears-nothing WholeNodes.HearOfChangedKeysWhileTheirClientsTr
 shard_bug(xread-forgets-its-place Routed.AReaderOfStreamsKeepsItsPlace)
 
 # Replicas and links
+shard_bug(only-first-group-defragmented GovernedNode.DefragmentsAllGroupsInOnePass)
 shard_bug(deletion-not-finished Replicas.WhatIsLeftOfOneThatWasBeingDeletedNeverRunsAgain)
 shard_bug(full-disk-stops-the-node Replicas.ANewOneWaitsForRoomOnAFullDisk)
 shard_bug(ghost-group GroupLink.BelievesNeitherAnEarlierTermNorAnotherFoundingNorAStranger)

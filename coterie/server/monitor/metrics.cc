@@ -177,6 +177,10 @@ void add_memory(Families& out, const Reading& reading) {
   out.gauge("memory_ceiling_bytes", "The memory ceiling of the cluster.", reading.ceiling_bytes);
   out.gauge("memory_level", "0: there is room; 1: nearly full; 2: writes are refused.",
             static_cast<int>(reading.memory_level));
+  out.gauge("memory_pressure", "How short of memory the process is. 0: not; 1: high; 2: critical.",
+            static_cast<int>(status.memory.pressure));
+  out.counter("defragmentation_passes_total", "Passes of defragmentation over all data.",
+              status.memory.defragmentation_passes);
   out.gauge("views_open", "Views whose lease is running.", reading.views.open);
   out.gauge("views_pinned_bytes", "Memory that only this node's copies of views keep in use.",
             reading.views.pinned_bytes);

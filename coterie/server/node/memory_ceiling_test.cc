@@ -13,14 +13,24 @@ namespace {
 
 constexpr uint64_t mib = 1 << 20;
 
-TEST(MemoryPlan, LeavesRoomForASecondCopyOfTheDataAndGrowsWithTheLimit) {
+TEST(MemoryPlan, LeavesRoomForTheErrorOfTheEstimateAndGrowsWithTheLimit) {
   uint64_t ceiling_before = 0;
   for (uint64_t limit = 32 * mib; limit < mib * mib; limit += limit / 7) {
     const MemoryPlan plan = plan_memory(limit);
     EXPECT_GT(plan.ceiling, ceiling_before) << limit;
-    EXPECT_LT(plan.ceiling * 5 / 2 + 3 * state::working_bytes(plan.ceiling), limit) << limit;
+    const uint64_t working = state::working_bytes(plan.ceiling, feature_level_known);
+    EXPECT_LT(plan.ceiling / 100 * 115 + working, limit) << limit;
+    EXPECT_GE(working, plan.request) << limit;
+    // The data of an earlier level fit, even if their true estimate is twice as high.
+    EXPECT_GE(plan.ceiling, 2 * plan.announced.cautious) << limit;
     ceiling_before = plan.ceiling;
   }
+}
+
+TEST(MemoryPlan, GivesMostOfANodeToTheDataOnceTheEstimateIsTrue) {
+  EXPECT_EQ(plan_memory(1024 * mib).announced.at_level(11), 192 * mib);
+  EXPECT_EQ(plan_memory(1024 * mib).announced.at_level(12), 672 * mib);
+  EXPECT_EQ(plan_memory(4096 * mib).ceiling / mib, 3225u);
 }
 
 class MemoryCeiling : public ::testing::Test {
@@ -77,6 +87,19 @@ TEST_F(MemoryCeiling, NarrowsTheWindowOfRepliesWithoutHoldingUpAPipeline) {
   ASSERT_TRUE(cluster.run_until([&] { return cluster.at(2)->replies.size() == 40; }, seconds(2)));
   for (const auto& [ticket, reply] : cluster.at(2)->replies)
     EXPECT_TRUE(reply.starts_with("$50000\r\n"));
+}
+
+TEST_F(MemoryCeiling, RisesOnlyWithTheLevelOfTheTrueEstimate) {
+  cluster.options.replica.memory_ceiling = 8 * mib;
+  cluster.options.replica.ceiling_percent = 350;
+  cluster.options.replica.feature_level = 11;
+  ASSERT_TRUE(comes_to(8 * mib));
+  cluster.options.replica.feature_level = 12;
+  restart_with(1, 8 * mib);
+  restart_with(2, 8 * mib);
+  EXPECT_TRUE(comes_to(8 * mib));
+  restart_with(3, 8 * mib);
+  EXPECT_TRUE(comes_to(28 * mib));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/node/memory/governor.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
 
@@ -19,6 +20,8 @@ Node::Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSin
       control_(*control),
       groups_(std::make_unique<shard::NodeGroups>(world, held_, control_, clients)) {
   held_[state::control_group] = std::move(control);
+  if (Allocator* allocator = control_.options().allocator)
+    governor_ = std::make_unique<Governor>(world, *allocator, held_);
   const auto move_reports = [this] {
     return sharding_ ? sharding_->mover.reports() : std::vector<MoveReport>();
   };
@@ -142,6 +145,7 @@ bool Node::only_control_works() const {
 }
 
 void Node::end_turn() {
+  if (governor_) governor_->turn();
   follow_map();
   if (only_control_works()) {
     end_turn_of_control();
@@ -154,7 +158,7 @@ void Node::end_turn() {
   }
   if (!caught_up_ && control_.freshness().complete_at)
     caught_up_ = !sharding_ || !first_replica_behind(*groups_);
-  if (only_control_works()) return world_.wake_at(control_.wakes_at());
+  if (only_control_works()) return wake_at(control_.wakes_at());
   work_across_groups();  // what the replies lead to leaves in this turn
   answer_clients();
   drive_shut_down();
@@ -163,7 +167,11 @@ void Node::end_turn() {
   if (sharding_) next = std::min(next, sharding_->next_deadline());
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);
   if (next <= world_.now().monotonic) return world_.want_turn();
-  world_.wake_at(std::min(next, control_.wakes_at()));
+  wake_at(std::min(next, control_.wakes_at()));
+}
+
+void Node::wake_at(Instant time) {
+  world_.wake_at(governor_ ? std::min(time, governor_->next_deadline()) : time);
 }
 
 void Node::work_across_groups() {

@@ -21,6 +21,8 @@ struct Sharding;
 
 namespace coterie::node {
 
+class Governor;
+
 class Node final : public world::Process,
                    public NodeView,
                    public Administration,
@@ -67,6 +69,7 @@ class Node final : public world::Process,
   ClusterSize cluster_size() const override { return control_.cluster_size(); }
   NodeId leader() const override { return control_.leader(); }
   std::optional<Duration> drain_grace() const override { return control_.drain_grace(); }
+  MemoryPressure memory_pressure() const override;
   NodeStatus status() const override;
   std::optional<uint64_t> state_digest() const override;
 
@@ -100,6 +103,7 @@ class Node final : public world::Process,
   void end_turn_of_control();
   void answer_clients();
   void drive_shut_down();
+  void wake_at(Instant time);
 
   world::World& world_;
   ClientSink& clients_;
@@ -109,6 +113,7 @@ class Node final : public world::Process,
   std::unique_ptr<shard::NodeGroups> groups_;
   std::unique_ptr<shard::Placement> placement_;
   std::unique_ptr<shard::Sharding> sharding_;  // null: the cluster is not sharded
+  std::unique_ptr<Governor> governor_;         // null: NodeOptions names no allocator
   Group::Answers answers_;
   Stop stop_ = Stop::none;
   Instant drain_until_;

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/node/memory/governor.h"
 #include "coterie/server/node/node.h"
 #include "coterie/server/shard/sharding.h"
 #include "coterie/server/state/data/import_record.h"
@@ -58,8 +59,13 @@ std::string Node::full_disk_warning() const {
   return own ? "the disk of this node is full: make room" : "";
 }
 
+MemoryPressure Node::memory_pressure() const {
+  return governor_ ? governor_->pressure() : MemoryPressure::none;
+}
+
 NodeStatus Node::status() const {
   NodeStatus status = control_.status();
+  if (governor_) governor_->add_to(status.memory);
   if (const state::State* control = control_.local_state()) {
     status.log_time = WallTime{control->now_ms()};
     if (const auto& import = control->data().current_import)

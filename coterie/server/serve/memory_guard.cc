@@ -31,11 +31,13 @@ MemoryGuard::MemoryGuard(uint64_t limit_bytes)
 
 Result<void> MemoryGuard::reserve() const {
   std::set_new_handler(out_of_memory);
-  return script::reserve_memory(state::working_bytes(plan_.ceiling));
+  return script::reserve_memory(
+      std::max(plan_.request, state::working_bytes(plan_.ceiling, feature_level_known)));
 }
 
 void MemoryGuard::fit(node::ReplicaOptions& options) {
-  options.memory_ceiling = plan_.ceiling;
+  options.memory_ceiling = plan_.announced.cautious;
+  options.ceiling_percent = plan_.announced.percent;
   options.applying = crash_record_.applying();
   lower(options.catch_up_log_bytes, plan_.log);
   lower(options.snapshot_log_bytes, plan_.log / 2);
@@ -48,10 +50,8 @@ void MemoryGuard::fit(Settings& settings) const {
   lower(limits.pending_bytes_max, plan_.input);
   lower(limits.unanswered_bytes_max, plan_.input);
   lower(limits.input.total_bytes_max, plan_.input);
-  // A request is in memory several times on its way to the state.
-  const uint64_t request_bytes = state::working_bytes(plan_.ceiling);
-  lower(limits.request.request_bytes_max, request_bytes);
-  lower(limits.transaction_bytes_max, request_bytes);
+  lower(limits.request.request_bytes_max, plan_.request);
+  lower(limits.transaction_bytes_max, plan_.request);
   lower(limits.transaction_memory_max, plan_.clients);
 }
 

@@ -12,6 +12,7 @@
 #include "coterie/server/node/replica/memory_ceiling.h"
 #include "coterie/server/serve/crash_record.h"
 #include "coterie/server/serve/memory_warnings.h"
+#include "coterie/server/serve/process_allocator.h"
 #include "coterie/server/serve/system_memory.h"
 #include "coterie/server/world/world.h"
 
@@ -26,6 +27,7 @@ class MemoryGuard {
   Result<void> reserve() const;
   void fit(node::ReplicaOptions& options);  // this outlives the replica
   void fit(Settings& settings) const;
+  node::Allocator& allocator() { return allocator_; }
   // When the node has accepted its data directory, before its first turn. At every start.
   void start(world::World& world, const std::string& data_directory);
   // Between turns.
@@ -38,6 +40,7 @@ class MemoryGuard {
 
   const MemoryLimit limit_;
   const node::MemoryPlan plan_;
+  ProcessAllocator allocator_{limit_};
   CrashRecord crash_record_;
   MemoryWarnings warnings_;
   Instant next_look_{0};

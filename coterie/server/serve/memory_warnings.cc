@@ -17,7 +17,7 @@ std::string MemoryWarnings::observe(const state::State& state) {
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(
         "maxmemory ({} MiB) is above the {} MiB that the smallest node can safely hold: it may run "
-        "out of memory during a snapshot. Lower maxmemory, or give that node more memory",
+        "out of memory. Lower maxmemory, or give that node more memory",
         maxmemory >> 20, ceiling >> 20);
   }
   const MemoryLevel level = state::memory_level(state.data());

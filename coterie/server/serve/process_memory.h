@@ -18,6 +18,7 @@ class ProcessMemory {
   // As of now. Where the program was linked without jemalloc (sanitizers), what is resident stands
   // for what is allocated.
   node::MemoryUse use();
+  static uint64_t allocated_bytes();
   // For the peak: looks if the last look was long enough ago. Cheap, for every turn.
   void sample(Instant now);
 

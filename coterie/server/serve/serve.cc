@@ -146,6 +146,7 @@ class Server {
     COTERIE_CHECK(open_hub());
     node::NodeOptions node_settings = node_options(options_);
     node_settings.memory_use = [this] { return memory_.use(); };
+    node_settings.allocator = &guard_.allocator();
     node_settings.on_removed = [this] {
       world_->post([this] {
         if (!ending_) begin_end();

@@ -11,10 +11,7 @@ namespace coterie::server {
 
 namespace {
 
-uint64_t machine_bytes() {
-  return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-         static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-}
+uint64_t page_bytes() { return static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)); }
 
 // In a container the path of the cgroup may not exist, and its limit stands at the mount point.
 uint64_t least_up_from(const std::string& mount, std::string path, const char* file) {
@@ -30,6 +27,15 @@ uint64_t least_up_from(const std::string& mount, std::string path, const char* f
 }
 
 }  // namespace
+
+ProcessSize process_size() {
+  uint64_t pages[6] = {};
+  std::ifstream file("/proc/self/statm");
+  for (uint64_t& count : pages) file >> count;
+  return {pages[0] * page_bytes(), pages[1] * page_bytes(), pages[5] * page_bytes()};
+}
+
+uint64_t machine_bytes() { return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * page_bytes(); }
 
 std::optional<uint64_t> cgroup_memory_limit(const std::string& root) {
   const std::string mount = root + "/sys/fs/cgroup";
@@ -57,13 +63,15 @@ uint64_t shared_memory_bytes() {
 
 MemoryLimit system_memory_limit() {
   MemoryLimit limit{machine_bytes(), "the machine"};
-  const auto consider = [&](uint64_t bytes, std::string_view source) {
-    if (bytes < limit.bytes) limit = {bytes, source};
+  const auto consider = [&](MemoryLimit other) {
+    if (other.bytes < limit.bytes) limit = other;
   };
-  consider(cgroup_memory_limit("").value_or(UINT64_MAX), "its cgroup");
+  consider({cgroup_memory_limit("").value_or(UINT64_MAX), "its cgroup"});
   rlimit resource{};
-  if (::getrlimit(RLIMIT_AS, &resource) == 0) consider(resource.rlim_cur, "ulimit -v");
-  if (::getrlimit(RLIMIT_DATA, &resource) == 0) consider(resource.rlim_cur, "ulimit -d");
+  if (::getrlimit(RLIMIT_AS, &resource) == 0)
+    consider({resource.rlim_cur, "ulimit -v", &ProcessSize::addresses});
+  if (::getrlimit(RLIMIT_DATA, &resource) == 0)
+    consider({resource.rlim_cur, "ulimit -d", &ProcessSize::writable});
   return limit;
 }
 

@@ -1,4 +1,4 @@
-// How much memory the system lets this process use.
+// How much memory the system lets this process use, and how much it counts.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +8,19 @@
 
 namespace coterie::server {
 
+// In bytes; all are 0 where there is no /proc.
+struct ProcessSize {
+  uint64_t addresses = 0;
+  uint64_t resident = 0;
+  uint64_t writable = 0;  // the addresses that ulimit -d counts
+};
+ProcessSize process_size();
+uint64_t machine_bytes();
+
 struct MemoryLimit {
   uint64_t bytes = 0;
   std::string_view source;  // for the log: "its cgroup"
+  uint64_t ProcessSize::*counts = &ProcessSize::resident;
 };
 
 // The least of the machine's memory, the limits of the process's cgroup and of those above it, and

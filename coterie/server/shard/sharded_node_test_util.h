@@ -58,8 +58,10 @@ class ShardedProcesses {
  public:
   using Ask = std::function<node::Ticket(node::Node&)>;
 
-  ShardedProcesses(uint64_t count, uint64_t seed) : simulation(seeded(seed)) {
+  ShardedProcesses(uint64_t count, uint64_t seed, node::Allocator* allocator = nullptr)
+      : simulation(seeded(seed)) {
     state::reclaim_all();
+    options_.allocator = allocator;
     options_.replica.snapshot_step_bytes_max = 2u << 10;
     options_.replica.request_timeout = seconds(3);
     for (uint64_t id = 1; id <= count; ++id)

@@ -147,6 +147,7 @@ const std::vector<Setting>& scenario_settings() {
       {"early", "yes or no", read_plan_switch<&Plan::early>},
       {"encryption", "yes or no", read_plan_switch<&Plan::encryption>},
       {"leases", "yes or no", read_plan_switch<&Plan::leases>},
+      {"governor", "yes or no", read_plan_switch<&Plan::governor>},
       {"readers", "yes or no", read_plan_switch<&Plan::readers>},
       {"logins", "yes or no", read_plan_switch<&Plan::logins>},
       {"replays", "yes or no", read_plan_switch<&Plan::replays>},

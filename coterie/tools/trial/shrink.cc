@@ -221,6 +221,7 @@ bool Shrinker::plainer() {
   any |= try_with([](Plan& plan) { plan.encryption = false; });
   any |= try_with([](Plan& plan) { plan.zones = false; });
   any |= try_with([](Plan& plan) { plan.leases = false; });
+  any |= try_with([](Plan& plan) { plan.governor = false; });
   any |= try_with([](Plan& plan) { plan.readers = false; });
   any |= try_with([](Plan& plan) { plan.logins = false; });
   any |= try_with([](Plan& plan) { plan.replays = false; });

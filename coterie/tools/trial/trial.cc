@@ -55,7 +55,7 @@ class Trial {
         return std::make_unique<ServedNode>(
             plan_.changes_members() ? addresses_.world_for(world, flags) : world,
             with_slow_apply(long_work_.prepare(keys_.prepare(flags)), plan_, simulation_),
-            connection_limits(plan_), plan_.leases);
+            connection_limits(plan_), plan_.leases, plan_.governor);
       });
       simulation_.disk(NodeId(i)).on_effect([this, i](const sim::DiskEffect& effect) {
         watched_.took_effect(NodeId(i), effect);

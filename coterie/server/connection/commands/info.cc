@@ -193,7 +193,10 @@ std::string memory_section(const Facts& facts) {
   out.add("mem_replication_backlog", facts.status.log_bytes);
   out.add("mem_clients_normal", facts.clients_bytes);
   if (!memory.allocator.empty()) out.add("mem_allocator", memory.allocator);
-  out.add("active_defrag_running", 0);
+  constexpr std::string_view pressures[] = {"none", "high", "critical"};
+  out.add("memory_pressure", pressures[static_cast<size_t>(memory.pressure)]);
+  out.add("active_defrag_running", memory.defragmenting ? 1 : 0);
+  out.add("active_defrag_passes", memory.defragmentation_passes);
   out.add("lazyfree_pending_objects", state::reclaim_backlog());
   return out.text;
 }

@@ -250,6 +250,7 @@ std::vector<Parameter> parameters_without_effect() {
       without_effect("lazyfree-lazy-user-del", "yes", syntax::yes_or_no),
       without_effect("lazyfree-lazy-user-flush", "yes", syntax::yes_or_no),
       without_effect("active-expire-effort", "1", syntax::integer(1, 10)),
+      without_effect("activedefrag", "yes", syntax::yes_or_no),
       without_effect("activerehashing", "yes", syntax::yes_or_no),
       without_effect("busy-reply-threshold", "5000", count, "lua-time-limit"),
       without_effect("dynamic-hz", "yes", syntax::yes_or_no),
@@ -273,7 +274,6 @@ std::vector<Parameter> fixed_parameters() {
   using std::to_string;
   return {
       {"aclfile", {}, [](const Settings& s) { return s.acl_file.path; }},
-      fixed("activedefrag", "no"),
       fixed("appendfsync", "always"),
       fixed("appendonly", "yes"),
       fixed("bind", ""),

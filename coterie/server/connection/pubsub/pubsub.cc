@@ -10,6 +10,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/state.h"
 
 namespace coterie::server {
 
@@ -45,10 +46,11 @@ static_assert(ConnectionLimits{}.subscribed_names_bytes_max <=
 // memory. Empty: there is room for `name`.
 std::string PubSub::no_room_error(Subscription kind, std::string_view name) const {
   if (subscriptions_.subscribers(name, kind) != nullptr) return {};
-  const uint64_t ceiling = context_.cluster_settings().memory_ceiling;
+  const state::State* local = context_.view().local_state();
   const uint64_t limit = context_.limits().subscribed_names_bytes_max;
-  const uint64_t share =
-      ceiling == 0 ? limit : state::subscriber_bytes_max(ceiling) / context_.nodes();
+  const uint64_t share = local == nullptr || local->settings().memory_ceiling == 0
+                             ? limit
+                             : state::subscriber_bytes_max(local->data()) / context_.nodes();
   const uint64_t bound = std::min(limit, share);
   if (subscriptions_.bytes() + Subscriptions::bytes_of(name) <= bound) return {};
   return fmt::format(

@@ -225,10 +225,14 @@ std::vector<NodeId> ControlGroup::peers() const {
 }
 
 uint64_t ControlGroup::memory_ceiling_of(NodeId node) const {
-  if (node == options_.node) return first_ceiling_;
+  const uint16_t level = replica_ ? replica_->state().feature_level() : 0;
+  if (node == options_.node)
+    return NodeCeiling{first_ceiling_, options_.replica.ceiling_percent}.at_level(level);
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return 0;
-  return std::max(peer->second.hello.memory_ceiling, peer->second.hello.ceiling_of_node);
+  const Hello& hello = peer->second.hello;
+  const uint64_t of_node = std::max(hello.memory_ceiling, hello.ceiling_of_node);
+  return NodeCeiling{of_node, hello.ceiling_percent}.at_level(level);
 }
 
 // The end -----------------------------------------------------------------------------------------

@@ -164,6 +164,7 @@ Hello Group::own_hello() const {
   hello.log_room = disks_.room().told();
   hello.feature_level = options_.replica.feature_level;
   hello.memory_ceiling = options_.replica.memory_ceiling;
+  hello.ceiling_percent = options_.replica.ceiling_percent;
   if (hello.memory_ceiling != first_ceiling_) hello.ceiling_of_node = first_ceiling_;
   hello.feature_level_max = parameters_.feature_level_max;
   hello.roster_version = members_->committed().version;

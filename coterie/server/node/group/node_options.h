@@ -8,6 +8,7 @@
 #include <string>
 
 #include "coterie/server/log/log.h"
+#include "coterie/server/node/messages/allocator.h"
 #include "coterie/server/node/replica/replica.h"
 
 namespace coterie::node {
@@ -26,6 +27,7 @@ struct NodeOptions {
   std::string http_address;
   int64_t process_id = 0;
   std::function<MemoryUse()> memory_use;  // of the process; empty: there is none
+  Allocator* allocator = nullptr;         // outlives the node; null: it has no governor
   store::LogOptions log;
   ReplicaOptions replica;  // its raft.group, node, replica and seed are filled in here
   Duration hello_interval = seconds(1);

@@ -10,6 +10,7 @@
 #include "coterie/base/duration_histogram.h"
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/memory_pressure.h"
 
 namespace coterie::node {
 
@@ -56,6 +57,9 @@ struct MemoryUse {
   uint64_t resident_bytes = 0;      // as the kernel counts it; 0: not known
   uint64_t machine_bytes = 0;       // what there is
   std::string_view allocator = {};  // empty: not known
+  MemoryPressure pressure = MemoryPressure::none;
+  bool defragmenting = false;
+  uint64_t defragmentation_passes = 0;
 };
 
 // Of this node's snapshots, since it was started.

@@ -101,6 +101,7 @@ struct Hello {
   uint64_t ceiling_of_node = 0;  // for all its groups together; 0: `memory_ceiling` is all of it
   uint16_t cluster_port = 0;     // as in MemberStatus
   uint64_t log_room = 0;         // DiskRoom::told()
+  uint16_t ceiling_percent = 0;  // NodeCeiling::percent, for both ceilings above
 
   static constexpr size_t wire_fields_min = 19;
 

@@ -5,24 +5,38 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/format/leader_block.h"
 
 namespace coterie::node {
 
+uint64_t NodeCeiling::at_level(uint16_t feature_level) const {
+  if (percent == 0 || !level_has(feature_level, Feature::true_estimate)) return cautious;
+  return cautious / 100 * percent + cautious % 100 * percent / 100;
+}
+
 MemoryPlan plan_memory(uint64_t limit_bytes) {
   constexpr uint64_t program_bytes = 64u << 20;  // code, stacks, the allocator's own tables
+  constexpr uint64_t usual_buffers_bytes = 168u << 20;
   constexpr uint64_t buffers_bytes_max = uint64_t{6} << 30;
   const uint64_t usable = limit_bytes - std::min(program_bytes, limit_bytes / 3);
   const uint64_t buffers = std::min(usable / 2, buffers_bytes_max);
-  // The data can exist twice, while a snapshot is made or received, and the allocator rounds each
-  // piece up by as much as a quarter.
-  return {.ceiling = (usable - buffers) / 5 * 2,
+  const uint64_t cautious = (usable - buffers) / 5 * 2;
+  // What is left is for the error of the estimate, for fragmentation and for the buffers.
+  const uint64_t left = std::clamp(usable / 8 + usual_buffers_bytes, usable / 5, usable / 5 * 2);
+  const NodeCeiling announced{
+      cautious, static_cast<uint16_t>((usable - left) / std::max<uint64_t>(cautious / 100, 1))};
+  return {.announced = announced,
+          .ceiling = announced.at_level(feature_level_known),
+          // A request is in memory several times on its way to the state.
+          .request = state::working_bytes(cautious, first_level_of(Feature::memory_limits)),
           .log = usable / 10,
           .clients = usable / 6,
           .input = usable / 16};
 }
 
-std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state) {
+std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state,
+                                             uint16_t feature_level) {
   if (state.applied() < proposed_at_) return {};
   constexpr uint64_t none = UINT64_MAX;
   const auto or_none = [](uint64_t ceiling) { return ceiling == 0 ? none : ceiling; };
@@ -33,8 +47,10 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
     const bool ignored = !member.voter || (COTERIE_MUTANT("ceiling-of-first-node-only") &&
                                            member.node != ceilings_.begin()->first);
     if (!ignored)
-      smallest = std::min(smallest,
-                          known == ceilings_.end() ? current : or_none(known->second / divisor_));
+      smallest =
+          std::min(smallest, known == ceilings_.end()
+                                 ? current
+                                 : or_none(known->second.at_level(feature_level) / divisor_));
   }
   if (smallest != current) return smallest == none ? 0 : smallest;
   settled_for_ = raft.membership_index();

@@ -15,10 +15,22 @@
 
 namespace coterie::node {
 
-// Shares of the memory that a process may use, in bytes. The buffers have fixed limits besides, which
-// are the lower ones on a large machine.
+// What a node can hold. Below the level of the true estimate, data may take twice what is counted, and
+// the ceiling is as cautious as in the versions that know only those levels.
+struct NodeCeiling {
+  uint64_t cautious = 0;  // 0: the node names none
+  uint16_t percent = 0;   // of `cautious`, from that level on; 0 stands for 100
+
+  uint64_t at_level(uint16_t feature_level) const;
+};
+
+// Limits within the memory that a process may use, in bytes. The buffers have fixed limits besides,
+// which are the lower ones on a large machine. A full node has no room for all buffers at their
+// limits: its governor makes them give way (node/memory/governor.h).
 struct MemoryPlan {
-  uint64_t ceiling = 0;  // of the data, as the state estimates them
+  NodeCeiling announced;
+  uint64_t ceiling = 0;  // of the data, at the newest feature level
+  uint64_t request = 0;  // the largest one
   uint64_t log = 0;      // entries that are kept for a follower that catches up
   uint64_t clients = 0;  // replies and messages that clients have not read
   uint64_t input = 0;    // requests that are incomplete, and as much for those under way
@@ -27,11 +39,10 @@ MemoryPlan plan_memory(uint64_t limit_bytes);
 
 class CeilingProposer {
  public:
-  // A ceiling of 0, here and in heard(), means that the node names none.
-  CeilingProposer(NodeId self, uint64_t own_ceiling) : ceilings_{{self, own_ceiling}} {}
+  CeilingProposer(NodeId self, NodeCeiling own) : ceilings_{{self, own}} {}
 
   void forget(NodeId node) { ceilings_.erase(node); }
-  void heard(NodeId node, uint64_t ceiling) {
+  void heard(NodeId node, NodeCeiling ceiling) {
     ceilings_[node] = ceiling;
     settled_for_.reset();
   }
@@ -43,17 +54,18 @@ class CeilingProposer {
   bool may_be_due(const raft::Raft& raft) const { return settled_for_ != raft.membership_index(); }
   // The ceiling that the leader should write now, if any. It falls as soon as one voter needs that,
   // but rises only when all have been heard: the smallest may be the one that is down.
-  std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state);
+  std::optional<uint64_t> due(const raft::Raft& raft, const state::State& state,
+                              uint16_t feature_level);
   // Appends a block to the body of the entry that will have `index`.
   void propose(uint64_t ceiling, Index index, PayloadBuilder& body);
-  // Another term has begun.
+  // Another term or feature level has begun.
   void reset() {
     proposed_at_ = {};
     settled_for_.reset();
   }
 
  private:
-  std::map<NodeId, uint64_t> ceilings_;
+  std::map<NodeId, NodeCeiling> ceilings_;
   uint64_t divisor_ = 1;
   Index proposed_at_;
   std::optional<Index> settled_for_;  // the membership for which the ceiling is right

@@ -147,11 +147,12 @@ void Proposer::raise_feature_level() {
   PayloadBuilder body;
   reserve_entry_header(body);
   propose(EntryKind::level_raised, body);
+  ceiling_.reset();
 }
 
 void Proposer::propose_memory_ceiling() {
   if (!level_has(levels_.of_proposals(), Feature::memory_limits)) return;
-  const auto ceiling = ceiling_.due(core_.raft, core_.state);
+  const auto ceiling = ceiling_.due(core_.raft, core_.state, levels_.of_proposals());
   if (!ceiling) return;
   PayloadBuilder body;
   reserve_entry_header(body);

@@ -70,7 +70,8 @@ class Proposer {
   ProposalQueue proposals_;
   GroupCommit group_commit_;
   state::Evictor evictor_{core_.options.raft.seed};
-  CeilingProposer ceiling_{core_.options.raft.node, core_.options.memory_ceiling};
+  CeilingProposer ceiling_{core_.options.raft.node,
+                           {core_.options.memory_ceiling, core_.options.ceiling_percent}};
   clock::LogTime log_time_{core_.options.raft.node};
   LeaderClock leader_clock_;
   TimeWarnings time_warnings_;

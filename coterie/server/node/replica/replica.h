@@ -85,7 +85,9 @@ class Replica {
   // Takes the place of end_turn() until what the log has found is durable. Requests only time out,
   // or get `refusal` unless that is empty.
   void await_recovery(std::string_view refusal);
-  void set_pressure(MemoryPressure pressure) { core_.pressure = pressure; }
+  void set_pressure(MemoryPressure pressure) {
+    if (std::exchange(core_.pressure, pressure) != pressure) core_.io.want_turn();
+  }
   MemoryPressure pressure() const { return core_.pressure; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
   // It leads, and has applied all that earlier leaders have committed.
@@ -114,6 +116,8 @@ class Replica {
 
   const raft::Raft& raft() const { return core_.raft; }
   const state::State& state() const { return core_.state; }
+  // Only for moving its pieces in memory, which changes nothing that can be observed.
+  state::State& state_to_defragment() { return core_.state; }
   const Session& session() const { return session_; }
   uint64_t pending_bytes() const { return session_.pending_bytes() + reads_.pending_bytes(); }
   bool idle() const {

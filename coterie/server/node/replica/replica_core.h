@@ -54,7 +54,8 @@ struct ReplicaOptions {
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
   bool resumes = false;                       // the directory held this replica before this process
-  uint64_t memory_ceiling = 0;                // of this node (MemoryPlan); 0: it has none
+  uint64_t memory_ceiling = 0;                // of this node: NodeCeiling::cautious
+  uint16_t ceiling_percent = 0;               // NodeCeiling::percent
   Applying* applying = nullptr;               // kept up to date if it is set; outlives the replica
   RemoteSessions* remote_sessions = nullptr;  // likewise
   // An earlier process may have run in a cluster with read leases. Only a simulation can know better.

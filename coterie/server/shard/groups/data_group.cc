@@ -91,7 +91,7 @@ void DataGroup::set_parameters(const node::NodeParameters& parameters) {
 
 void DataGroup::set_memory_ceiling(uint64_t bytes) {
   if (std::exchange(options_.replica.memory_ceiling, bytes) == bytes) return;
-  if (replica_) replica_->ceiling().heard(options_.node, bytes);
+  if (replica_) replica_->ceiling().heard(options_.node, {bytes, options_.replica.ceiling_percent});
   say_hello_soon();
   io_.want_turn();
 }

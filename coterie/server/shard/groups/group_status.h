@@ -32,21 +32,17 @@ class GroupStatuses {
   virtual std::vector<GroupId> held_here() const = 0;
   // Of this node's replica, also of the control group. None: it has no such replica.
   virtual std::optional<node::NodeStatus> replica_status(GroupId group) const = 0;
-  // What all replicas of this node together may hold (node::MemoryPlan). 0: there is no limit.
-  virtual uint64_t memory_ceiling() const = 0;
 
  protected:
   ~GroupStatuses() = default;
 };
 
 // How a node divides its memory ceiling. The control group keeps all of it while it owns slots.
+// Without slots it holds no keys, and a quarter of its ceiling is enough to set aside for it.
 inline constexpr uint64_t control_group_divisor = 8;
-constexpr uint64_t ceiling_of_control_group(uint64_t ceiling) {
-  return ceiling / control_group_divisor;
-}
 // REQUIRES: replicas > 0, which counts those of data groups
 constexpr uint64_t ceiling_of_data_group(uint64_t ceiling, uint64_t replicas) {
-  return (ceiling - ceiling_of_control_group(ceiling)) / replicas;
+  return (ceiling - ceiling / control_group_divisor / 4) / replicas;
 }
 
 }  // namespace coterie::shard

@@ -55,7 +55,6 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   const HeardStatus* status_of(GroupId group) const override;
   std::vector<GroupId> held_here() const override;
   std::optional<node::NodeStatus> replica_status(GroupId group) const override;
-  uint64_t memory_ceiling() const override { return control_.options().replica.memory_ceiling; }
 
   // Of a data group or the control group. nullptr: this node has no replica of it.
   const node::Group* find(GroupId group) const;

@@ -57,8 +57,7 @@ void count_subscribers(StateData& state, SessionId session, std::span<const std:
   SubscriberCounts& counts = state.subscribers;
   if (!args.empty() && args[0] == "begin") counts.begin(session);
   // After the ceiling has fallen, a node can still report that its counts shrink.
-  const uint64_t bytes_max =
-      std::max(subscriber_bytes_max(state.settings.memory_ceiling), counts.memory_bytes());
+  const uint64_t bytes_max = std::max(subscriber_bytes_max(state), counts.memory_bytes());
   const bool counted = !args.empty() && counts.by_session().contains(session) &&
                        set_counts(counts, session, args.subspan(1)) &&
                        counts.memory_bytes() <= bytes_max;

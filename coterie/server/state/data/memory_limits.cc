@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint64_t empty_state_bytes = 1'024;
 constexpr uint64_t working_bytes_least = 64u << 10;
+constexpr uint64_t working_bytes_of_small_node = 4u << 20;
 constexpr uint64_t allowance_bytes_least = 1u << 20;
 
 constexpr std::string_view above_ceiling =
@@ -70,13 +71,17 @@ uint64_t data_limit_bytes(const StateData& state) {
   return maxmemory > 0 ? maxmemory : state.settings.memory_ceiling;
 }
 
-uint64_t working_bytes(uint64_t ceiling) {
+uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level) {
   if (ceiling == 0) return reply_bytes_max;
-  return std::clamp<uint64_t>(ceiling / 4, working_bytes_least, reply_bytes_max);
+  uint64_t share = ceiling / 4;
+  // With the true estimate, the same node has a ceiling that is about three times as high.
+  if (level_has(feature_level, Feature::true_estimate))
+    share = std::max(share / 3, std::min(share, working_bytes_of_small_node));
+  return std::clamp<uint64_t>(share, working_bytes_least, reply_bytes_max);
 }
 
 uint64_t working_bytes(const StateData& state) {
-  return working_bytes(state.settings.memory_ceiling);
+  return working_bytes(state.settings.memory_ceiling, state.feature_level);
 }
 
 bool is_out_of_memory(const StateData& state) {

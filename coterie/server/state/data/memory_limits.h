@@ -28,7 +28,7 @@ uint64_t evictable_keys(const StateData& state);
 
 // What one request may use beside the data: for its reply, its messages, a script's heap or a
 // temporary result. A ceiling of 0 means that none is known.
-uint64_t working_bytes(uint64_t ceiling);
+uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level);
 uint64_t working_bytes(const StateData& state);  // below level 5, as if there were no ceiling
 
 // Whether commands that may add data are refused now. Below level 5 the leader decides that.
@@ -52,7 +52,7 @@ std::string reply_refused_error(uint64_t bytes_max);
 
 // What the subscribed names of all nodes may take together, each counted as
 // SessionSubscribers::bytes_of() says. A node keeps its own within its part of this.
-inline uint64_t subscriber_bytes_max(uint64_t ceiling) { return working_bytes(ceiling); }
+inline uint64_t subscriber_bytes_max(const StateData& state) { return working_bytes(state); }
 
 // A session's further requests wait when more than this is kept of its replies.
 uint64_t session_window_bytes(const StateData& state);

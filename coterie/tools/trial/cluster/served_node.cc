@@ -20,9 +20,10 @@ server::Settings settings(world::World& world, const server::ConnectionLimits& l
 }
 }  // namespace
 
-ServedNode::ServedNode(world::World& world, const node::NodeOptions& options,
-                       const server::ConnectionLimits& limits, bool leases)
+ServedNode::ServedNode(world::World& world, node::NodeOptions options,
+                       const server::ConnectionLimits& limits, bool leases, bool governor)
     : hub_(settings(world, limits, leases)) {
+  if (governor) options.allocator = &allocator_.emplace(world);
   auto started = node::Node::start(world, options, hub_);
   if (!started) {
     world.stop(started.error().message);

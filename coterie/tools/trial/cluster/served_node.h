@@ -16,6 +16,7 @@
 #include "coterie/server/turn/turn_runner.h"
 #include "coterie/server/world/world.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/cluster/simulated_allocator.h"
 
 namespace coterie::trial {
 
@@ -24,8 +25,9 @@ class ServedNode final : public world::Process {
   // What a client's connection gives back at the end of a turn; `closed`: and then it ends.
   using Receive = std::function<void(std::string bytes, bool closed)>;
 
-  ServedNode(world::World& world, const node::NodeOptions& options,
-             const server::ConnectionLimits& limits = {}, bool leases = false);
+  ServedNode(world::World& world, node::NodeOptions options,
+             const server::ConnectionLimits& limits = {}, bool leases = false,
+             bool governor = false);
   ~ServedNode() override;
 
   // The rest within a turn of the node only (sim::Simulation::poke).
@@ -61,6 +63,7 @@ class ServedNode final : public world::Process {
 
   void hand_out();
 
+  std::optional<SimulatedAllocator> allocator_;
   server::Hub hub_;
   std::unique_ptr<node::Node> node_;
   std::optional<server::TurnRunner> turns_;  // none: the node could not start

@@ -273,6 +273,7 @@ Plan draw_plan(const PlanOptions& options) {
   plan.encryption = options.encryption;
   plan.zones = options.zones;
   plan.leases = options.leases;
+  plan.governor = options.governor;
   plan.pause_us = options.pause_mean.ns > 0 ? static_cast<uint64_t>(options.pause_mean.ns / 1'000)
                                             : static_cast<uint64_t>(random.between(3'000, 30'000));
   plan.keys = static_cast<uint32_t>(random.between(2, 8));

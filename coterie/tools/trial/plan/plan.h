@@ -123,6 +123,7 @@ struct Plan {
   uint32_t shards = 0;
   std::vector<PlannedShardChange> shard_changes = {};  // in the order of their times
   bool leases = false;                                 // all nodes run with `read-leases all`
+  bool governor = false;                               // each node is short of memory at times
   bool readers = false;         // reads keep arriving at every node: steady_readers.h
   bool logins = false;          // passwords change while clients log in: login_clients.h
   bool replays = false;         // old requests of ONCE and FENCE come again: replay_clients.h
@@ -157,6 +158,7 @@ struct PlanOptions {
   uint32_t shards = 0;
   std::optional<ShardClientKind> workload;  // with shards: the kind of all clients; none: a mix
   bool leases = false;
+  bool governor = false;
   bool everything = false;  // the seed adds further features: plan_everything.h
   bool dependent_jobs = false;
   bool shard_first = false;

@@ -29,6 +29,7 @@ Plan draw_ordinary_part(Random& random, PlanOptions options) {
   options.documents |= random.chance(0.15);
   options.encryption |= random.chance(0.35);
   options.leases |= random.chance(0.4);
+  options.governor |= Random(mix_seed(options.seed, 4'027)).chance(0.25);
   return draw_plan(options);
 }
 
@@ -109,6 +110,7 @@ std::vector<std::string_view> features_of(const Plan& plan) {
       {"feeds", plan.feeds > 0},
       {"five-nodes", plan.founders() == 5},
       {"generated", has_generated_clients(plan)},
+      {"governor", plan.governor},
       {"leases", plan.leases},
       {"logins", plan.logins},
       {"many-names", plan.many_names},

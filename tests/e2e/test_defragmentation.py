@@ -1,0 +1,43 @@
+"""A node's resident memory follows its data down, and stays within its limit however the sizes of its values change."""
+
+import unittest
+
+from harness import SANITIZER, ClusterTest, wait_until
+from heap_load import HeapLoad, resident_bytes
+
+MIB = 1 << 20
+
+
+@unittest.skipIf(SANITIZER, "a sanitizer brings its own allocator")
+class Defragmentation(ClusterTest):
+    def follows_the_data_down(self, shards):
+        node = self.cluster(1, ["--memory-limit", "300mb", "--fsync", "never"], shards=shards)[1]
+        client, load = node.client(), HeapLoad()
+        load.fill(client, 400)
+        self.assertGreater(load.keys() * 400, 90 * MIB)
+        load.thin_out(client)
+        allowed = 1.3 * load.keys() * 460 + 64 * MIB
+        wait_until(lambda: resident_bytes(node) < allowed, "memory to be returned", patience_s=90)
+        wait_until(lambda: client.info("memory")["active_defrag_passes"], "the pass to end")
+        values = client.mget(list(client.scan_iter(count=10_000)))
+        self.assertTrue(values == ["v" * 400] * load.keys())
+
+    def test_resident_memory_follows_the_data_down(self):
+        self.follows_the_data_down(shards=0)
+
+    def test_resident_memory_follows_the_data_of_all_groups_down(self):
+        self.follows_the_data_down(shards=3)
+
+    def test_a_node_survives_ever_longer_values_under_a_hard_limit(self):
+        cluster = self.cluster(1, ["--fsync", "never"], start=False)
+        cluster[1].started_by = ["prlimit", f"--data={300 * MIB}"]
+        client, load = cluster.start()[1].client(), HeapLoad()
+        for size in (260, 330, 400, 560, 700, 1150, 20_000):
+            load.fill(client, size)
+            self.assertGreater(client.info("memory")["mem_counted_for_evict"], 140 * MIB)
+            load.thin_out(client)
+        self.assertEqual(client.dbsize(), load.keys())
+
+
+if __name__ == "__main__":
+    unittest.main()
