@@ -105,7 +105,7 @@ Group requests() {
         bytes(reply_bytes_max) + ", or a quarter of the [memory ceiling](../operate/memory.md)",
         "error", "it is built in one piece, which blocks the node"},
        {"data that a transaction or script adds beyond the memory limit", "a quarter of the limit",
-        "[`OOM`](../operate/memory.md#what-one-request-may-do)", "every node must survive it"},
+        "[`OOM`](../reference/limits.md#memory-of-one-request)", "every node must survive it"},
        {"an inline command or a header line", bytes(clients.request.inline_bytes_max),
         "protocol error, and the connection is closed", "as in Redis"},
        {"a request before `AUTH`",
@@ -229,7 +229,7 @@ Group subscriptions() {
                     state::SessionSubscribers::overhead_bytes),
         "`SUBSCRIBE` to a new one is refused",
         "every node stores the channels and patterns of all nodes, so a node also has at most its "
-        "share of the [working memory](../operate/memory.md#what-one-request-may-do)"},
+        "share of the [working memory](../reference/limits.md#memory-of-one-request)"},
        {"worst-case steps to match a channel against the patterns",
         count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
         "every node does the matching"},
