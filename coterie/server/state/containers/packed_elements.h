@@ -26,14 +26,23 @@ class PackedElements {
   };
 
   // They bound what a change moves, or copies. A text has at most PackedItem::bytes_max.
-  static constexpr uint64_t elements_max = 512;
-  static constexpr size_t text_bytes_max = size_t{arity} * 8192;
+  static constexpr uint64_t elements_max = 528;
+  static constexpr size_t text_bytes_max = size_t{arity} * 8448;
+  // Without a longer text, a small collection is always packed. One that merely fits may have either
+  // form, so that it does not change its form with every element. Both are format (heap_estimate.h).
+  static bool is_small(uint64_t elements, uint64_t bytes) {
+    return elements <= 512 && bytes <= uint64_t{arity} * 8192;
+  }
+  static bool fits(uint64_t elements, uint64_t bytes) {
+    return elements <= elements_max && bytes <= text_bytes_max;
+  }
 
   PackedElements() = default;
   explicit PackedElements(PackedItems items) : items_(std::move(items)) {}
 
   uint64_t size() const { return items_.size() / arity; }
   size_t text_bytes() const { return items_.text_bytes(); }
+  uint64_t heap_bytes() const { return items_.heap_bytes(); }
 
   Cursor seek(uint64_t rank) const {
     return items_.seek(rank * arity);
@@ -57,6 +66,7 @@ class PackedElements {
   [[nodiscard]] bool insert(Cursor before, const std::array<std::string_view, arity>& element);
   [[nodiscard]] bool replace_text(Cursor at, std::string_view fresh);
   void erase(Cursor at);
+  void narrow() { items_.narrow(); }
 
   void defragment(Mover& mover) { items_.defragment(mover); }
 

@@ -124,13 +124,28 @@ void PackedItems::splice(Cursor at, uint64_t removed, std::span<const PackedItem
 // Packs all anew if the item does not fit the common width: wider, or with tags.
 void PackedItems::widen_for(const PackedItem& item) {
   const unsigned width = item.integer ? header_->bytes_for(item) : 0;
-  if (header_->width == 0 || header_->width == width) return;
-  PackedItems wider(Header{.width = static_cast<uint8_t>(width)});
+  if (header_->width != 0 && header_->width != width) set_width(width);
+}
+
+void PackedItems::narrow() {
+  if (size() == 0) return void(*this = PackedItems());
+  unsigned width = 0;
+  for (Cursor at; at.index < size(); at = next(at)) {
+    const std::optional<int64_t> integer = get(at).integer;
+    if (!integer) return;
+    width = std::max(width, width_of(*integer));
+    if (width == header_->width) return;
+  }
+  set_width(width);
+}
+
+void PackedItems::set_width(unsigned width) {
+  PackedItems other(Header{.width = static_cast<uint8_t>(width)});
   for (Cursor at; at.index < size(); at = next(at)) {
     const PackedItem old = get(at);
-    wider.splice(wider.end(), 0, {&old, 1}, text_bytes());
+    other.splice(other.end(), 0, {&old, 1}, text_bytes());
   }
-  *this = std::move(wider);
+  *this = std::move(other);
 }
 
 // Puts room for so many items of so many bytes where those from `first` to `behind` are, in an

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "coterie/server/state/containers/element_text.h"
+#include "coterie/server/state/containers/size_class.h"
 
 namespace coterie::state {
 
@@ -59,6 +60,7 @@ class PackedItems {
   size_t size() const { return end().index; }
   size_t text_bytes() const { return header_ == nullptr ? 0 : header_->text_bytes; }
   size_t used_bytes() const { return header_ == nullptr ? 0 : header_->used_bytes(); }
+  size_t heap_bytes() const { return size() == 0 ? 0 : size_class(used_bytes()); }
 
   Cursor end() const {
     return header_ == nullptr ? Cursor() : Cursor{header_->count, header_->item_bytes};
@@ -81,6 +83,8 @@ class PackedItems {
   // Replaces `removed` items from `at` on. `text_bytes` is kept for the owner, who knows which items
   // count as text. REQUIRES: `added` are no views into this sequence; the whole stays below 64 KiB
   void splice(Cursor at, uint64_t removed, std::span<const PackedItem> added, size_t text_bytes);
+  // After a removal: takes the form that with_one_width() would have given to the remaining items.
+  void narrow();
   void defragment(Mover& mover);
 
  private:
@@ -116,6 +120,7 @@ class PackedItems {
   }
   size_t bytes_between(size_t first, size_t behind) const;
   void widen_for(const PackedItem& item);
+  void set_width(unsigned width);
   void resize_gap(Cursor first, Cursor behind, size_t items, size_t bytes);
   void put(Cursor at, const PackedItem& item);
 

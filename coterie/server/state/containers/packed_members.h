@@ -21,11 +21,13 @@ struct ScoredView {
 
 class PackedMembers {
  public:
-  static constexpr uint64_t members_max = 128;
+  static constexpr uint64_t members_max = 136;
   static constexpr uint64_t member_bytes_max = 64;
+  static constexpr uint64_t small_members_max = 128;  // as PackedElements::is_small()
 
   uint64_t size() const { return items_.size() / 2; }
   uint64_t member_bytes() const { return items_.text_bytes(); }
+  uint64_t heap_bytes() const { return items_.heap_bytes(); }
   bool has_room_for(std::string_view member) const {
     return size() < members_max && member.size() <= member_bytes_max;
   }

@@ -1,8 +1,8 @@
-// The two forms of a collection in one pointer: it begins packed (packed_items.h), and once it has
-// outgrown that, it stays large. Copies share either form until one of them changes it.
+// The two forms of a collection in one pointer: it is packed (packed_items.h) while it is small,
+// and large otherwise. Copies share either form until one of them changes it.
 //
-// The form depends on the history, so it may differ between replicas. Nothing that a collection
-// answers may depend on it (docs/decisions/0025-packed-collections.md).
+// Near the border the form depends on the history, so it may differ between replicas. Nothing that a
+// collection answers may depend on it (docs/decisions/0025-packed-collections.md).
 //
 //   Packed   is one aligned pointer
 //   Large    is made from a Packed, and is cheap to copy: trees (cow_tree.h) and counts
