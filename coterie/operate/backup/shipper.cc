@@ -26,6 +26,7 @@ constexpr Duration mark_interval = seconds(60);
 constexpr Duration removal_interval = seconds(3'600);
 constexpr Duration snapshot_retry = seconds(60);
 constexpr Duration pause_min = milliseconds(100), pause_max = seconds(10);
+constexpr Duration memory_pause_min = seconds(1), memory_pause_max = seconds(32);
 constexpr Duration reminder_interval = seconds(600);  // of a failure that lasts
 constexpr int64_t idle_head_interval_ms = 10'000;
 // A chain ends when its log takes longer to restore than a new snapshot would. Opening an object
@@ -113,6 +114,19 @@ struct Shipper::Unwritten {
 };
 
 Result<void> Shipper::round() {
+  for (Duration pause = memory_pause_min;; pause = pause * 2) {
+    Result<void> done = attempt();
+    if (done || !done.error().message.ends_with(node::no_memory_for_backup_error) ||
+        pause > memory_pause_max)
+      return done;
+    options_.note(done.error().message + "; trying again");
+    source_.wait(pause);
+    if (source_.stopping()) return done;
+    snapshot_at_ = {INT64_MIN};
+  }
+}
+
+Result<void> Shipper::attempt() {
   Result<void> done = work();
   drop_failed_reader();
   keys_are_fresh_ = false;
@@ -158,7 +172,7 @@ Result<void> Shipper::run() {
     if (has_sharded_snapshot_) return no_continuous_backup();
     source_.wait(pause);
     if (source_.stopping()) break;
-    const Result<void> done = round();
+    const Result<void> done = attempt();
     if (done) {
       if (!std::exchange(failure, {}).empty()) options_.note("the backup is up to date again");
       pause = options_.interval;
@@ -178,9 +192,9 @@ Result<void> Shipper::run() {
     }
   }
   last_round_ = true;
-  Result<void> done = round();
+  Result<void> done = attempt();
   // The node may have gone since the round before.
-  return done || reader_ ? done : round();
+  return done || reader_ ? done : attempt();
 }
 
 void Shipper::learn_members() {

@@ -56,6 +56,7 @@ class Shipper {
   // Afterwards the storage holds every write that was acknowledged before the call. After an error,
   // or a crash at any point, it holds what it held before or more, and the call can be repeated.
   // Errors are those of the NodeFinder, of check_change_of_key() and of the storage.
+  // A snapshot that a node drops for lack of memory is begun again, a few times.
   Result<void> round();
   // Rounds until the source says to stop, and then a last one. Any error of the first or the last
   // round ends it. The others are tried again, on another node if need be, but Fault::refused and
@@ -75,6 +76,7 @@ class Shipper {
   };
   struct Unwritten;
 
+  Result<void> attempt();
   Result<void> work();
   void learn_members();
   void drop_failed_reader();

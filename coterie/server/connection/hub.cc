@@ -9,6 +9,7 @@
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/commands/all_commands.h"
 #include "coterie/server/connection/commands/client_commands.h"
+#include "coterie/server/connection/commands/migration.h"
 #include "coterie/server/connection/pubsub/pubsub.h"
 #include "coterie/server/connection/pubsub/redirects.h"
 #include "coterie/server/connection/pubsub/tracking.h"
@@ -72,6 +73,7 @@ void Hub::turn(Now now) {
   keep_memory_limit(*this);
   share_input(*this);
   tenants().release_throttled();
+  end_export_if_memory_is_short(*this);
   failovers().turn();
   if (settings().has_cluster_port) update_primaries_if_due(*this, primaries());
   drain().turn();

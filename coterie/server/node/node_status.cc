@@ -98,7 +98,7 @@ NodeStatus Node::status() const {
 
 std::optional<uint64_t> Node::state_digest() const {
   const state::State* state = local_state();
-  return state == nullptr ? std::nullopt : std::optional(state->digest());
+  return state == nullptr || state->keys_dropped() ? std::nullopt : std::optional(state->digest());
 }
 
 bool Node::misplaced() const {

@@ -110,7 +110,8 @@ void NodeMonitor::sample() {
 monitor::QueueCensus::States NodeMonitor::states() const {
   monitor::QueueCensus::States all{{state::control_group.value, node_.local_state()}};
   for (const auto group : groups_.held_here()) all[group.value] = groups_.local_state(group);
-  std::erase_if(all, [](const auto& one) { return one.second == nullptr; });
+  std::erase_if(
+      all, [](const auto& one) { return one.second == nullptr || one.second->keys_dropped(); });
   return all;
 }
 

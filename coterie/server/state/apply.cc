@@ -272,6 +272,7 @@ void raise_level(StateData& state, uint16_t level) {
 void State::apply(const Entry& entry, ApplyEffects& out) { apply(entry, out, {}); }
 
 void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& before_request) {
+  COTERIE_ASSERT(!impl_->keys_dropped);
   COTERIE_ASSERT(entry.index == impl_->applied.next() || !impl_->applied);
   impl_->applied = entry.index;
   impl_->applied_term = entry.term;

@@ -12,7 +12,9 @@ RdbExport::RdbExport(const StateData& state, bool with_keys)
     : keyspace_(with_keys ? state.keyspace : Keyspace()),
       libraries_(state.libraries),
       now_ms_(state.now_ms),
-      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {}
+      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {
+  keyspace_.release_deadlines();
+}
 
 std::string RdbExport::next(size_t bytes) {
   if (!walk(bytes)) {
@@ -57,6 +59,7 @@ bool RdbExport::walk(size_t bytes) {
       ++db_;
       slot_ = 0;
     } else if (rank_ == keyspace_.slot_size(db_, slot_)) {
+      if (stage_ == Stage::keys) keyspace_.release_slot(db_, slot_);
       slot_ = keyspace_.next_used_slot(db_, slot_);
       rank_ = 0;
     } else {

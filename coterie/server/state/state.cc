@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/changes/view_copies.h"
@@ -37,6 +38,7 @@ State::~State() = default;
 
 Reply State::read(const CommandDefinition& definition, uint8_t db,
                   std::span<const std::string_view> args, uint64_t chance, uint32_t user) const {
+  COTERIE_ASSERT(!impl_->keys_dropped);
   ReplyBuilder reply(0);  // its first element tells the size
   {
     const Observation observation(impl_->observer, definition, db, args, reply);
@@ -118,6 +120,22 @@ void State::keep_view_copies_of(const State& older) {
   copies.settle();
 }
 
+void State::drop_pinning_views() {
+  if (impl_->view_copies != nullptr && !impl_->view_copies->empty())
+    watch_for_views(*impl_).settle(0);
+}
+
+void State::drop_keys() {
+  if (impl_->view_copies != nullptr) {
+    ViewCopies& copies = watch_for_views(*impl_);
+    copies.note_new_state();
+    copies.settle(0);
+  }
+  impl_->keyspace.release_records();
+  impl_->keys_dropped = true;
+}
+
+bool State::keys_dropped() const { return impl_->keys_dropped; }
 Index State::applied() const { return impl_->applied; }
 Term State::applied_term() const { return impl_->applied_term; }
 int64_t State::now_ms() const { return impl_->now_ms; }

@@ -86,6 +86,12 @@ class State {
   Observer* observer() const;
   // For a state from a snapshot that replaces `older`: takes over its copies of the open views.
   void keep_view_copies_of(const State& older);
+  // Drops this node's copies of the views that keep old values alive.
+  void drop_pinning_views();
+  // Makes room for the state that will replace this one. All but the keys stays as it is, and so do
+  // their number and size. From now on it must not be given entries or reads, nor be frozen.
+  void drop_keys();
+  bool keys_dropped() const;
   const ClusterSettings& settings() const;
   const SubscriberCounts& subscriber_counts() const;
   const std::shared_ptr<const Users>& users() const;  // nullptr: no user was ever changed

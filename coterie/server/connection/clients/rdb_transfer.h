@@ -20,6 +20,7 @@ struct RdbTransfer {
   // Freezes the state. `seed`: any number that a client cannot foresee.
   void begin(const state::StateData& state, uint64_t seed);
   bool under_way() const { return file_.has_value(); }
+  void abandon() { file_.reset(); }
   // Never empty, so that the socket asks again. REQUIRES: under_way()
   Payload next_piece();
 

@@ -206,7 +206,7 @@ std::string memory_section(const Facts& facts) {
 std::string persistence_section(const Facts& facts) {
   const node::SaveStatus& saves = facts.status.saves;
   Fields out("Persistence");
-  out.add("loading", facts.status.role == "starting" ? 1 : 0);
+  out.add("loading", facts.status.role == "starting" || facts.status.loads_snapshot ? 1 : 0);
   out.add("async_loading", 0);
   out.add("rdb_changes_since_last_save", saves.changes);
   out.add("rdb_bgsave_in_progress", saves.running_for ? 1 : 0);

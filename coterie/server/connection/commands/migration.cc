@@ -26,11 +26,16 @@ bool may_export(const Services& services, const ClientInfo& client) {
 }
 
 // Each frozen copy keeps the old versions of all keys that change meanwhile.
-bool is_exporting_keys(const Services& services) {
-  return std::ranges::any_of(services.clients().all(), [](const auto& one) {
-    const RdbTransfer* transfer = one.second->info().rdb_transfer.get();
-    return transfer != nullptr && transfer->under_way() && transfer->wants_keys;
-  });
+Client* receiver_of_keys(const Services& services) {
+  for (const auto& [id, client] : services.clients().all()) {
+    const RdbTransfer* transfer = client->info().rdb_transfer.get();
+    if (transfer != nullptr && transfer->under_way() && transfer->wants_keys) return client;
+  }
+  return nullptr;
+}
+
+bool has_memory_for_export(const Services& services) {
+  return services.view().memory_pressure() != node::MemoryPressure::critical;
 }
 
 // Called when the node has applied all that was acknowledged before SYNC. Returns the refusal, if any.
@@ -47,13 +52,24 @@ Reply begin_export(Services& services, Client& client) {
         "ERR a sharded cluster makes no RDB file, because no node has all its keys: use `coterie "
         "backup`, or SCAN and DUMP");
   }
-  if (transfer.wants_keys && is_exporting_keys(services))
+  if (state->keys_dropped()) return reply_error(node::loading_snapshot_error);
+  if (transfer.wants_keys && !has_memory_for_export(services))
+    return reply_error("TRYAGAIN this node is short of memory: wait, or ask another");
+  if (transfer.wants_keys && receiver_of_keys(services) != nullptr)
     return reply_error("TRYAGAIN this node is already sending an RDB file: wait, or ask another");
   transfer.begin(state->data(), services.process().random_bits().value_or(state->applied().value));
   return {};
 }
 
 }  // namespace
+
+void end_export_if_memory_is_short(Services& services) {
+  Client* client = has_memory_for_export(services) ? nullptr : receiver_of_keys(services);
+  if (client == nullptr) return;
+  client->info().rdb_transfer->abandon();
+  client->close_at_once();
+  client->touch();
+}
 
 Outcome run_coterie_import(LocalCall& call) {
   Pipeline& pipeline = call.client.pipeline();

@@ -11,5 +11,8 @@ Outcome run_coterie_import(LocalCall& call);
 Outcome run_replconf(LocalCall& call);
 Outcome run_sync(LocalCall& call);
 Outcome refuse_replication(LocalCall& call);
+// In each turn. Under critical pressure it closes the client that is being sent the keys, since a file
+// has no place for an error.
+void end_export_if_memory_is_short(Services& services);
 
 }  // namespace coterie::server

@@ -22,6 +22,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   status.waiting = replica.session().waiting() + replica.copies().waiting();
   status.log_bytes = raft.log_bytes();
   status.applied = replica.state().applied();
+  status.loads_snapshot = replica.state().keys_dropped();
   status.keys = replica.state().keys();
   for (uint8_t db = 0; db < state::databases; ++db) {
     status.databases.push_back({replica.state().keys_in(db), replica.state().expiring_in(db)});
@@ -52,6 +53,7 @@ std::string Group::not_ready_reason() const {
   if (removed_) return "this node was removed from the cluster";
   if (!replica_) return enrollment_->waiting_for();
   if (has_diverged()) return divergence_.refusal();
+  if (replica_->state().keys_dropped()) return "it is loading a snapshot from the leader";
   if (!disks_.recovery_refusal().empty())
     return "the disk is full, and the log needs room to recover from an unclean stop: make room";
   std::string reason;

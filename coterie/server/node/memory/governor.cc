@@ -96,7 +96,7 @@ bool Governor::defragment(size_t pieces) {
     if (group->first != group_in_pass_) defragmenter_ = {};  // its group has left this node
     group_in_pass_ = group->first;
     Replica* replica = group->second->replica();
-    if (replica != nullptr &&
+    if (replica != nullptr && !replica->state().keys_dropped() &&
         !defragmenter_.step(replica->state_to_defragment(), allocator_, pieces))
       return false;
     ++group;

@@ -21,6 +21,8 @@ namespace coterie::node {
 inline constexpr std::string_view no_log_error = "NOLOG";
 inline constexpr std::string_view sharded_cluster_has_no_log =
     "the cluster is sharded, so each backup is a snapshot";
+inline constexpr std::string_view no_memory_for_backup_error =
+    "TRYAGAIN a node was short of memory and has dropped its frozen copy: begin the backup again";
 
 // An entry, named so that it cannot be mistaken for one of another history.
 struct LogPosition {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
@@ -14,6 +15,10 @@ class State;
 }  // namespace coterie::state
 
 namespace coterie::node {
+
+// For what needs the keys while State::keys_dropped().
+inline constexpr std::string_view loading_snapshot_error =
+    "LOADING not executed: this node is loading a snapshot. Try again, or use another node";
 
 // How far this node is known to have caught up. Its rounds of reads (reads.h) are numbered, and an idle
 // node has a few every second. Once `applied_round` has reached what `next_round` was at some moment,
@@ -52,7 +57,7 @@ class NodeView {
   virtual std::optional<Duration> drain_grace() const = 0;
   // Cheap: without the state's digest.
   virtual NodeStatus status() const = 0;
-  // Of the state at `applied`; none: it is in no cluster yet. Costs what has changed since it was
+  // Of the state at `applied`; none: it is in no cluster yet, or loading. Costs what has changed since it was
   // last asked, which can be all keys.
   virtual std::optional<uint64_t> state_digest() const = 0;
 };

@@ -130,7 +130,8 @@ struct NodeStatus {
   double recent_sync_ms = 0;
   DurationHistogram sync_times;  // of the log, since the start
   bool disk_full = false;
-  bool ready = false;  // linearizable reads can be served now
+  bool loads_snapshot = false;  // the figures of the data are those from before
+  bool ready = false;           // linearizable reads can be served now
   std::string not_ready_reason;
   std::string zone;                      // empty: it has none
   std::string preferred_zone;            // for the leader; empty: none

@@ -31,6 +31,7 @@ struct BackupReaders::Reader {
   bool failed = false;
 
   std::optional<BackupCopy> copy;
+  ApplyPace::Handle pace;  // until the copy is read
 
   Index next;  // the first entry that it has not been sent; 0: not known yet
   std::optional<store::EntryReader> disk;
@@ -39,12 +40,13 @@ struct BackupReaders::Reader {
 };
 
 BackupReaders::BackupReaders(GroupIo& io, const store::Log& log, const raft::Raft& raft,
-                             const state::State& state, Duration request_timeout,
+                             const state::State& state, ApplyPace& pace, Duration request_timeout,
                              size_t piece_bytes_max)
     : io_(io),
       log_(log),
       raft_(raft),
       state_(state),
+      pace_(pace),
       request_timeout_(request_timeout),
       piece_bytes_max_(piece_bytes_max) {}
 
@@ -84,6 +86,12 @@ void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& requ
 }
 
 void BackupReaders::end(uint64_t id) { readers_.erase(id); }
+
+void BackupReaders::drop_copies() {
+  for (const auto& [id, reader] : readers_) {
+    if (std::exchange(reader->pace, nullptr) != nullptr) reader->copy.reset();
+  }
+}
 
 void BackupReaders::await_round(Reader& reader, uint64_t round) {
   const Now now = io_.now();
@@ -165,6 +173,7 @@ bool BackupReaders::begin(Reader& reader) {
   if (!reader.of_snapshot) return true;
   piece.keys = state_.keys();
   reader.copy.emplace(state_);
+  reader.pace = pace_.add_copy();
   return true;
 }
 
@@ -176,7 +185,9 @@ size_t BackupReaders::piece_bytes(Reader& reader) const {
 }
 
 void BackupReaders::serve_snapshot(Reader& reader) {
+  if (!reader.copy) return refuse(reader, no_memory_for_backup_error);
   const Payload data = reader.copy->next(piece_bytes(reader));
+  reader.copy->is_read() ? reader.pace.reset() : reader.pace->advance(data.size());
   reader.piece.digest = reader.copy->digest();
   reader.piece.last = reader.copy->is_read();
   const std::string_view view = data.view();

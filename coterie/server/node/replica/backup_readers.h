@@ -16,6 +16,7 @@
 #include "coterie/server/log/log.h"
 #include "coterie/server/node/messages/durability.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/apply_pace.h"
 #include "coterie/server/node/replica/group_io.h"
 #include "coterie/server/raft/raft.h"
 
@@ -30,15 +31,18 @@ class BackupReaders {
 
   static std::string too_many_error();
 
-  // All four outlive this object. No piece has much more than `piece_bytes_max`.
+  // All five outlive this object. No piece has much more than `piece_bytes_max`.
   BackupReaders(GroupIo& io, const store::Log& log, const raft::Raft& raft,
-                const state::State& state, Duration request_timeout, size_t piece_bytes_max);
+                const state::State& state, ApplyPace& pace, Duration request_timeout,
+                size_t piece_bytes_max);
   ~BackupReaders();
 
   // As Durability::read_backup and Durability::end_backup. `next_round`: see Freshness.
   void submit(Ticket ticket, uint64_t reader, const BackupRequest& request, ClusterId cluster,
               uint64_t next_round);
   void end(uint64_t reader);
+  // Readers that are within a snapshot get no_memory_for_backup_error for their next piece.
+  void drop_copies();
 
   // For each committed entry, in order; at the start also for those behind the snapshot.
   void committed(const Entry& entry) {
@@ -77,6 +81,7 @@ class BackupReaders {
   const store::Log& log_;
   const raft::Raft& raft_;
   const state::State& state_;
+  ApplyPace& pace_;
   Duration request_timeout_;
   size_t piece_bytes_max_;
   std::map<uint64_t, std::unique_ptr<Reader>> readers_;

@@ -97,6 +97,11 @@ bool Compaction::due(uint64_t data_bytes, bool asked, Instant now) const {
   return asked || (log_bytes >= limits_.snapshot_log_bytes && cost >= share);
 }
 
+void SnapshotPace::hurry() {
+  owed_bytes_ = std::max(owed_bytes_, 4 * step_bytes_min);
+  busy_until_ = {INT64_MIN};
+}
+
 size_t SnapshotPace::step(uint64_t applied_bytes, Instant now) {
   if (applied_bytes > 0) busy_until_ = now + busy_after_write;
   owed_bytes_ += applied_bytes * snapshot_bytes_per_log_byte;

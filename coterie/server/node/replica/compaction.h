@@ -70,6 +70,7 @@ class SnapshotPace {
  public:
   // The bytes to make in a turn that has applied `applied_bytes`; 0 during a pause.
   size_t step(uint64_t applied_bytes, Instant now);
+  void hurry();  // writes are waiting for the snapshot, so the next step has no pause before it
   Instant next_step() const { return next_step_; }
 
  private:

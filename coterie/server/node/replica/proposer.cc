@@ -103,6 +103,7 @@ void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
 
 // REQUIRES: proposing()
 Instant Proposer::batch_closes_at() const {
+  if (core_.entries_wait) return Instant::never();
   if (proposals_.empty() || evictor_.holds_writes(core_.state) || catch_up_.room_bytes() == 0)
     return Instant::never();
   // Keepalives alone would use it up within a day.

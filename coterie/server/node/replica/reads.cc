@@ -68,6 +68,21 @@ void Reads::refuse_waiting(std::string_view error) {
   }
 }
 
+void Reads::refuse_servable(Index applied, std::string_view error) {
+  for (Read& read : std::exchange(stale_, {})) refuse(read, error);
+  for (auto at = rounds_.begin(); at != rounds_.end();) {
+    if (!at->second.index || *at->second.index > applied) {
+      ++at;
+      continue;
+    }
+    for (Read& read : at->second.reads) refuse(read, error);
+    at = rounds_.erase(at);
+  }
+  for (const auto& [ticket, read] : std::exchange(long_reads_, {}))
+    answers_.emplace_back(ticket, reply_error(error));
+  more_to_serve_ = false;
+}
+
 template <class Container>
 bool Reads::cancel_in(Container& reads, Ticket ticket) {
   const auto found =

@@ -45,6 +45,8 @@ class Reads {
   bool cancel(Ticket ticket);
   // Those for which no round has begun get this error.
   void refuse_waiting(std::string_view error);
+  // In place of serve(): those that need no later state than that at `applied` get this error.
+  void refuse_servable(Index applied, std::string_view error);
 
   // --- Reads between the writes of a pipeline (pipelined_reads.h). They need no round: each is served
   // just before the first request of this node's session that has a higher ticket.

@@ -26,7 +26,7 @@ constexpr uint64_t writes_given_bytes_max = 4u << 20;
 // After so much work the remaining entries wait for the next turn: replies leave in between, and
 // ReplicaOptions::busy_limit bounds one entry, not a backlog of them.
 constexpr Duration apply_time_a_turn = seconds(1);
-constexpr Duration full_link_look = milliseconds(5);
+constexpr Duration full_link_look = milliseconds(5), waiting_entries_look = milliseconds(5);
 }  // namespace
 
 raft::Options default_raft_options() {
@@ -282,10 +282,11 @@ void Replica::apply_committed() {
   bool any = false;
   const Duration enough_work = core_.io.long_work() + apply_time_a_turn;
   while (!to_apply_.empty() && bytes < core_.options.apply_bytes_a_turn &&
-         core_.io.long_work() < enough_work) {
+         core_.io.long_work() < enough_work && may_apply_entry()) {
     const Entry entry = std::move(to_apply_.front());
     to_apply_.pop_front();
     bytes += entry.bytes.size();
+    core_.apply_pace.applied(entry.bytes.size());
     apply(entry);
     if (core_.options.after_apply) core_.options.after_apply(entry);
     any = true;
@@ -313,7 +314,7 @@ void Replica::apply(const Entry& entry) {
   }
   core_.state.apply(entry, applied_, serving_pipelined_reads());
   if (applying != nullptr) applying->index = 0;
-  state_checks_.applied(core_.state, before_ms);
+  if (core_.pressure != MemoryPressure::critical) state_checks_.applied(core_.state, before_ms);
   backup_readers_.committed(entry);
   if (core_.options.remote_sessions == nullptr) key_reports_.after_apply(session_);
   const uint64_t revisions = core_.state.revision().value - revision_before.value;
@@ -368,6 +369,7 @@ Instant Replica::next_deadline() const {
                            copies_.next_deadline(), session_.next_deadline(sends_own_writes())});
   next = std::min({next, snapshotter_.next_deadline(), leases_.next_deadline()});
   if (!backup_readers_.idle()) next = std::min(next, backup_readers_.next_deadline());
+  if (core_.entries_wait) next = std::min(next, core_.io.now().monotonic + waiting_entries_look);
   if (link_is_full_) next = std::min(next, core_.io.now().monotonic + full_link_look);
   if (state::reclaim_backlog() > 0)
     next = std::min(next, core_.io.now().monotonic + reclaim_interval);

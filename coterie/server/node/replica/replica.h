@@ -89,6 +89,7 @@ class Replica {
     if (std::exchange(core_.pressure, pressure) != pressure) core_.io.want_turn();
   }
   MemoryPressure pressure() const { return core_.pressure; }
+  ApplyPace& apply_pace() { return core_.apply_pace; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
   // It leads, and has applied all that earlier leaders have committed.
   bool proposing() const { return proposer_.proposing(); }
@@ -156,6 +157,10 @@ class Replica {
   void refuse_skipped_reads();
   void grant_read(uint64_t round, Index index, Now now);
   void keep_leases(Now now);
+  // replica_pressure.cc
+  void drop_copies();
+  bool may_apply_entry() const;
+  void pass_on_wait(Now now);
 
   void excuse_slow_election(uint64_t durable_number);
 
@@ -187,6 +192,7 @@ class Replica {
                                 core_.log,
                                 core_.raft,
                                 core_.state,
+                                core_.apply_pace,
                                 core_.options.request_timeout,
                                 core_.options.snapshot_step_bytes_max};
   unsigned turns_deferred_ = 0;  // in a row, without applying

@@ -8,6 +8,7 @@
 #include "coterie/server/log/log.h"
 #include "coterie/server/node/messages/memory_pressure.h"
 #include "coterie/server/node/messages/wire.h"
+#include "coterie/server/node/replica/apply_pace.h"
 #include "coterie/server/node/replica/applying.h"
 #include "coterie/server/node/replica/disk_room.h"
 #include "coterie/server/node/replica/group_io.h"
@@ -74,6 +75,8 @@ struct ReplicaCore {
   raft::Effects effects = {};  // that have not been carried out yet
   DiskRoom majority_room = {};
   MemoryPressure pressure = MemoryPressure::none;
+  ApplyPace apply_pace = {};
+  bool entries_wait = false;  // committed ones, because of that pace
 
   void step(raft::Input&& input) { raft.step(std::move(input), io.now(), effects); }
 };

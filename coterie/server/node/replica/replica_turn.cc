@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/node/replica/replica.h"
 
 namespace coterie::node {
@@ -28,14 +29,18 @@ void Replica::end_turn() {
   propose_entries(now);
   ask_for_reads(now);
   const bool may_apply = send_and_persist(now);
+  core_.apply_pace.observe(core_.pressure, now.monotonic);
   if (may_apply) apply_committed();
+  pass_on_wait(now);
   proposer_.after_applying(now);
   answer_clients(now);
+  if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped()) drop_copies();
   const bool snapshot_goes_on = snapshotter_.compact(now);
   if (snapshot_goes_on || has_work_left()) core_.io.want_turn();
 }
 
 void Replica::run_timers(Now now) {
+  snapshotter_.load_received();
   snapshotter_.give_chunk_to_raft();
   for (raft::Message& message : leases_.take_released(now.monotonic))
     core_.step(raft::ReceivedMessage{std::move(message)});
@@ -66,17 +71,23 @@ bool Replica::send_and_persist(Now now) {
 
 void Replica::answer_clients(Now now) {
   key_reports_.before_reads(core_.state, now.monotonic, proposer_.leader_time_ms(now));
-  if (!proposer_.holds_reads()) reads_.serve(core_.state, levels_.known_to_all(), now);
+  const bool loading = core_.state.keys_dropped();
+  if (loading && !COTERIE_MUTANT("copy-read-while-loading")) {
+    reads_.refuse_servable(core_.state.applied(), loading_snapshot_error);
+  } else if (!proposer_.holds_reads()) {
+    reads_.serve(core_.state, levels_.known_to_all(), now);
+  }
   copies_.end_turn(std::min(core_.raft.commit(), core_.raft.durable_index()));
   snapshotter_.saves().answer_up_to(core_.raft.snapshot().index, now);
-  if (!backup_readers_.idle()) backup_readers_.end_turn(reads_.applied_round(), now);
+  if (!backup_readers_.idle()) backup_readers_.end_turn(loading ? 0 : reads_.applied_round(), now);
   key_reports_.after_reads(core_.applied_membership, core_.options.raft.node);
   proposer_.after_reads();
 }
 
 bool Replica::has_work_left() const {
-  return snapshotter_.has_work() || !to_apply_.empty() || !core_.effects.empty() ||
-         reads_.wants_turn() || (last_leader_ && !link_is_full_ && session_.wants_turn());
+  return snapshotter_.has_work() || (!to_apply_.empty() && may_apply_entry()) ||
+         !core_.effects.empty() || reads_.wants_turn() ||
+         (last_leader_ && !link_is_full_ && session_.wants_turn());
 }
 
 // The world sends the frames of a turn before it starts the disk writes, so the two overlap.

@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/snapshot_load.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
 namespace coterie::node {
@@ -33,31 +34,37 @@ struct Snapshots::Making {
       : point(at), source(std::move(frozen)), writer(disk, about(at), bytes_max, keys) {}
 
   raft::SnapshotPoint point;
-  state::SnapshotSource source;
+  std::optional<state::SnapshotSource> source;  // none: it is finishing
   store::SnapshotWriter writer;
   bool compressed = false;
   uint64_t plain_bytes = 0;
   size_t compressing_bytes = 0;
-  bool finishing = false;
 };
 
 struct Snapshots::Receiving {
   Receiving(world::Disk& disk, const raft::SnapshotPoint& at, uint64_t bytes_max,
-            const store::Keyring* keys, const world::BlockCodec* codec)
-      : point(at), writer(disk, about(at), bytes_max, keys), taker(codec) {
+            const store::Keyring* keys, const world::BlockCodec* codec, Loading way)
+      : point(at),
+        writer(disk, about(at), bytes_max, keys),
+        loading(way),
+        taker(codec, way == Loading::from_file ? state::SnapshotLoader::Keep::header_only
+                                               : state::SnapshotLoader::Keep::all) {
     taker.begin(about(at));
   }
   void check(Result<void> taken);
 
   raft::SnapshotPoint point;
   store::SnapshotWriter writer;
+  Loading loading;
   StateTaker taker;
   uint64_t received_bytes = 0;
   bool compressed = false;
   uint64_t last_part_bytes = 0;
   uint64_t plain_bytes_before_it = 0;
-  bool finishing = false;  // the last chunk has come
-  bool sealed = false;     // and has been loaded
+  bool finishing = false;                   // the last chunk has come
+  bool sealed = false;                      // and has been checked
+  std::optional<store::SnapshotFile> file;  // once it is durable
+  std::optional<SnapshotLoad> load;
 };
 
 void Snapshots::Receiving::check(Result<void> taken) {
@@ -74,7 +81,7 @@ Result<raft::SnapshotPoint> snapshot_point(const store::SnapshotFile& file) {
 void StateTaker::begin(const store::SnapshotFile& about) {
   about_ = about;
   expander_ = SnapshotExpander(codec_);
-  loader_.emplace();
+  loader_.emplace(keep_);
   loaded_.reset();
 }
 
@@ -142,24 +149,32 @@ std::map<Index, store::KeyId> Snapshots::keys_in_use() const {
 }
 
 bool Snapshots::work(size_t bytes_max) {
-  if (!making_ || making_->finishing) return false;
+  if (!holds_frozen_state()) return false;
   size_t done_bytes = 0;
   while (done_bytes < bytes_max) {
     if (making_->writer.failed()) break;
     // A completion of the disk leads to the next turn.
     if (!making_->writer.ready() || making_->compressing_bytes >= compressing_bytes_max)
       return false;
-    auto piece = making_->source.next(std::min(piece_bytes, bytes_max - done_bytes));
+    auto piece = making_->source->next(std::min(piece_bytes, bytes_max - done_bytes));
     if (!piece) break;
+    making_->source->release_sent_keys();
     done_bytes += piece->size();
     made_bytes_ += piece->size();
     making_->plain_bytes += piece->size();
     making_->compressed ? compress(*std::move(piece)) : making_->writer.append(*std::move(piece));
   }
   if (done_bytes >= bytes_max) return true;
-  making_->finishing = true;
+  making_->source.reset();
   if (making_->compressing_bytes == 0) finish_making();
   return false;
+}
+
+bool Snapshots::holds_frozen_state() const { return making_ && making_->source; }
+
+void Snapshots::give_up_making(Error reason) {
+  making_->writer.give_up(std::move(reason));
+  work(piece_bytes);
 }
 
 void Snapshots::compress(Payload piece) {
@@ -175,7 +190,7 @@ void Snapshots::compress(Payload piece) {
         if (!*alive) return;
         making_->compressing_bytes -= job->plain.size();
         making_->writer.append(Payload::copy_of(job->blocks));
-        if (making_->finishing && making_->compressing_bytes == 0) finish_making();
+        if (!making_->source && making_->compressing_bytes == 0) finish_making();
       });
 }
 
@@ -256,13 +271,13 @@ std::optional<raft::SnapshotChunk> Snapshots::cut_part(raft::SnapshotChunk& chun
   return part;
 }
 
-void Snapshots::write(raft::SnapshotWrite&& chunk) {
+void Snapshots::write(raft::SnapshotWrite&& chunk, Loading loading) {
   if (chunk.offset_bytes == 0) {
     // An unfinished file that stayed until the next start would outlive its master key.
     if (keys() != nullptr) abandon_up_to(Index(UINT64_MAX));
     receiving_ = std::make_unique<Receiving>(
         disk_, chunk.point, bytes_max_,
-        COTERIE_MUTANT("received-snapshot-in-clear") ? nullptr : keys(), codec_);
+        COTERIE_MUTANT("received-snapshot-in-clear") ? nullptr : keys(), codec_, loading);
     receiving_->compressed = chunk.data.view().starts_with(compressed_snapshot_preamble);
   }
   if (!receiving_ || receiving_->finishing || receiving_->point.index != chunk.point.index) return;
@@ -300,19 +315,45 @@ void Snapshots::finish_receiving() {
 }
 
 void Snapshots::received(Result<store::SnapshotFile> file) {
-  const std::unique_ptr<Receiving> done = std::move(receiving_);
   if (!file) {
+    const std::unique_ptr<Receiving> done = std::move(receiving_);
     COTERIE_COVERAGE_MARK("snapshot: a received one was bad");
     callbacks_.note(world::LogLevel::warning,
                     "a received snapshot is not usable: " + file.error().message);
     return callbacks_.received(done->point, {});
   }
-  store::remove_old_snapshots(disk_, newest_, file->index);
-  newest_ = *std::move(file);
-  newest_->plain_bytes = done->taker.plain_bytes();
-  std::optional<LoadedSnapshot> loaded = done->taker.loaded();
+  file->plain_bytes = receiving_->taker.plain_bytes();
+  receiving_->file = *std::move(file);
+  if (receiving_->loading == Loading::from_file && !COTERIE_MUTANT("copy-checked-but-not-loaded")) {
+    receiving_->load.emplace(disk_, *receiving_->file, codec_);
+    return;
+  }
+  std::optional<LoadedSnapshot> loaded = receiving_->taker.loaded();
   COTERIE_ASSERT(loaded.has_value());
-  callbacks_.received(done->point, std::move(loaded->state));
+  put_in_force(*std::move(loaded));
+}
+
+// A snapshot that is being made would keep the old keys alive.
+bool Snapshots::can_load() const {
+  return receiving_ && receiving_->load && receiving_->load->has_work() && !holds_frozen_state();
+}
+
+Result<void> Snapshots::load() {
+  auto loaded = receiving_->load->step();
+  if (!loaded) {
+    receiving_->load.reset();
+    return tl::unexpected(std::move(loaded).error());
+  }
+  if (*loaded) put_in_force(std::move(**loaded));
+  return {};
+}
+
+// Until now a start could fall back on the old snapshot and its log.
+void Snapshots::put_in_force(LoadedSnapshot&& loaded) {
+  const std::unique_ptr<Receiving> done = std::move(receiving_);
+  store::remove_old_snapshots(disk_, newest_, done->point.index);
+  newest_ = std::move(done->file);
+  callbacks_.received(done->point, std::move(loaded.state));
 }
 
 }  // namespace coterie::node

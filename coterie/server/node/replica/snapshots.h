@@ -1,8 +1,8 @@
 // Makes, sends and receives snapshots, which keep the log short and bring followers up to date.
 // Making one freezes the state (a copy of references), then turns it into bytes and hands them to
 // the disk piece by piece over many turns: no fork, no pause. Sending one reads pieces of the file
-// as Raft asks for them; receiving one writes a file and builds a state beside the one in force,
-// which it replaces when all of it is durable and has passed its checks.
+// as Raft asks for them; receiving one writes a file, and checks it on the way. Its state is built
+// from that file once the old keys are gone, or on the way if they take next to no memory.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,9 @@ struct LoadedSnapshot {
 class StateTaker final : public store::SnapshotTaker {
  public:
   // `codec` outlives it. Without one, a compressed snapshot is Fault::invalid.
-  explicit StateTaker(const world::BlockCodec* codec = nullptr) : codec_(codec) {}
+  explicit StateTaker(const world::BlockCodec* codec = nullptr,
+                      state::SnapshotLoader::Keep keep = state::SnapshotLoader::Keep::all)
+      : codec_(codec), keep_(keep) {}
 
   void begin(const store::SnapshotFile& about) override;
   Result<void> take(std::string_view piece) override;
@@ -57,6 +59,7 @@ class StateTaker final : public store::SnapshotTaker {
 
  private:
   const world::BlockCodec* codec_;
+  state::SnapshotLoader::Keep keep_;
   SnapshotExpander expander_{codec_};
   store::SnapshotFile about_;
   std::optional<state::SnapshotLoader> loader_;
@@ -91,6 +94,9 @@ class Snapshots {
   bool receiving() const { return receiving_ != nullptr; }
   // Does a piece of the work, about `bytes_max`. True: there is more to do now.
   bool work(size_t bytes_max);
+  bool holds_frozen_state() const;  // the one that is being made has not read all of it yet
+  // Lets go of the frozen state at once; `made` follows with the error. REQUIRES: holds_frozen_state()
+  void give_up_making(Error reason);
 
   void read(const raft::SnapshotRead& wanted);
   // What is received faster than the disk takes it would wait in memory: so the next chunk is not
@@ -99,10 +105,16 @@ class Snapshots {
   // A compressed chunk can take so long to load that the leader would see no progress. So it is given
   // to Raft in parts, each of which Raft answers. Cuts the next part off `chunk`; none: give it all.
   std::optional<raft::SnapshotChunk> cut_part(raft::SnapshotChunk& chunk) const;
-  void write(raft::SnapshotWrite&& chunk);
+  // `loading` counts for the first chunk.
+  enum class Loading : uint8_t { on_the_way, from_file };
+  void write(raft::SnapshotWrite&& chunk, Loading loading = Loading::on_the_way);
   // Loads a part of the compressed chunks that wait. Once in each turn. REQUIRES: receiving()
   void expand();
   bool expanding() const;  // some still wait
+  // One for Loading::from_file is durable and has passed its checks, and load() has something to do.
+  bool can_load() const;
+  // Loads a part of it; `received` follows the last one. An error is final. REQUIRES: can_load()
+  Result<void> load();
   // Forgets a partly received snapshot at or below this index.
   void abandon_up_to(Index index);
 
@@ -120,6 +132,7 @@ class Snapshots {
   const store::Keyring* keys() const { return callbacks_.keys ? callbacks_.keys() : nullptr; }
   void finish_receiving();
   void received(Result<store::SnapshotFile> file);
+  void put_in_force(LoadedSnapshot&& loaded);
 
   world::Disk& disk_;
   std::optional<store::SnapshotFile> newest_;

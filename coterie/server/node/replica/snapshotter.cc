@@ -16,6 +16,10 @@ constexpr Duration receive_retry = seconds(1);
 constexpr size_t chunks_held_max = 8;
 // A large file is freed in slices, so that syncs need not wait for it.
 constexpr uint64_t freed_bytes_a_second = 256u << 20;
+// Keys of this size may stay while a snapshot arrives, which saves reading its file.
+constexpr uint64_t negligible_data_bytes = 4u << 20;
+// Under critical pressure, a snapshot that its disk has held up for so long is given up.
+constexpr Duration stalled_snapshot_patience = seconds(10);
 }  // namespace
 
 Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> newest,
@@ -40,6 +44,19 @@ Snapshotter::Snapshotter(ReplicaCore& core, std::optional<store::SnapshotFile> n
   if (core_.log.keys() != nullptr) reencryption_.emplace(core_.io, core_.log, snapshots_);
 }
 
+void Snapshotter::load_received() {
+  if (!snapshots_.can_load()) return;
+  if (!core_.state.keys_dropped()) {
+    COTERIE_COVERAGE_MARK("replica: the keys are dropped for a snapshot");
+    core_.io.log(world::LogLevel::info, "drops its keys to load the snapshot that it has received");
+    core_.state.drop_keys();
+  }
+  if (const Result<void> loaded = snapshots_.load(); !loaded) {
+    core_.io.stop("the snapshot that was just received cannot be loaded: " +
+                  loaded.error().message + ". Check the disk, and start the node again");
+  }
+}
+
 void Snapshotter::give_chunk_to_raft() {
   if (!chunk_waits()) return;
   raft::Message& message = chunks_.front();
@@ -56,7 +73,12 @@ void Snapshotter::give_chunk_to_raft() {
 void Snapshotter::carry_out(raft::Effects& effects) {
   if (distrusted_) effects.snapshot_reads.clear();
   for (const raft::SnapshotRead& wanted : effects.snapshot_reads) snapshots_.read(wanted);
-  for (raft::SnapshotWrite& chunk : effects.snapshot_writes) snapshots_.write(std::move(chunk));
+  for (raft::SnapshotWrite& chunk : effects.snapshot_writes) {
+    using enum Snapshots::Loading;
+    const uint64_t spare_bytes = core_.pressure == MemoryPressure::none ? negligible_data_bytes : 0;
+    snapshots_.write(std::move(chunk),
+                     core_.state.memory_bytes() > spare_bytes ? from_file : on_the_way);
+  }
 }
 
 Instant Snapshotter::next_deadline() const {
@@ -81,12 +103,28 @@ bool Snapshotter::compact(Now now) {
   snapshot_if_due(now);
   snapshot_step_at_ = Instant::never();
   if (!snapshots_.making()) return false;
+  if (core_.entries_wait) snapshot_pace_.hurry();
   const size_t step_bytes = std::min(snapshot_pace_.step(applied_bytes, now.monotonic),
                                      core_.options.snapshot_step_bytes_max);
-  if (step_bytes > 0 && !snapshots_.work(step_bytes)) return false;
+  if (step_bytes > 0 && !make_step(step_bytes, now.monotonic)) return false;
   if (snapshot_pace_.next_step() <= now.monotonic) return true;
   snapshot_step_at_ = snapshot_pace_.next_step();
   return false;
+}
+
+// Returns whether there is more to do at once.
+bool Snapshotter::make_step(size_t bytes, Instant now) {
+  const uint64_t before = snapshots_.made_bytes();
+  const bool goes_on = snapshots_.work(bytes);
+  if (snapshots_.made_bytes() > before) {
+    frozen_->advance(snapshots_.made_bytes() - before);
+    advanced_at_ = now;
+  } else if (core_.pressure == MemoryPressure::critical && snapshots_.holds_frozen_state() &&
+             now - advanced_at_ >= stalled_snapshot_patience) {
+    snapshots_.give_up_making({Fault::timed_out, "memory is short, and the disk does not take it"});
+  }
+  if (!snapshots_.holds_frozen_state()) frozen_.reset();
+  return goes_on;
 }
 
 void Snapshotter::snapshot_if_due(Now now) {
@@ -102,6 +140,8 @@ void Snapshotter::snapshot_if_due(Now now) {
   compaction_.begun();
   disk_budget_.begun();
   snapshot_pace_ = {};
+  frozen_ = core_.apply_pace.add_copy();
+  advanced_at_ = now.monotonic;
   saves_.begun(core_.state.revision(), now);
   snapshots_.make(core_.state,
                   COTERIE_MUTANT("snapshot-with-newest-members") ? core_.raft.membership()

@@ -29,10 +29,11 @@ class Snapshotter {
 
   void on_chunk(raft::Message&& message);
   // In each turn, in this order.
+  void load_received();  // drops the keys of the state first
   void give_chunk_to_raft();
   void carry_out(raft::Effects& effects);
   bool compact(Now now);  // returns whether there is more to do at once
-  bool has_work() const { return chunk_waits() || snapshots_.expanding(); }
+  bool has_work() const { return chunk_waits() || snapshots_.expanding() || snapshots_.can_load(); }
   Instant next_deadline() const;
 
   // Of this node's disk. Once in each turn, also before the log is recovered.
@@ -53,6 +54,7 @@ class Snapshotter {
  private:
   bool chunk_waits() const { return !chunks_.empty() && snapshots_.ready_for_chunk(); }
   void snapshot_if_due(Now now);
+  bool make_step(size_t bytes, Instant now);
   void on_snapshot_made(const raft::SnapshotPoint& point, const Result<void>& written);
   void on_snapshot_received(const raft::SnapshotPoint& point, std::optional<state::State> state);
   DiskBudget::Sizes sizes_of_snapshot() const;
@@ -72,6 +74,8 @@ class Snapshotter {
                          {core_.options.snapshot_log_bytes, core_.options.snapshot_log_percent,
                           core_.options.keep_log_bytes}};
   SnapshotPace snapshot_pace_;
+  ApplyPace::Handle frozen_;                     // while a snapshot holds a frozen state
+  Instant advanced_at_{0};                       // when that was last read
   Instant snapshot_step_at_ = Instant::never();  // the end of a pause
   bool retired_ = false;
   bool distrusted_ = false;

@@ -35,6 +35,7 @@ class StateChecks {
   }
   // Does a step if one is due. Returns the digests that it has completed.
   std::vector<StateDigest> work(Instant now);
+  void drop_pending() { pending_.clear(); }  // their parts come again in the next pass
   bool idle() const { return pending_.empty(); }
   Instant next_deadline() const { return idle() ? Instant::never() : next_step_; }
 

@@ -62,6 +62,7 @@ void ClusterBackups::on_message(NodeId from, const Payload& bytes) {
     if (message->kind == frozen) return reader.cut->on_frozen(from, *message);
     if (reader.ticket == 0 || reader.group != message->group) return;
     if (message->kind == lost) {
+      if (message->number == 1) return refuse(reader, node::no_memory_for_backup_error);
       return refuse(reader, fmt::format("TRYAGAIN node {} has lost its frozen copy of group {}: "
                                         "begin the backup again",
                                         from, reader.group));

@@ -15,7 +15,7 @@ void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message) {
 
 bool FrozenCopies::can_freeze(GroupId group, const state::TransactionId& cut) const {
   const state::State* state = groups_.local_state(group);
-  if (state == nullptr || state->data().shard == nullptr) return false;
+  if (state == nullptr || state->data().shard == nullptr || state->keys_dropped()) return false;
   const state::GroupTransaction* holder = state->data().shard->locks.find(cut);
   return (holder != nullptr && holder->stage == state::GroupTransaction::Stage::holding) ||
          COTERIE_MUTANT("shard-backup-without-locks");
@@ -29,6 +29,7 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
     const state::State& state = *groups_.local_state(request.group);
     Copy& copy = copies_[key];
     copy.source.emplace(state);
+    copy.pace = groups_.add_frozen_copy(request.group);
     copy.keys = state.keys();
     copy.newest.group = request.group;
   }
@@ -42,6 +43,7 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
   if (request.kind == freeze)
     send_copy_message(groups_, from, {frozen, request.cut, request.group, copy.keys});
   if (request.kind != read) return;
+  if (!copy.source) return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
   if (request.number == copy.pieces + 1) make_piece(copy);
   if (request.number == copy.pieces)
     send_copy_message(groups_, from, {piece, request.cut, request.group, copy.pieces, copy.newest});
@@ -52,10 +54,24 @@ void FrozenCopies::make_piece(Copy& copy) const {
   copy.newest.data = copy.source->next(piece_bytes_);
   copy.newest.digest = copy.source->digest();
   copy.newest.last = copy.source->is_read();
+  if (copy.newest.last) copy.pace.reset();
+  // The groups are read one after the other, so those that wait for their turn share the progress.
+  const auto unread =
+      std::ranges::count_if(copies_, [](const auto& one) { return one.second.pace != nullptr; });
+  for (const auto& [key, other] : copies_) {
+    if (other.pace != nullptr)
+      other.pace->advance(copy.newest.data.size() / static_cast<size_t>(unread));
+  }
 }
 
 void FrozenCopies::turn(Instant now) {
   std::erase_if(copies_, [&](const auto& one) { return now >= one.second.asked_at + idle_limit; });
+  if (groups_.memory_pressure() != node::MemoryPressure::critical ||
+      COTERIE_MUTANT("shard-backup-ignores-pressure"))
+    return;
+  for (auto& [key, copy] : copies_) {
+    if (std::exchange(copy.pace, nullptr) != nullptr) copy.source.reset();
+  }
 }
 
 Instant FrozenCopies::next_deadline() const {

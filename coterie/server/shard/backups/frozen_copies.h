@@ -29,7 +29,8 @@ struct CopyMessage {
   Kind kind = Kind::freeze;
   state::TransactionId cut = {};
   GroupId group = {};
-  uint64_t number = 0;  // of the piece, from 1 on; for `frozen` the count of keys
+  // Of the piece, from 1 on. For `frozen` the count of keys, and for `lost` 1 if memory was short.
+  uint64_t number = 0;
   node::GroupPiece piece = {};
 };
 
@@ -51,7 +52,8 @@ class FrozenCopies {
 
  private:
   struct Copy {
-    std::optional<node::BackupCopy> source;
+    std::optional<node::BackupCopy> source;  // none: it was dropped for its memory
+    node::ApplyPace::Handle pace;            // until it is read or dropped
     uint64_t keys = 0;
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;

@@ -112,7 +112,8 @@ void DataGroup::on_peer_busy(NodeId peer) {
 }
 
 bool DataGroup::can_read(uint64_t catalog) const {
-  return replica_ && !removed() && !has_diverged() && has_catalog(replica_->state(), catalog);
+  return replica_ && !removed() && !has_diverged() && !replica_->state().keys_dropped() &&
+         has_catalog(replica_->state(), catalog);
 }
 
 bool DataGroup::keeps_up(Instant now) const {

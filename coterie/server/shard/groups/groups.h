@@ -11,6 +11,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/replica/apply_pace.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 
@@ -72,6 +73,11 @@ class Groups {
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
   // The time of a sync on the cluster's slowest disk (slow_syncs.h). 0: no disk is slow.
   virtual Duration slow_sync() const { return {}; }
+  virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
+  // Tells this node's replica that a copy of it has been frozen. REQUIRES: local_state(group)
+  virtual node::ApplyPace::Handle add_frozen_copy(GroupId /*group*/) {
+    return std::make_shared<node::ApplyPace::Copy>();
+  }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

@@ -269,6 +269,17 @@ const state::State* NodeGroups::local_state(GroupId group) const {
   return own == nullptr ? nullptr : own->local_state();
 }
 
+node::MemoryPressure NodeGroups::memory_pressure() const {
+  const node::Replica* replica = control_.replica();
+  return replica == nullptr ? node::MemoryPressure::none : replica->pressure();
+}
+
+node::ApplyPace::Handle NodeGroups::add_frozen_copy(GroupId group) {
+  node::Replica* replica =
+      group == state::control_group ? control_.replica() : replicas_.find(group)->replica();
+  return replica->apply_pace().add_copy();
+}
+
 std::vector<GroupId> NodeGroups::led_here() const {
   std::vector<GroupId> groups;
   if (control_.replica() != nullptr && control_.replica()->proposing())

@@ -46,6 +46,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
+  node::MemoryPressure memory_pressure() const override;
+  node::ApplyPace::Handle add_frozen_copy(GroupId group) override;
   void send(NodeId to, Topic topic, Payload message) override;
   void listen(Topic topic, Listener listener) override;
   NodeId self() const override { return control_.options().node; }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
 
@@ -37,6 +38,14 @@ bool has_move(const state::ShardMap& map, GroupId from, GroupId to) {
 bool is_ready_for_slots(const state::ShardMap& map, GroupId id) {
   const state::GroupRecord* group = map.find(id);
   return group != nullptr && group->identity && !group->members.empty();
+}
+
+// A batch keeps old versions of its keys alive. Small ones go on under any pressure, because moving slots
+// away is how a node gets relief.
+uint64_t spare_bytes_for_batch(const Groups& groups, const BatchLimits& limits) {
+  const bool is_short = groups.memory_pressure() == node::MemoryPressure::critical &&
+                        !COTERIE_MUTANT("shard-move-ignores-pressure");
+  return is_short ? limits.bytes / 4 : UINT64_MAX;
 }
 
 }  // namespace
@@ -88,8 +97,9 @@ void Mover::drive(GroupId from, Sender& sender, bool leads) {
   sender.source.pace.set_rate(map.move_bytes_per_second);
   if (sender.batch != nullptr) {
     const BatchPlan& plan = sender.batch->plan();
-    if (!leads || (map_changed && (map.find(plan.to) == nullptr ||
-                                   (plan.slots & ~slots_to_move(map, from, plan.to)).any())))
+    if (!leads || plan.bytes > spare_bytes_for_batch(groups_, options_.limits) ||
+        (map_changed &&
+         (map.find(plan.to) == nullptr || (plan.slots & ~slots_to_move(map, from, plan.to)).any())))
       sender.batch->give_up();
     sender.batch->turn();
     if (sender.batch->ended()) end_batch(sender);
@@ -132,11 +142,17 @@ void Mover::begin_batch(GroupId from, Sender& sender) {
     // The longer a batch takes, the more old versions of its keys it keeps alive.
     BatchLimits limits = options_.limits;
     if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
+    const uint64_t spare_bytes = spare_bytes_for_batch(groups_, options_.limits);
+    limits.bytes = std::min(limits.bytes, spare_bytes);
+    const BatchPlan plan = plan_batch(from, to, slots, replica->data().keyspace, limits);
+    if (plan.bytes > spare_bytes) {
+      target.report.error = "the leader of the source is short of memory, so a large slot waits";
+      continue;
+    }
     sender.last_target = to;
-    sender.batch = std::make_unique<SlotBatch>(
-        groups_, coordinator_, sender.source,
-        plan_batch(from, to, slots, replica->data().keyspace, limits), limits,
-        options_.patience * (1 << std::min(target.failures, 3u)));
+    sender.batch =
+        std::make_unique<SlotBatch>(groups_, coordinator_, sender.source, plan, limits,
+                                    options_.patience * (1 << std::min(target.failures, 3u)));
     return;
   }
 }

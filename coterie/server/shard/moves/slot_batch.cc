@@ -97,7 +97,7 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
 
 void SlotBatch::begin_round() {
   const state::State* replica = groups_.local_state(plan_.from);
-  if (replica == nullptr) return end({});
+  if (replica == nullptr || replica->keys_dropped()) return end({});
   sender_.begin_round(replica->data().keyspace);
   ++rounds_;
   stage_ = Stage::sending;

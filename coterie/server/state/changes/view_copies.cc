@@ -186,7 +186,7 @@ void ViewCopies::watch(StateData& state) {
   state.keyspace.watch_by(this);
 }
 
-void ViewCopies::settle() {
+void ViewCopies::settle(uint64_t bytes_max) {
   StateData& state = *std::exchange(state_, nullptr);
   state.keyspace.watch_by(nullptr);
   if (leases_ != state.views) {
@@ -198,7 +198,7 @@ void ViewCopies::settle() {
       open.contains(copies_[index].id) ? void(++index) : drop(index);
   }
   measure_queued(state);
-  keep_to_limit(view_memory_limit(state));
+  keep_to_limit(std::min(view_memory_limit(state), bytes_max));
 }
 
 uint64_t view_memory_limit(const StateData& state) {

@@ -38,8 +38,9 @@ class ViewCopies final : public KeyspaceWatcher {
   // Notes the changes of the state's keys until settle(). Meanwhile the state must not be copied or moved.
   void watch(StateData& state);
   bool is_watching() const { return state_ != nullptr; }
-  // Drops the copies whose lease has ended, and then those that pin too much. REQUIRES: is_watching()
-  void settle();
+  // Drops the copies whose lease has ended, and then those that pin more than view-memory or `bytes_max`.
+  // REQUIRES: is_watching()
+  void settle(uint64_t bytes_max = UINT64_MAX);
 
   void changing(const KeyPlace& place, const Record* stored) override;
   void flushing(uint8_t db) override;

@@ -44,6 +44,7 @@ struct StateData {
   ClusterSettings settings;
   Activity* activity = nullptr;  // the node's own; not replicated
   Observer* observer = nullptr;  // likewise
+  bool keys_dropped = false;     // likewise: see State::drop_keys()
   Sessions sessions;
   Waiters waiters;
   OnceTable once;

@@ -267,6 +267,20 @@ void Keyspace::flush(uint8_t db) {
   if (meter_ != nullptr) meter_for_write().flush(db);
 }
 
+void Keyspace::release_deadlines() {
+  for (Database& database : databases_) {
+    database.deadlines = {};
+    database.hashes = {};
+  }
+}
+
+void Keyspace::release_records() {
+  release_deadlines();
+  for (Database& database : databases_) {
+    if (database.directory != nullptr) release(std::exchange(database.directory, new Directory));
+  }
+}
+
 void Keyspace::release_slot(uint8_t db, uint16_t slot) {
   if (slot_table(db, slot) == nullptr) return;
   Page& page = page_for_write(db, slot);

@@ -125,6 +125,9 @@ class Keyspace {
   // For a frozen copy that is read once: lets go of a slot's records, so that their old versions can
   // be freed. Counts and deadlines stay, so the copy is fit only for reading the other slots.
   void release_slot(uint8_t db, uint16_t slot);
+  // Likewise for the indexes of deadlines, and for all slots together with those indexes.
+  void release_deadlines();
+  void release_records();
   // A copy with the records of one database, and without the indexes of their deadlines.
   Keyspace records_of(uint8_t db) const;
   // For slots that move between groups; neither tells the watcher. They exchange whole tables, and

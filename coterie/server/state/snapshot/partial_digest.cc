@@ -40,7 +40,9 @@ PartialDigest::PartialDigest(const State& state, std::span<const unsigned> parts
       freeze_slots(keyspace, part);
     } else {
       // The copy is this object's own. Without its keys it keeps no old values alive.
-      const_cast<StateData&>(without_keys_.emplace(state).data()).keyspace = Keyspace();
+      auto& rest = const_cast<StateData&>(without_keys_.emplace(state).data());
+      rest.keyspace = Keyspace();
+      rest.view_copies = nullptr;
     }
   }
 }

@@ -32,7 +32,9 @@ class SnapshotSource {
 // The reverse. Faces bytes from a disk or a peer.
 class SnapshotLoader {
  public:
-  SnapshotLoader();
+  // With `header_only` the other frames are only held against the checksum, so they take no memory.
+  enum class Keep : uint8_t { all, header_only };
+  explicit SnapshotLoader(Keep keep = Keep::all);
   ~SnapshotLoader();
   Result<void> feed(std::string_view piece);  // pieces may be cut anywhere
   Result<State> finish();                     // Fault::corrupt when incomplete

@@ -40,6 +40,7 @@ uint8_t last_type_at(uint16_t feature_level) {
 }  // namespace
 
 struct SnapshotLoader::Impl {
+  Keep keep = Keep::all;
   StateData state;
   std::string waiting;  // of a frame that is not complete
   uint64_t bytes_before = 0;
@@ -94,7 +95,7 @@ struct SnapshotLoader::Impl {
   Result<void> complete_client();
 };
 
-SnapshotLoader::SnapshotLoader() : impl_(std::make_unique<Impl>()) {}
+SnapshotLoader::SnapshotLoader(Keep keep) : impl_(std::make_unique<Impl>()) { impl_->keep = keep; }
 SnapshotLoader::~SnapshotLoader() = default;
 
 Result<void> SnapshotLoader::feed(std::string_view piece) {
@@ -161,8 +162,10 @@ Result<void> SnapshotLoader::Impl::frame(std::string_view whole) {
   if (offer && kind != FrameKind::waiter) return tl::unexpected(malformed("an offer to nobody"));
   const bool of_session = kind == FrameKind::kept_reply || kind == FrameKind::late_reply;
   if (session_id && !of_session) COTERIE_CHECK(complete_session());
-  COTERIE_CHECK(take(kind, in));
-  if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
+  if (keep == Keep::all || kind == FrameKind::header || kind == FrameKind::end) {
+    COTERIE_CHECK(take(kind, in));
+    if (!in.ok() || !in.at_end()) return tl::unexpected(malformed("a malformed frame"));
+  }
   bytes_before += whole.size();
   return {};
 }

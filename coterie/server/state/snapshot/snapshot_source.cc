@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/base/assert.h"
 #include "coterie/base/crc32c.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
@@ -39,8 +40,12 @@ struct SnapshotSource::Impl {
     done
   };
 
-  // A snapshot must not keep the copy of a view alive.
-  explicit Impl(StateData frozen) : state(std::move(frozen)) { state.view_copies = nullptr; }
+  // A snapshot must not keep alive what it does not write.
+  explicit Impl(StateData frozen) : state(std::move(frozen)) {
+    COTERIE_ASSERT(!state.keys_dropped);
+    state.view_copies = nullptr;
+    state.keyspace.release_deadlines();
+  }
 
   void fill(PayloadBuilder& out, size_t size_bytes);
   void stream_tail(PayloadBuilder& out, size_t size_bytes);

@@ -82,6 +82,7 @@ std::optional<WatchedGroups::Broken> WatchedGroups::look_at(Checks& group) {
     const node::Replica& replica = *replica_at(simulation_, raft->node(), group.name);
     group.oracle.look(*raft, replica.state());
     group.oracle.look_at_clients(replica.session());
+    if (auto reason = group.copies.look(replica)) return Broken{Broken::Kind::promise, *reason};
   }
   if (group.promises.broken()) return Broken{Broken::Kind::promise, *group.promises.broken()};
   return {};

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/tools/trial/checks/copy_rules.h"
 #include "coterie/tools/trial/checks/oracle.h"
 #include "coterie/tools/trial/cluster/promises.h"
 
@@ -26,6 +27,7 @@ class WatchedGroups {
     raft::Invariants invariants;
     Promises promises;
     Oracle oracle;
+    CopyRules copies;
     Term newest_led;
     std::vector<const raft::Raft*> touched;  // by the last event
   };

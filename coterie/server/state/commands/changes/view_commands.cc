@@ -213,7 +213,7 @@ Result<ViewRead> begin_read(Execution& x, std::string_view cursor) {
   if (keys == nullptr) {
     return refuse(
         "VIEWLOST this node has no copy of the view: it has restarted or loaded a snapshot, or "
-        "views have pinned more than view-memory");
+        "views have pinned more than view-memory or than the node could spare");
   }
   if (COTERIE_MUTANT("view-reads-live-keys")) keys = &x.state().keyspace;
   ViewRead read{*lease, *keys, lease->time_ms, nullptr, cursor};

@@ -1,0 +1,30 @@
+// See replica.h. What a replica does about its frozen copies while memory is short.
+#include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/replica.h"
+
+namespace coterie::node {
+
+// All but the snapshot, without which the log would grow. Their readers can begin again.
+void Replica::drop_copies() {
+  if (!COTERIE_MUTANT("copy-of-view-outlives-pressure")) core_.state.drop_pinning_views();
+  state_checks_.drop_pending();
+  backup_readers_.drop_copies();
+}
+
+bool Replica::may_apply_entry() const {
+  return !core_.state.keys_dropped() && core_.apply_pace.allows_entry();
+}
+
+// While entries wait, a leader proposes no more writes. As during long work, no time limit runs.
+void Replica::pass_on_wait(Now now) {
+  core_.entries_wait = !to_apply_.empty() && !core_.apply_pace.allows_entry();
+  if (!core_.entries_wait) return;
+  COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");
+  if (!long_work_.tell_peers(now.monotonic)) return;
+  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
+  if (core_.options.remote_sessions != nullptr && proposer_.leads())
+    core_.options.remote_sessions->holds_writes();
+}
+
+}  // namespace coterie::node

@@ -1,0 +1,35 @@
+// Builds the state that a snapshot file holds, in steps that are short enough for a running node. At
+// most two pieces of the file are in memory.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "coterie/server/node/replica/snapshots.h"
+
+namespace coterie::node {
+
+class SnapshotLoad {
+ public:
+  // `disk` and `codec` outlive it.
+  SnapshotLoad(world::Disk& disk, store::SnapshotFile file, const world::BlockCodec* codec);
+
+  bool has_work() const;  // false: it waits for the disk
+  // Returns the state once it is complete. REQUIRES: no earlier step has completed it, or has failed
+  Result<std::optional<LoadedSnapshot>> step();
+
+ private:
+  using Piece = std::optional<Result<Payload>>;  // none: it is being read
+
+  void read_next();
+
+  world::Disk& disk_;
+  const store::SnapshotFile file_;
+  StateTaker taker_;
+  bool has_room_ = false;
+  uint64_t taken_bytes_ = 0;
+  std::shared_ptr<Piece> next_;  // null: the file has been read to its end
+};
+
+}  // namespace coterie::node
