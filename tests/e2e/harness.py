@@ -337,7 +337,7 @@ class Cluster:
         """All nodes have applied the same entries and hold the same state; returns the digest."""
 
         def same():
-            seen = {(s["applied"], s["state_digest"]) for s in (n.status("DIGEST") for n in nodes or self.members())}
+            seen = {(s["applied"], s.get("state_digest")) for s in (n.status("DIGEST") for n in nodes or self.members())}
             return seen.pop()[1] if len(seen) == 1 else None
 
         return wait_until(same, "all nodes to hold the same state")

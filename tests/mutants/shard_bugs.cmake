@@ -56,6 +56,7 @@ shard_bug(key-revision-above-counter SlotImport.RaisesTheRevisionToThoseOfItsKey
 shard_bug(late-batch-stays Planner.ABatchThatArrivesAfterThePlanHasChangedIsMovedBack)
 shard_bug(locked-import-replaced SlotImport.StaysWhileItIsLocked)
 shard_bug(rebalance-ignores-pins Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
+shard_bug(move-ignores-pressure MoverTest.MovesOnlySmallBatchesWhileMemoryIsShort)
 shard_bug(snapshot-without-imports SlotImport.CarriesWhatRandomCommandsLeave)
 shard_bug(waiters-stay-behind Routed.AWaiterFollowsItsSlot)
 shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwner)
@@ -63,5 +64,6 @@ shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange
 
 # Backups
 shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
+shard_bug(backup-ignores-pressure ShardedBackupUnderPressure.BeginsAgain)
 shard_bug(backup-without-locks ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(restore-revision-of-control ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)

@@ -382,5 +382,27 @@ TEST(BackupReaders, LetGoOfTheKeysThatTheyHaveSent) {
   EXPECT_EQ(before, after);
 }
 
+TEST(Backups, BeginAgainWhenTheNodeWasShortOfMemory) {
+  SimulatedSource source(1);
+  MemoryStore store;
+  source.cluster.fill(1, 50);
+  ASSERT_TRUE(source.back_up(store));
+  node::Replica& replica = *source.cluster.at(1)->node()->replica();
+  int retries = 0;
+  BackupOptions options{.full = true};
+  options.note = [&](const std::string& line) {
+    if (says(line, "short of memory") && ++retries == 2)
+      replica.set_pressure(node::MemoryPressure::high);
+  };
+  replica.set_pressure(node::MemoryPressure::critical);
+  const Result<BackupReport> report = source.back_up(store, options);
+  ASSERT_TRUE(report);
+  EXPECT_EQ(report->snapshots, 1u);
+  EXPECT_EQ(retries, 2);
+  replica.set_pressure(node::MemoryPressure::critical);
+  EXPECT_FALSE(source.back_up(store, options)) << "it does not try forever";
+  EXPECT_TRUE(source.restores(store));
+}
+
 }  // namespace
 }  // namespace coterie::backup::testing

@@ -220,5 +220,22 @@ TEST(ShardedBackup, AContinuousBackupEndsWithASnapshotWhenTheClusterIsSharded) {
   EXPECT_EQ(read_chains(store)->size(), 2u);
 }
 
+TEST(ShardedBackupUnderPressure, BeginsAgain) {
+  ShardedSource source(1, 1);
+  source.change({.count = 2});
+  ASSERT_TRUE(source.settles());
+  node::Replica& replica = *source.at(1).node->control().replica();
+  replica.set_pressure(node::MemoryPressure::critical);
+  std::string notes;
+  BackupOptions options{.fast = true};
+  options.note = [&](const std::string& line) {
+    notes += line;
+    replica.set_pressure(node::MemoryPressure::high);
+  };
+  MemoryStore store;
+  EXPECT_TRUE(Shipper(source, store, options).round());
+  EXPECT_THAT(notes, HasSubstr("short of memory"));
+}
+
 }  // namespace
 }  // namespace coterie::backup::testing

@@ -197,6 +197,8 @@ class StateGateway : public StubNode {
   }
   std::optional<uint64_t> state_digest() const override { return state.digest(); }
   const state::State* local_state() const override { return &state; }
+  node::MemoryPressure memory_pressure() const override { return pressure; }
+  node::MemoryPressure pressure = node::MemoryPressure::none;
   bool transfer_leadership(NodeId) override { return false; }
 
   size_t log_waiting() const { return log_.size(); }

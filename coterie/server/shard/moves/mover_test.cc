@@ -48,6 +48,7 @@ class GroupsInMemory : public Groups {
   NodeId leader(GroupId) const override { return self(); }
   void send(NodeId, Topic, Payload message) override { messages_.push_back(std::move(message)); }
   void listen(Topic, Listener listener) override { listener_ = std::move(listener); }
+  node::MemoryPressure memory_pressure() const override { return pressure; }
   NodeId self() const override { return NodeId(1); }
   // Like a real clock, it never gives the same time twice.
   Now now() const override { return {now_ = now_ + nanoseconds(1), {}}; }
@@ -71,6 +72,7 @@ class GroupsInMemory : public Groups {
     for (const Payload& message : std::exchange(messages_, {})) listener_(self(), message);
   }
 
+  node::MemoryPressure pressure = node::MemoryPressure::none;
   mutable std::map<GroupId, Group> all;
   std::set<GroupId> led = {state::control_group, source_group, target_group};
 
@@ -378,6 +380,22 @@ TEST_F(MoverTest, CancelsAnAbandonedImportButNoSlowOne) {
   restart_mover();  // its predecessor has died without a word
   for (int i = 0; i < 45; ++i) step(seconds(1));
   EXPECT_EQ(arriving_bytes(), 0u);
+}
+
+TEST_F(MoverTest, MovesOnlySmallBatchesWhileMemoryIsShort) {
+  fill_source();
+  write_keys("small", 20);
+  write_keys("{a}", 50, 1'000);  // slot 15495
+  plan_move(source_group, target_group);
+  run_until([&] { return arriving_bytes() > 0; });
+  groups.pressure = node::MemoryPressure::critical;
+  for (int i = 0; i < 2'000; ++i) step();
+  EXPECT_GT(groups.local_state(target_group)->keys(), 0u);
+  EXPECT_GE(groups.local_state(source_group)->keys(), 50u);
+  EXPECT_NE(report().error.find("short of memory"), std::string::npos);
+  groups.pressure = node::MemoryPressure::high;
+  run_until_moved();
+  expect_all_in_target();
 }
 
 }  // namespace

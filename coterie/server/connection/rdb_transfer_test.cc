@@ -1,0 +1,42 @@
+// An RDB file gives way when memory is short.
+#include "coterie/server/connection/clients/rdb_transfer.h"
+
+#include <gmock/gmock.h>
+
+#include "coterie/server/connection/testing/test_answers.h"
+
+namespace coterie::server {
+namespace {
+
+struct ExportingNode : StateNode {
+  void ask_for_file() {
+    EXPECT_EQ(reader.call({"REPLCONF", "capa", "eof", "rdb-only", "1"}), "+OK\r\n");
+    reader.ask({"SYNC"});
+    gateway.run_until_idle(hub);
+  }
+  bool is_sending() { return reader.connection().info().rdb_transfer->under_way(); }
+
+  TestClient reader{hub};
+};
+
+TEST(RdbTransfer, IsRefusedUnderCriticalPressure) {
+  ExportingNode exporting;
+  exporting.gateway.pressure = node::MemoryPressure::critical;
+  exporting.ask_for_file();
+  EXPECT_THAT(exporting.reader.take(),
+              ::testing::StartsWith("-TRYAGAIN this node is short of memory"));
+}
+
+TEST(RdbTransfer, EndsUnderCriticalPressure) {
+  ExportingNode exporting;
+  exporting.gateway.pressure = node::MemoryPressure::high;
+  exporting.ask_for_file();
+  ASSERT_TRUE(exporting.is_sending());
+  exporting.gateway.pressure = node::MemoryPressure::critical;
+  exporting.hub.turn({});
+  EXPECT_FALSE(exporting.is_sending());
+  EXPECT_TRUE(exporting.reader.closed());
+}
+
+}  // namespace
+}  // namespace coterie::server

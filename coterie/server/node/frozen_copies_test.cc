@@ -1,0 +1,215 @@
+// A node keeps no second copy of its data: neither for its own snapshots, nor for those of its leader.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/log/snapshot_format.h"
+#include "coterie/server/node/testing/node_test_util.h"
+#include "coterie/server/state/changes/view_figures.h"
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::node::testing {
+namespace {
+
+TEST(ApplyPace, FollowsTheSlowestCopyAtHighPressure) {
+  ApplyPace pace;
+  ApplyPace::Handle fast = pace.add_copy(), slow = pace.add_copy();
+  pace.applied(1'000'000);
+  pace.observe(MemoryPressure::high, {0});
+  ASSERT_TRUE(pace.allows_entry()) << "no debt from before the pressure";
+  pace.applied(10'000);
+  fast->advance(800'000);
+  slow->advance(79'000);
+  EXPECT_FALSE(pace.allows_entry());
+  slow->advance(1'000);
+  EXPECT_TRUE(pace.allows_entry());
+  pace.applied(10'000);
+  pace.observe(MemoryPressure::high, Instant{0} + milliseconds(5));
+  EXPECT_TRUE(pace.allows_entry()) << "a reader that stalls does not stop the writes";
+  pace.applied(10'000);
+  EXPECT_FALSE(pace.allows_entry());
+  slow.reset();
+  EXPECT_TRUE(pace.allows_entry());
+}
+
+// Three nodes with 6 MB of data, which make snapshots only on request.
+class ShortOfMemory : public ::testing::Test {
+ protected:
+  static constexpr uint64_t keys = 60;
+
+  void SetUp() override {
+    cluster.options.log.segment_bytes = 1u << 20;
+    cluster.options.replica.snapshot_log_bytes = 1u << 30;
+    cluster.options.replica.request_timeout = seconds(2);
+    for (const NodeId id : cluster.simulation.nodes()) {
+      cluster.simulation.wipe(id);
+      cluster.simulation.start(id);
+    }
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+    leader = cluster.leader();
+    follower = leader % 3 + 1;
+    for (uint64_t i = 0; i < keys; ++i)
+      ASSERT_TRUE(cluster.set(leader, "key" + std::to_string(i), std::string(100'000, 'o')));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+  }
+
+  ControlGroup& node(uint64_t id) { return *cluster.at(id)->node(); }
+  const state::State& state_of(uint64_t id) { return cluster.replica(id)->state(); }
+  bool is_frozen(uint64_t id) {
+    return cluster.replica(id)->snapshotter().files().holds_frozen_state();
+  }
+  Ticket submit(uint64_t id, const std::function<Ticket()>& ask) {
+    std::optional<Ticket> ticket;
+    cluster.simulation.poke(NodeId(id), [&] { ticket = ask(); });
+    EXPECT_TRUE(cluster.run_until([&] { return ticket.has_value(); }));
+    return ticket.value_or(0);
+  }
+  std::string reply_to(uint64_t id, Ticket ticket) {
+    cluster.run_until([&] { return cluster.at(id)->replies.contains(ticket); });
+    return cluster.at(id)->replies[ticket];
+  }
+  void press(uint64_t id, MemoryPressure pressure) {
+    submit(id, [&] { return node(id).replica()->set_pressure(pressure), Ticket(); });
+  }
+  Ticket save(uint64_t id) {
+    return submit(id, [&] { return *node(id).save(); });
+  }
+  Ticket ask_length(uint64_t id, bool stale) {
+    const std::string_view key = "key0";
+    return submit(id, [&] {
+      return node(id).read(*state::find_command("strlen"), 0, {&key, 1}, stale);
+    });
+  }
+  // The follower misses some writes, which are then only in the leader's snapshot.
+  void return_follower() {
+    ASSERT_EQ(reply_to(follower, save(follower)), "+OK\r\n");
+    cluster.simulation.crash(NodeId(follower));
+    cluster.simulation.run_for(seconds(3));
+    cluster.fill(leader, 10);
+    ASSERT_EQ(reply_to(leader, save(leader)), "+OK\r\n");
+    cluster.simulation.start(NodeId(follower));
+  }
+  bool begins_to_load() {
+    return cluster.run_until([&] { return state_of(follower).keys_dropped(); });
+  }
+
+  NodeCluster cluster{3};
+  uint64_t leader = 0, follower = 0;
+};
+
+// A string is overwritten in place only if no copy refers to it.
+TEST_F(ShortOfMemory, ASnapshotLetsGoOfWhatItHasWritten) {
+  cluster.disk(leader).stall(".snap.tmp");
+  save(leader);
+  cluster.simulation.run_for(milliseconds(100));
+  ASSERT_TRUE(is_frozen(leader));
+  const auto stays_in_place = [&](uint64_t rank) {
+    const state::Record* before = state_of(leader).data().keyspace.at_rank(0, rank);
+    EXPECT_TRUE(cluster.ask(leader, "setrange", {std::string(before->key()), "0", "n"}));
+    return state_of(leader).data().keyspace.at_rank(0, rank) == before;
+  };
+  EXPECT_TRUE(stays_in_place(0));
+  EXPECT_FALSE(stays_in_place(keys - 1));
+}
+
+TEST_F(ShortOfMemory, WritesWaitForTheSnapshotButNotForThePressureToEnd) {
+  press(leader, MemoryPressure::critical);
+  cluster.fill(leader, 1);
+  const Ticket saved = save(leader);
+  ASSERT_TRUE(is_frozen(leader));
+  cluster.fill(leader, 1);
+  EXPECT_FALSE(is_frozen(leader));
+  EXPECT_EQ(reply_to(leader, saved), "+OK\r\n");
+}
+
+TEST_F(ShortOfMemory, ASnapshotOnAStalledDiskIsGivenUpWithoutAnElection) {
+  const Term term = cluster.replica(leader)->raft().term();
+  press(leader, MemoryPressure::critical);
+  cluster.disk(leader).stall(".snap.tmp");
+  const Ticket saved = save(leader);
+  int writes = 0;
+  for (; is_frozen(leader) && writes < 20; ++writes) cluster.fill(follower, 1);
+  EXPECT_FALSE(is_frozen(leader));
+  EXPECT_GE(writes, 3);
+  cluster.simulation.resume_disk(NodeId(leader));
+  EXPECT_THAT(reply_to(leader, saved), ::testing::HasSubstr("memory is short"));
+  EXPECT_EQ(cluster.replica(leader)->raft().term(), term);
+}
+
+TEST_F(ShortOfMemory, ASnapshotOnAFullDiskHoldsNothingUp) {
+  press(leader, MemoryPressure::critical);
+  cluster.disk(leader).set_capacity(cluster.disk(leader).used_bytes() + (3u << 20));
+  EXPECT_THAT(reply_to(leader, save(leader)), ::testing::HasSubstr("not written"));
+  EXPECT_TRUE(node(leader).replica()->apply_pace().allows_entry());
+  EXPECT_EQ(cluster.ask(leader, "del", {"key0"}), ":1\r\n");
+}
+
+TEST_F(ShortOfMemory, AViewIsDroppedOnceItKeepsOldValues) {
+  ASSERT_THAT(*cluster.ask(leader, "view", {"open"}), ::testing::Not(::testing::StartsWith("-")));
+  press(leader, MemoryPressure::critical);
+  EXPECT_EQ(state::view_figures(state_of(leader).data()).copies, 1u);
+  cluster.fill(leader, 1);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.agree(); }));
+  EXPECT_EQ(state::view_figures(state_of(leader).data()).lost, 1u);
+  EXPECT_EQ(state::view_figures(state_of(follower).data()).copies, 1u);
+}
+
+TEST_F(ShortOfMemory, DigestsArePostponed) {
+  StateChecks& checks = node(leader).replica()->state_checks();
+  checks.applied(state_of(leader), 0);  // all parts are due
+  press(leader, MemoryPressure::high);
+  EXPECT_FALSE(checks.idle());
+  press(leader, MemoryPressure::critical);
+  EXPECT_TRUE(checks.idle());
+}
+
+TEST_F(ShortOfMemory, NobodySeesTheStateWhileASnapshotIsLoaded) {
+  return_follower();
+  ASSERT_TRUE(begins_to_load());
+  cluster.disk(follower).stall(".snap");
+  EXPECT_EQ(state_of(follower).data().keyspace.find(0, state::KeyPlace("key0"), 0), nullptr);
+  EXPECT_THAT(reply_to(follower, ask_length(follower, true)),
+              ::testing::HasSubstr(loading_snapshot_error));
+  const Ticket linearizable = ask_length(follower, false);
+  cluster.simulation.run_for(seconds(1));
+  const NodeStatus status = node(follower).status();
+  EXPECT_TRUE(status.loads_snapshot && !status.ready);
+  EXPECT_EQ(status.keys, keys);
+  cluster.simulation.resume_disk(NodeId(follower));
+  EXPECT_EQ(reply_to(follower, linearizable), ":2000\r\n");
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+}
+
+TEST_F(ShortOfMemory, ALossOfPowerWhileLoadingLosesNothing) {
+  return_follower();
+  ASSERT_TRUE(begins_to_load());
+  cluster.simulation.crash(NodeId(follower), {.kind = sim::CrashKind::power});
+  cluster.simulation.start(NodeId(follower));
+  EXPECT_EQ(state_of(follower).applied(), cluster.replica(leader)->raft().snapshot().index);
+  EXPECT_FALSE(cluster.replica(follower)->raft().hard_state().damaged);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+}
+
+TEST_F(ShortOfMemory, AFileThatCannotBeReadBackStopsTheNodeUntilItsNextStart) {
+  return_follower();
+  ASSERT_TRUE(begins_to_load());
+  const Index index = cluster.replica(leader)->raft().snapshot().index;
+  cluster.disk(follower).flip_bit(store::snapshot_name(index), 3'000'000, 1);
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.simulation.running(NodeId(follower)); }));
+  EXPECT_THAT(*cluster.simulation.stop_reason(NodeId(follower)),
+              ::testing::HasSubstr("cannot be loaded"));
+  cluster.simulation.start(NodeId(follower));
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
+}
+
+TEST_F(ShortOfMemory, ASnapshotIsCheckedWithoutBeingLoaded) {
+  std::string body = state::SnapshotSource(state_of(leader)).next(8u << 20)->text();
+  state::SnapshotLoader good(state::SnapshotLoader::Keep::header_only),
+      bad(state::SnapshotLoader::Keep::header_only);
+  ASSERT_TRUE(good.feed(body));
+  EXPECT_EQ(good.finish()->keys(), 0u);
+  ++body[body.size() / 2];
+  EXPECT_FALSE(bad.feed(body) && bad.finish());
+}
+
+}  // namespace
+}  // namespace coterie::node::testing

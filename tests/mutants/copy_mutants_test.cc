@@ -1,0 +1,46 @@
+// The planted bugs of frozen copies and of loading a snapshot, which show only while memory is short.
+#include <numeric>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/mutants/hunt.h"
+
+namespace coterie::trial {
+namespace {
+
+// Why the first seed fails that passes without the bug; empty: there is none.
+std::string found_under_pressure(const std::string& mutant, PlanOptions options = {}) {
+  options.governor = true;
+  options.duration = seconds(5);
+  std::vector<uint64_t> seeds(150);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  const auto found = hunt(mutant, seeds, options);
+  return found ? found->failure + ": " + found->reason : "";
+}
+
+TEST(CopyMutants, WritesOutrunASnapshot) {
+  EXPECT_THAT(found_under_pressure("copy-outrun-by-writes"),
+              ::testing::HasSubstr("does not wait for its snapshot"));
+}
+
+TEST(CopyMutants, AViewOutlivesThePressure) {
+  PlanOptions options;
+  options.feeds = 3;
+  EXPECT_THAT(found_under_pressure("copy-of-view-outlives-pressure", options),
+              ::testing::HasSubstr("keeps old values for a view"));
+}
+
+TEST(CopyMutants, ASnapshotIsCheckedButNotLoaded) {
+  EXPECT_NE(found_under_pressure("copy-checked-but-not-loaded"), "");
+}
+
+TEST(CopyMutants, AReadIsServedWhileLoading) {
+  PlanOptions options;
+  options.zones = true;
+  EXPECT_THAT(found_under_pressure("copy-read-while-loading", options),
+              ::testing::StartsWith("assertion"));
+}
+
+}  // namespace
+}  // namespace coterie::trial
