@@ -86,7 +86,8 @@ enum class Feature : uint16_t {
   removal_notices = 11,
   time_resets_of_messages = 11,  // those that XADD IDMP remembers
 
-  true_estimate = 12,  // of memory, and the larger ceiling that it allows
+  true_estimate = 12,     // of memory, and the larger ceiling that it allows
+  postponed_writes = 12,  // in a full cache, until keys have been evicted
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

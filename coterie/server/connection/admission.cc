@@ -123,6 +123,7 @@ std::string rollback_error(Services& services, const Transaction& transaction,
 bool is_out_of_memory(Services& services) {
   const state::State* state = services.view().local_state();
   return state != nullptr && state::is_out_of_memory(state->data()) &&
+         !state::awaits_eviction(state->data()) &&
          state::counted_bytes(state->data()) > state::data_limit_bytes(state->data());
 }
 

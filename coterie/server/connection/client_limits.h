@@ -7,7 +7,7 @@ namespace coterie::server {
 class Services;
 
 void close_idle(Services& services);
-void keep_memory_limit(Services& services);
+void share_output(Services& services);
 void share_input(Services& services);
 
 }  // namespace coterie::server

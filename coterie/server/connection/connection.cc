@@ -60,9 +60,19 @@ bool Connection::wants_input() const {
   // What it waits for may be done by its own client, once all that follows here is written.
   if (pipeline_.blocked()) return true;
   if (is_throttled(info_)) return false;
+  // It may read only after it has written all.
+  if (input_waits() && services_.clients().output().waiting().contains(info_.id))
+    return may_hold_more_input();
   const size_t waiting_bytes = parser_.waiting_bytes();
   if (!services_.clients().input().may_read(info_.id, waiting_bytes)) return false;
   return !input_waits() || waiting_bytes < services_.limits().held_input_bytes_max;
+}
+
+// Thousands of clients must not each bring a full buffer before their requests turn out to be large.
+size_t Connection::input_bytes_wanted() const {
+  if (services_.clients().input().may_read(info_.id, SIZE_MAX)) return SIZE_MAX;
+  const size_t free_bytes = services_.limits().input.free_bytes, held = parser_.waiting_bytes();
+  return (held <= free_bytes ? free_bytes - held : free_bytes) + 1;
 }
 
 void Connection::turn_away(std::string_view error) {
@@ -151,9 +161,30 @@ void Connection::on_tracked_reply() { services_.tracking().replied(info_.id); }
 void Connection::resume_next_turn() { services_.scheduler().schedule(*this); }
 
 void Connection::resume() {
-  if (closed_ || ending_) return;
+  if (closed_) return;
+  if (has_asked_too_much()) recall_commands();
+  if (pipeline_.has_recalled()) ask_recalled();
+  if (ending_) return;
   process();
   touch();
+}
+
+// If so, the client is resumed when that has changed.
+bool Connection::lacks_room_for_replies() {
+  OutputBudget& budget = services_.clients().output();
+  if (!budget.tight()) return false;
+  account_memory();
+  if (budget.need_of(backlog()) == OutputBudget::Need::nothing) return false;
+  budget.waiting().insert(info_.id);
+  return true;
+}
+
+void Connection::ask_recalled() {
+  while (pipeline_.has_recalled() && !services_.scheduler().overloaded() &&
+         pipeline_.expected_bytes() < services_.limits().output.window_bytes &&
+         !lacks_room_for_replies())
+    pipeline_.ask_next_recalled();
+  account_memory();
 }
 
 // Parses and starts what is there, as far as it may be.
@@ -167,6 +198,10 @@ void Connection::process() {
        services_.logins().holds_input(*this)))
     wait_ = Wait::users;
   while (!ending_ && !input_waits()) {
+    if (parser_.waiting_bytes() > 0 && lacks_room_for_replies()) {
+      wait_ = Wait::output;
+      break;
+    }
     if (services_.scheduler().overloaded() || !pipeline_.has_room(services_.limits())) {
       if (parser_.waiting_bytes() > 0)
         wait_ = services_.scheduler().overloaded() ? Wait::load : Wait::replies;
@@ -202,6 +237,9 @@ void Connection::process() {
   // No write is known to follow, or it is held back until these reads are answered.
   pipeline_.decide_reads(Route::read);
   parser_.keep_rest();
+  if (parser_.waiting_bytes() > 0 &&
+      services_.view().memory_pressure() != node::MemoryPressure::none)
+    parser_.trim();
   account_input();
   if (end_of_input_ && (!input_waits() || paused())) ending_ = true;
   // What is held back has somebody who will take it up.

@@ -23,10 +23,11 @@ class Connection final : public ByteStream, public Client {
   void on_bytes(std::string_view bytes) override;
   void on_end_of_input() override;
   bool wants_input() const override;
+  size_t input_bytes_wanted() const override;
   bool closed() const override { return Client::closed(); }
   bool cut_off() const override { return Client::cut_off(); }
   std::vector<Payload>& output() override;
-  void on_sent() override { account_memory(); }
+  void on_sent() override { note_reading(); }
   void on_disconnect() override;  // withdraws all that the client has asked for and registered
 
   // Like output(), but a very large reply comes whole. For hosts that have no socket to wait for.
@@ -41,6 +42,8 @@ class Connection final : public ByteStream, public Client {
   void on_tracked_reply() override;
   void resume_next_turn() override;
   void resume() override;
+  bool lacks_room_for_replies();
+  void ask_recalled();
   void process();
   Outcome execute(Words words);
   void command_done();

@@ -37,6 +37,8 @@ Outcome dispatch_locally(Services& services, Client& client, const CommandDefini
                          Words words) {
   if (client.pipeline().waiting() && observes_earlier_commands(client, command))
     return Outcome::held;
+  if (command.has(state::flag_runs_transaction))
+    client.pipeline().keep_large_reads_apart(services.clients().output().window_bytes());
   ReplyBuilder reply;
   LocalCall call{services, client, words, reply};
   if (services.recorder().run_local(command, call) == Outcome::held) return Outcome::held;
@@ -51,8 +53,8 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
   const bool avoids_log = command.has(state::flag_refused_in_multi);
   if (pipeline.replies().log_under_way() > 0 && !COTERIE_MUTANT("read-overtakes-write")) {
     if (avoids_log) return Outcome::held;
-    pipeline.ask_log(command, client.info().db, args);
-    return Outcome::done;
+    const uint64_t window_bytes = services.clients().output().window_bytes();
+    return pipeline.read_through_log(command, args, window_bytes) ? Outcome::done : Outcome::held;
   }
   if (client.info().bounded_reads) [[unlikely]] {
     if (const auto stopped = services.bounded_reads().stop_read(client)) return *stopped;
@@ -65,6 +67,7 @@ Outcome dispatch_read(Services& services, Client& client, const CommandDefinitio
 Outcome dispatch_write(Services& services, Client& client, const CommandDefinition& command,
                        Words args, bool may_wait) {
   Pipeline& pipeline = client.pipeline();
+  pipeline.keep_large_reads_apart(services.clients().output().window_bytes());
   if (pipeline.reads_under_way() && !COTERIE_MUTANT("write-overtakes-read")) return Outcome::held;
   if (may_wait) {
     pipeline.block_in_log(command, args);

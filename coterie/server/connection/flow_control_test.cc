@@ -92,6 +92,11 @@ struct FlowControlLimits : testing::Test {
   FlowControlLimits() {
     settings.warn = [this](const std::string& line) { lines.push_back(line); };
   }
+  static void turns_for(FakeNode& node, Duration time) {
+    const Instant end = node.hub.now().monotonic + time;
+    while (node.hub.now().monotonic < end)
+      node.hub.turn({node.hub.now().monotonic + milliseconds(100), {}});
+  }
   Settings settings;
   std::vector<std::string> lines;
 };
@@ -146,16 +151,16 @@ TEST_F(FlowControlLimits, OfAllClientsTheOneWithTheMostIsClosed) {
 }
 
 TEST_F(FlowControlLimits, AnExplicitLimitForAllClientsHoldsEvenIfItEqualsTheDefault) {
-  settings.memory_limit_bytes = 900'000;  // leaves 100,000 bytes for the clients
+  settings.limits.output.total_bytes_max = 100'000;
   FakeNode node(settings);
   TestClient admin(node.hub), slow(node.hub);
   EXPECT_EQ(admin.call({"CONFIG", "SET", "maxmemory-clients", "2gb"}), "+OK\r\n");
   slow.ask({"ECHO", std::string(200'000, 'x')});
-  node.turn();
+  turns_for(node, seconds(2));
   EXPECT_FALSE(slow.closed());
   EXPECT_EQ(admin.call({"CONFIG", "SET", "maxmemory-clients", "0"}), "+OK\r\n");
   EXPECT_THAT(admin.call({"CONFIG", "GET", "maxmemory-clients"}), HasSubstr("\r\n2147483648\r\n"));
-  node.turn();
+  turns_for(node, seconds(2));
   EXPECT_TRUE(slow.closed());
 }
 
@@ -174,6 +179,88 @@ TEST_F(FlowControlLimits, ARewrittenFileTellsTheAutomaticLimitFromAnExplicitOne)
     EXPECT_EQ(admin.call({"CONFIG", "REWRITE"}), "+OK\r\n");
     EXPECT_EQ(written, expected);
   }
+}
+
+class ShortOfRoom : public FlowControlLimits {
+ protected:
+  static Settings small() {
+    Settings small;
+    small.limits.output = {.total_bytes_max = 100'000, .window_bytes = 20'000, .free_bytes = 1'000};
+    return small;
+  }
+  static void leave_unread(TestClient& client, size_t bytes) {
+    client.ask({"ECHO", std::string(bytes, 'x')});
+  }
+  FakeNode node{small()};
+  TestClient slow{node.hub}, other{node.hub};
+};
+
+TEST_F(ShortOfRoom, OnlyAClientThatIsBehindWaitsAndOnlyUntilItReads) {
+  leave_unread(slow, 60'000);
+  slow.ask({"GET", "a"});
+  other.ask({"GET", "b"});
+  turns_for(node, seconds(10));
+  EXPECT_THAT(node.gateway.lines(), testing::ElementsAre("read: get b"));
+  EXPECT_TRUE(slow.connection().wants_input());
+  slow.take();
+  slow.connection().on_sent();
+  turns_for(node, milliseconds(100));
+  EXPECT_THAT(node.gateway.lines(), testing::ElementsAre("read: get b", "read: get a"));
+}
+
+// It may wait on another connection for what this one does.
+TEST_F(ShortOfRoom, AClientThatNeverReadsGoesOnInTheEnd) {
+  leave_unread(slow, 60'000);
+  slow.ask({"RPUSH", "done", "1"});
+  turns_for(node, seconds(16));
+  EXPECT_THAT(node.gateway.lines(), testing::ElementsAre("log: rpush done 1"));
+  EXPECT_FALSE(slow.closed());
+}
+
+TEST_F(ShortOfRoom, CriticalPressureStopsAllAndThenClosesOneThatDoesNotRead) {
+  TestClient reader(node.hub);
+  leave_unread(slow, 15'000);
+  leave_unread(reader, 20'000);
+  node.gateway.pressure = node::MemoryPressure::critical;
+  turns_for(node, milliseconds(500));
+  other.ask({"GET", "b"});
+  EXPECT_TRUE(node.gateway.asked.empty());
+  EXPECT_FALSE(slow.closed());
+  reader.connection().on_sent();
+  turns_for(node, milliseconds(800));
+  EXPECT_TRUE(slow.closed());
+  EXPECT_FALSE(reader.closed());
+  EXPECT_EQ(node.gateway.asked.size(), 1u);
+}
+
+TEST_F(ShortOfRoom, PressureLowersTheBoundsOfRequests) {
+  node.gateway.pending = node.hub.limits().pending_bytes_max / 2;
+  node.turn();
+  EXPECT_TRUE(other.connection().wants_input());
+  node.gateway.pressure = node::MemoryPressure::high;
+  node.turn();
+  EXPECT_FALSE(other.connection().wants_input());
+
+  node.gateway.pending = 0;
+  node.turn();
+  slow.send("*1\r\n$30000000\r\n" + std::string(size_t{17} << 20, 'x'));
+  EXPECT_EQ(other.connection().input_bytes_wanted(), SIZE_MAX);
+  node.gateway.pressure = node::MemoryPressure::critical;
+  node.turn();
+  EXPECT_EQ(other.connection().input_bytes_wanted(), node.hub.limits().input.free_bytes + 1);
+}
+
+TEST(ReplyForecast, LearnsWhatACommandAnswersForKeysOfASize) {
+  constexpr uint16_t hget = 1, hgetall = 2;
+  ReplyForecast forecast;
+  const ReplyForecast::Guess first = forecast.guess(hget, 900'000);
+  EXPECT_EQ(first.bytes, 900'000u);
+  forecast.learn(first, 20);
+  EXPECT_EQ(forecast.guess(hget, 800'000).bytes, 20u);
+  EXPECT_EQ(forecast.guess(hget, 9'000'000).bytes, 9'000'000u);
+  EXPECT_EQ(forecast.guess(hgetall, 900'000).bytes, 900'000u);
+  forecast.learn(first, 5'000);
+  EXPECT_EQ(forecast.guess(hget, 900'000).bytes, 5'000u);
 }
 
 // The same program may hold the other connection, and write there once all is written here.

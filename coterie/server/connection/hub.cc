@@ -70,7 +70,7 @@ void Hub::turn(Now now) {
   if (traffic().sample_if_due(now.monotonic)) close_idle(*this);
   scheduler().end_pause_if_over();
   scheduler().check_load();
-  keep_memory_limit(*this);
+  share_output(*this);
   share_input(*this);
   tenants().release_throttled();
   end_export_if_memory_is_short(*this);

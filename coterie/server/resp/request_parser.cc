@@ -97,6 +97,12 @@ void RequestParser::keep_rest() {
   window_ = buffer_;
 }
 
+void RequestParser::trim() {
+  if (buffer_.capacity() <= std::max(buffer_.size() * 2, buffer_bytes_kept)) return;
+  buffer_.shrink_to_fit();
+  window_ = buffer_;
+}
+
 // The request is parsed again from its start.
 void RequestParser::forget_partial() {
   found_ = false;

@@ -60,6 +60,8 @@ class RequestParser {
   // Ends the loan of the fed bytes: keeps a copy of what has not been consumed. A request that was
   // found and not consumed is found again. Invalidates words().
   void keep_rest();
+  // After keep_rest(): gives back the room that earlier, larger requests have left.
+  void trim();
 
   // "Protocol error: ...", without the code. REQUIRES: next() has returned malformed
   const std::string& error() const { return error_; }

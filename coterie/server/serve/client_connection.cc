@@ -1,6 +1,8 @@
 // See client_connection.h.
 #include "coterie/server/serve/client_connection.h"
 
+#include <algorithm>
+
 #include <sys/socket.h>
 
 namespace coterie::server {
@@ -33,10 +35,17 @@ void ClientConnection::await_input() {
   socket_.await({.read = true, .write = socket_.awaited().write});
 }
 
+// TLS needs room for whole records.
+std::span<char> ClientConnection::wanted_part(std::span<char> buffer) const {
+  if (stream_ == nullptr) return buffer;
+  const size_t least = session_ == nullptr ? 1 : tls::Session::ample_buffer_bytes;
+  return buffer.first(std::min(buffer.size(), std::max(stream_->input_bytes_wanted(), least)));
+}
+
 void ClientConnection::receive(std::span<char> buffer) {
   if (!open()) return;
   buffer_ = buffer.data();
-  received_ = world::receive_some(socket_.fd(), session_.get(), buffer);
+  received_ = world::receive_some(socket_.fd(), session_.get(), wanted_part(buffer));
 }
 
 void ClientConnection::note_received(const Call& call) {

@@ -60,7 +60,7 @@ class ClientConnection final : public StreamHost {
   // receive() and send() as calls of a batch, with their results. REQUIRES: may_join_batch()
   using Call = world::SocketBatch::Call;
   bool may_join_batch() const { return open() && session_ == nullptr; }
-  Call receive_call(std::span<char> buffer) const { return {socket_.fd(), buffer}; }
+  Call receive_call(std::span<char> buffer) const { return {socket_.fd(), wanted_part(buffer)}; }
   void note_received(const Call& call);
   Call send_call(std::span<char> room) const;  // REQUIRES: room.size() == unsent_bytes()
   void note_sent(const Call& call);
@@ -99,6 +99,7 @@ class ClientConnection final : public StreamHost {
 
  private:
   void on_ready(world::Readiness ready);
+  std::span<char> wanted_part(std::span<char> buffer) const;
   void take_output();
 
   world::Watch socket_;

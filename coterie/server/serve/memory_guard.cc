@@ -50,6 +50,8 @@ void MemoryGuard::fit(Settings& settings) const {
   lower(limits.pending_bytes_max, plan_.input);
   lower(limits.unanswered_bytes_max, plan_.input);
   lower(limits.input.total_bytes_max, plan_.input);
+  lower(limits.output.total_bytes_max, plan_.clients);
+  lower(limits.output.window_bytes, plan_.clients / 8);
   lower(limits.request.request_bytes_max, plan_.request);
   lower(limits.transaction_bytes_max, plan_.request);
   lower(limits.transaction_memory_max, plan_.clients);

@@ -152,6 +152,12 @@ class Application {
       stopped_ = true;
       return;
     }
+    // The leader proposes it again. In a sharded group that is up to the router, since the next
+    // request of this session may be the one that unlocks the keys to evict.
+    if (state_.shard == nullptr && awaits_eviction(state_)) {
+      stopped_ = true;
+      return;
+    }
     if (before_ && effects_.wants_replies_of(session_id_)) before_(number);
     if (state_.activity != nullptr) state_.activity->origin = {session_id_, number};
     if (Observer* observer = state_.observer) {

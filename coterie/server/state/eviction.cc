@@ -62,6 +62,11 @@ Candidate candidate_at(const StateData& state, uint64_t rank, Random& random) {
   return {worth_of(state, *record, random), db, record};
 }
 
+// Locked keys are not evicted, and only a write can unlock them.
+bool has_locks(const StateData& state) {
+  return state.shard != nullptr && state.shard->locks.holds_any();
+}
+
 struct Choice {
   std::array<std::vector<std::string_view>, databases> keys;
   std::set<const Record*> records;  // looked up only
@@ -74,6 +79,8 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
   for (uint8_t db = 0; db < databases; ++db) all += evictable_in(state, db);
   const auto per_key = static_cast<uint64_t>(state.settings.maxmemory_samples);
   const uint64_t draws = std::min(all, keys_per_sample * per_key);
+  const size_t keys_max =
+      Evictor::keys_max * (counted_bytes(state) > eviction_mark_bytes(state) ? 8 : 1);
   Choice choice;
   while (true) {
     std::vector<Candidate> sample;
@@ -91,7 +98,7 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
       choice.keys[db].push_back(record->key());
       choice.key_bytes += record->key().size();
       choice.freed_bytes += Keyspace::record_bytes(*record);
-      if (choice.freed_bytes >= bytes || choice.records.size() >= Evictor::keys_max ||
+      if (choice.freed_bytes >= bytes || choice.records.size() >= keys_max ||
           choice.key_bytes >= Evictor::key_bytes_max)
         return choice;
     }
@@ -111,6 +118,15 @@ bool Evictor::due(const State& state) const {
   return !state.settings().out_of_memory || evictable_keys(state.data()) > 0;
 }
 
+uint64_t Evictor::room_bytes(const State& state, uint64_t unapplied_bytes) const {
+  const uint64_t mark = eviction_mark_bytes(state.data());
+  if (mark == UINT64_MAX || COTERIE_MUTANT("flow-writes-outrun-eviction")) return UINT64_MAX;
+  const uint64_t allowed = mark + (state.applied() < decided_at_ ? freed_bytes_ : 0);
+  const uint64_t taken = counted_bytes(state.data()) + unapplied_bytes;
+  if (taken < allowed) return allowed - taken;
+  return unapplied_bytes == 0 && has_locks(state.data()) ? 1 : 0;
+}
+
 void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
   const uint64_t counted = counted_bytes(state.data());
   const uint64_t excess =
@@ -119,11 +135,10 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
   const bool too_little = choice.freed_bytes < excess;
   const bool out_of_memory = too_little && choice.records.size() == evictable_keys(state.data());
   const bool behind = too_little && !out_of_memory;
-  // Locked keys are not evicted, and only a write can unlock them.
-  const bool locked = state.data().shard != nullptr && state.data().shard->locks.holds_any();
-  losing_ = behind && counted >= behind_at_bytes_ && !locked;
+  losing_ = behind && counted >= behind_at_bytes_ && !has_locks(state.data());
   behind_at_bytes_ = behind ? std::min(behind_at_bytes_, counted) : UINT64_MAX;
   decided_at_ = index;
+  freed_bytes_ = choice.freed_bytes;
   after_quiet_ = state.now_ms() >= quiet_from_ms_;
   quiet_from_ms_ = state.now_ms() + quiet_after_ms;
 

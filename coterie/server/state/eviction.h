@@ -21,7 +21,8 @@ bool exceeds_maxmemory(const State& state);
 // The leader's part.
 class Evictor {
  public:
-  // Of one decision; it ends with the key that reaches either.
+  // Of one decision; it ends with the key that reaches either. While writers wait for room, it may
+  // have several times as many keys.
   static constexpr size_t keys_max = 1'024;
   static constexpr size_t key_bytes_max = 1u << 20;
 
@@ -33,6 +34,8 @@ class Evictor {
   void decide(const State& state, Index index, PayloadBuilder& body);
   // The data have grown faster than keys were evicted: writes wait for the decision under way.
   bool holds_writes(const State& state) const { return losing_ && state.applied() < decided_at_; }
+  // How many bytes of writes may be proposed behind `unapplied_bytes` of them. UINT64_MAX: any number.
+  uint64_t room_bytes(const State& state, uint64_t unapplied_bytes) const;
   // The first decision after a quiet time is under way. The leader's reads wait for it, so that
   // they see what a single write has caused, as in Redis. Steady eviction does not slow them.
   bool holds_reads(const State& state) const {
@@ -44,6 +47,7 @@ class Evictor {
  private:
   Random random_;
   Index decided_at_;
+  uint64_t freed_bytes_ = 0;               // by that decision
   uint64_t behind_at_bytes_ = UINT64_MAX;  // the least counted since decisions became too small
   int64_t quiet_from_ms_ = 0;
   bool after_quiet_ = false;

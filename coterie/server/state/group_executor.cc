@@ -7,6 +7,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -177,6 +178,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
           obstacle.refusal == Refusal::locked && first ? Refusal::spans : obstacle.refusal;
       break;
     }
+    if (command->kind != CommandClass::read && awaits_eviction(state_)) break;
     saved.restore(outcome.replies.size(), inner->caller().user);
     Reply reply = executor_.execute(origin.session, origin.number, *inner);
     if (command->reach == Reach::script && executor_.script_left_group()) {

@@ -22,6 +22,7 @@ constexpr std::string_view malformed_operation = "ERR malformed shard operation"
 // Room is checked before the decision, because a step must not be refused after it.
 std::string room_refusal(const StateData& state, const Lock& lock) {
   if (lock.keys.empty() && !lock.all) return {};
+  if (awaits_eviction(state)) return std::string(no_room_before_eviction);
   if (is_out_of_memory(state)) return std::string(out_of_memory_error(state));
   if (state.quotas == nullptr) return {};
   for (const std::string& key : lock.keys) {

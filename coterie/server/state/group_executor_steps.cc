@@ -4,6 +4,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
@@ -191,7 +192,12 @@ Reply GroupExecutor::rehearse(const StateData& state, std::string_view request) 
   Executor executor(copy, effects);
   GroupExecutor group(copy, executor);
   rehearsed.replies.reserve(asked->steps.size());
-  for (const Step& step : asked->steps) rehearsed.replies.push_back(group.run_step(step));
+  uint64_t reply_bytes = 0;
+  for (const Step& step : asked->steps) {
+    reply_bytes += rehearsed.replies.emplace_back(group.run_step(step)).size();
+    if (asked->divisible && reply_bytes > session_window_bytes(state))
+      return reply_error(reply_refused_error(session_window_bytes(state)));
+  }
   return encode_answer(rehearsed);
 }
 

@@ -12,6 +12,7 @@
 // on_bytes or on_end_of_input brings about is noticed without it.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -64,10 +65,12 @@ class ByteStream {
   virtual void on_end_of_input() = 0;
 
   // False: do not read from the client now (too much of it is under way). To read again the stream
-  // calls touch(). Never false because of what the client has not read: it may have to write all it
+  // calls touch(). Never false for long because of unread replies: the client may have to write all it
   // has before it reads. A client that leaves in the meantime is noticed late, so the waiting for a
   // BLPOP alone is no reason to say false.
   virtual bool wants_input() const = 0;
+  // The host should read no more than this at once. At least 1. Any thread may ask while the loop waits.
+  virtual size_t input_bytes_wanted() const { return SIZE_MAX; }
 
   // True: send what output() holds, then close. Never becomes false again.
   virtual bool closed() const = 0;

@@ -27,7 +27,8 @@ void Client::release_memory() {
   watches_.clear();
   transaction_.end();
   clients_.input().update(info_.id, std::exchange(accounted_bytes_, 0), 0, false);
-  clients_.account_memory(std::exchange(accounted_memory_, 0), 0);
+  clients_.output().update(std::exchange(accounted_share_, {}), {});
+  clients_.output().waiting().erase(info_.id);
 }
 
 void Client::set_authenticated(bool authenticated) {
@@ -83,7 +84,9 @@ void Client::end_answers() {
   flush();
   finish();
   host_.touch();
-  if (input_waits() && !ending_) resume_next_turn();
+  answered_at_ = clients_.output().now();
+  if ((input_waits() && !ending_) || pipeline_.has_recalled() || has_asked_too_much())
+    resume_next_turn();
 }
 
 void Client::flush() {
@@ -106,8 +109,55 @@ size_t Client::total_bytes() const {
 }
 
 void Client::account_memory() {
-  const size_t bytes = cut_off_ || disconnected_ ? 0 : memory_bytes();
-  clients_.account_memory(std::exchange(accounted_memory_, bytes), bytes);
+  OutputBudget::Share share;
+  if (!cut_off_ && !disconnected_) {
+    // What goes beyond the window is recalled.
+    const uint64_t most =
+        std::max<uint64_t>(context().limits().output.window_bytes, pipeline_.usual_reply_bytes());
+    share = {memory_bytes(), std::min(pipeline_.expected_bytes(), most)};
+  }
+  clients_.output().update(std::exchange(accounted_share_, share), share);
+  if (!std::exchange(had_unread_, outbox_.size_bytes() > 0 || host_.unsent_bytes() > 0))
+    read_at_ = clients_.output().now();
+}
+
+void Client::note_reading() {
+  read_at_ = clients_.output().now();
+  account_memory();
+  if (!clients_.output().waiting().empty()) context().want_turn();
+}
+
+Backlog Client::backlog() const {
+  // A subscriber may never catch up, and must still be able to unsubscribe.
+  const bool listens = subscriptions_.any() || info_.monitor;
+  return {.unread_bytes = listens ? 0 : outbox_.size_bytes() + host_.unsent_bytes(),
+          .expected_bytes = pipeline_.expected_bytes(),
+          .usual_reply_bytes = pipeline_.usual_reply_bytes(),
+          .read_at = read_at_,
+          .cannot_write = !may_hold_more_input()};
+}
+
+bool Client::may_hold_more_input() const {
+  const size_t bytes = parser_.waiting_bytes();
+  return clients_.input().may_read(info_.id, bytes) &&
+         (bytes < context().limits().held_input_bytes_max || clients_.input().has_spare_room());
+}
+
+bool Client::has_asked_too_much() const {
+  return clients_.output().tight() && !closed_ &&
+         pipeline_.expected_bytes() >
+             context().limits().output.window_bytes * 2 + pipeline_.usual_reply_bytes();
+}
+
+void Client::recall_commands() {
+  if (closed_) return;
+  pipeline_.recall();
+  if (!pipeline_.has_recalled()) return;
+  // They are asked again a few at a time, until their replies turn out to be small.
+  pipeline_.assume_replies_of(
+      std::max<uint64_t>(pipeline_.usual_reply_bytes(), context().limits().output.free_bytes));
+  account_memory();
+  clients_.output().waiting().insert(info_.id);
 }
 
 void Client::check_output() {

@@ -2,8 +2,8 @@
 // transaction, watches, subscriptions and pipeline, its output, and the ways to close it. The loop
 // that reads its requests is Connection (server/connection/connection.h).
 //
-// A client may write all of a long pipeline before it reads the first reply. So nothing here waits
-// for the client to read: replies are kept for it up to a limit, beyond which it is closed.
+// A client may write all of a long pipeline before it reads the first reply. So replies are kept
+// for it, and its commands wait for it to read only when room is short (output_budget.h).
 #pragma once
 
 #include <string>
@@ -28,6 +28,7 @@ enum class Wait : uint8_t {
   load,           // Scheduler: the node has too much under way
   pause,          // Scheduler: CLIENT PAUSE
   replies,        // Pipeline: earlier commands are under way
+  output,         // share_output(): there is no room for replies
   subscriptions,  // SubscriptionReports: a change has yet to be counted
   rate,           // Tenants
   users,          // Logins: a refresh
@@ -91,6 +92,9 @@ class Client : public PipelineOwner {
   // ConnectionLimits).
   size_t memory_bytes() const;
   size_t total_bytes() const;  // all memory that it takes, about
+  Backlog backlog() const;
+  // Its commands under way wait until there is room for their replies.
+  void recall_commands();
 
  protected:
   Client(const Pipeline::Shared& shared, Clients& clients, WatchedKeys& watched_keys,
@@ -102,6 +106,11 @@ class Client : public PipelineOwner {
   void finish();
   void account_input();
   void account_memory();
+  void note_reading();
+  // Far more is expected for it than the node has room for.
+  bool has_asked_too_much() const;
+  // Whether more of its input is read while its commands wait for it to read.
+  bool may_hold_more_input() const;
 
   resp::RequestParser parser_;
   Outbox outbox_;
@@ -126,8 +135,11 @@ class Client : public PipelineOwner {
   Transaction transaction_;
   Watches watches_;
   ClientSubscriptions subscriptions_;
-  size_t accounted_bytes_ = 0;   // of what the parser holds, in the node's InputBudget
-  size_t accounted_memory_ = 0;  // of memory_bytes(), in the sum of all clients
+  size_t accounted_bytes_ = 0;  // of what the parser holds, in the node's InputBudget
+  OutputBudget::Share accounted_share_;
+  bool had_unread_ = false;  // when that was accounted
+  Instant read_at_;
+  Instant answered_at_;
 };
 
 }  // namespace coterie::server

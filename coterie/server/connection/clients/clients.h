@@ -7,6 +7,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/server/connection/clients/input_budget.h"
+#include "coterie/server/connection/clients/output_budget.h"
 
 namespace coterie::server {
 
@@ -14,7 +15,7 @@ class Client;
 
 class Clients {
  public:
-  explicit Clients(const InputLimits& limits) : input_(limits) {}
+  explicit Clients(const ConnectionLimits& limits) : input_(limits.input), output_(limits.output) {}
 
   // Of n nodes the k-th gives out the ids k, k + n, k + 2n ...: no two clients of a cluster share one.
   void number_from(ClientId k, size_t nodes) {
@@ -33,11 +34,9 @@ class Clients {
   const std::map<ClientId, Client*>& all() const { return by_id_; }
   Client* find(ClientId id) const;  // nullptr: none
 
-  // What waits in memory for the clients (Client::memory_bytes), summed up here alone.
-  void account_memory(uint64_t bytes_before, uint64_t bytes) {
-    memory_bytes_ += bytes - bytes_before;
-  }
-  uint64_t memory_bytes() const { return memory_bytes_; }
+  // What waits in memory for the clients (Client::memory_bytes).
+  uint64_t memory_bytes() const { return output_.held_bytes(); }
+  OutputBudget& output() { return output_; }
   InputBudget& input() { return input_; }
   const InputBudget& input() const { return input_; }
 
@@ -46,8 +45,8 @@ class Clients {
   ClientId id_step_ = 1;
   std::pair<ClientId, ClientId> earlier_ids_{0, 0};  // next id and step before number_by_node()
   std::map<ClientId, Client*> by_id_;
-  uint64_t memory_bytes_ = 0;
   InputBudget input_;
+  OutputBudget output_;
 };
 
 // True when `remote` ("127.0.0.1:50412", "[::1]:50412") is this machine; a Unix socket's empty

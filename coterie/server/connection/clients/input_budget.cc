@@ -14,19 +14,30 @@ void InputBudget::update(ClientId id, size_t bytes_before, size_t bytes, bool in
   } else if (!large_.empty() && large_.erase(id) > 0) {
     completed(id);
   }
-  if (!full_ && total_bytes_ > limits_.total_bytes_max) {
+  compare_with_bound();
+}
+
+void InputBudget::set_bound(uint64_t bytes) {
+  bound_ = bytes;
+  compare_with_bound();
+}
+
+void InputBudget::compare_with_bound() {
+  if (!full_ && total_bytes_ > bound_) {
     COTERIE_COVERAGE_MARK("clients' incomplete requests reach their bound");
     full_ = true;
     released_ = false;
     ++times_full_;
-  } else if (full_ && total_bytes_ <= limits_.total_bytes_max / 4 * 3) {
+  } else if (full_ && total_bytes_ <= bound_ / 4 * 3) {
     full_ = false;
     released_ = true;
     reader_ = 0;
   }
 }
 
-InputBudget::Decision InputBudget::decide(Instant now) {
+InputBudget::Decision InputBudget::decide(Instant now, bool reading) {
+  if (!reading) reader_since_ = reader_since_ + (now - decided_at_);
+  decided_at_ = now;
   Decision decision;
   if (!full_) return decision;
   if (reader_ != 0) {

@@ -31,12 +31,17 @@ class InputBudget {
     return !full_ || bytes <= limits_.free_bytes || id == reader_;
   }
 
+  // Input that can wait in its socket is read only while this holds.
+  bool has_spare_room() const { return total_bytes_ < bound_ / 2; }
+  // Under memory pressure, the bound is lower than that of the limits.
+  void set_bound(uint64_t bytes);
+
   struct Decision {
     ClientId late = 0;    // has not completed its request in its turn: is to be closed
     ClientId reader = 0;  // it is its turn now: may_read() has become true for it
   };
-  // Once a turn of the loop.
-  Decision decide(Instant now);
+  // Once a turn of the loop. While the node is not `reading` at all, no client's time runs.
+  Decision decide(Instant now, bool reading = true);
   // Room again since the last call: those that may_read() again. Otherwise empty.
   std::set<ClientId> take_released();
 
@@ -45,7 +50,11 @@ class InputBudget {
   uint64_t times_full() const { return times_full_; }
 
  private:
+  void compare_with_bound();
+
   const InputLimits limits_;
+  uint64_t bound_ = limits_.total_bytes_max;
+  Instant decided_at_;
   uint64_t total_bytes_ = 0;
   bool full_ = false;
   bool released_ = false;

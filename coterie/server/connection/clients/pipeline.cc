@@ -5,9 +5,12 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/node/replica/pipelined_reads.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
@@ -108,10 +111,74 @@ void Pipeline::ask_log(const CommandDefinition& command, uint8_t db, Words args,
   decide_reads(Route::log);
   if (plan != nullptr) owner_.begin_plan(replies_.end_sequence(), *plan);
   const uint64_t sequence = owe_reply(args);
+  largest_write_bytes_ = std::max<uint64_t>(largest_write_bytes_, replies_.back().request_bytes);
   if (plan != nullptr) replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = shared_.known_users.caller(owner_.info());
   const node::Asker asker = asker_of(shared_.primaries, owner_.info());
   expect(sequence, shared_.context.gateway().write(asker, command, db, args, caller), Route::log);
+}
+
+// A sharded node has no keys here, and needs no guess: its router hands writes back too.
+ReplyForecast::Guess Pipeline::guess_reply(const CommandDefinition& read, uint8_t db,
+                                           Words args) const {
+  const state::State* state = shared_.context.view().local_state();
+  if (state == nullptr || COTERIE_MUTANT("flow-mixed-reads-unweighed")) return {};
+  const auto bytes = node::estimate_pipelined_reply(*state, read, db, args, largest_write_bytes_);
+  return bytes ? shared_.requests.forecast().guess(read.number, *bytes) : ReplyForecast::Guess();
+}
+
+bool Pipeline::read_through_log(const CommandDefinition& command, Words args,
+                                uint64_t window_bytes) {
+  const ReplyForecast::Guess guess = guess_reply(command, owner_.info().db, args);
+  if (replies_.guessed_bytes() + guess.bytes > window_bytes) return false;
+  ask_log(command, owner_.info().db, args);
+  replies_.set_guess(replies_.end_sequence() - 1, guess);
+  return true;
+}
+
+void Pipeline::keep_large_reads_apart(uint64_t window_bytes) {
+  const auto& [reads, words] = shared_.requests.undecided_reads();
+  Words rest = words;
+  for (const UndecidedReads::Read& read : reads) {
+    replies_.set_guess(read.sequence,
+                       guess_reply(*read.command, read.db, rest.first(read.words_count)));
+    rest = rest.subspan(read.words_count);
+    if (replies_.guessed_bytes() > window_bytes) return decide_reads(Route::read);
+  }
+}
+
+void Pipeline::recall() {
+  if (COTERIE_MUTANT("flow-nothing-recalled")) return;
+  uint64_t sequence = recalled_.empty() ? replies_.end_sequence() : recalled_.back().first;
+  while (sequence-- > replies_.begin_sequence()) {
+    PendingReply& reply = replies_.at(sequence);
+    // At the cluster port, a command that has overtaken others belongs to another group.
+    if (reply.ready && (reply.route == Route::none || owner_.info().direct)) continue;
+    if (reply.ready || reply.route == Route::none) return;
+    std::optional<node::Recalled> request = shared_.context.gateway().recall(reply.ticket);
+    if (!request) return;
+    shared_.requests.forget(std::exchange(reply.ticket, 0));
+    replies_.set_guess(sequence, {});
+    recalled_.emplace_back(sequence, *std::move(request));
+  }
+}
+
+void Pipeline::ask_next_recalled() {
+  const auto [sequence, request] = std::move(recalled_.back());
+  recalled_.pop_back();
+  if (recalled_.empty()) recalled_.shrink_to_fit();
+  const auto view = state::CommandView::trusted(request.command.view());
+  const CommandDefinition& command = *state::command_by_number(view.command());
+  std::vector<std::string_view> args;
+  view.args(args);
+  const node::Asker asker = asker_of(shared_.primaries, owner_.info());
+  const bool stale = request.stale && may_read_stale(shared_.context, owner_.info());
+  node::Gateway& gateway = shared_.context.gateway();
+  PendingReply& reply = replies_.at(sequence);
+  reply.ticket = reply.route == Route::log
+                     ? gateway.write(asker, command, view.db(), args, view.caller())
+                     : gateway.read(asker, command, view.db(), args, stale, view.caller());
+  shared_.requests.expect(reply.ticket, client_, sequence, owner_.info().no_touch);
 }
 
 void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args, bool stale,
@@ -181,6 +248,10 @@ bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
         reply.size(), bound));
   }
   if (is_error(reply)) shared_.measurements.count_error(reply.view().substr(1));
+  usual_reply_bytes_ = usual_size_after(usual_reply_bytes_, reply.size());
+  if (const ReplyForecast::Guess guess = replies_.at(sequence).guess;
+      guess.bytes > 0 && !is_error(reply))
+    shared_.requests.forecast().learn(guess, reply.size());
   replies_.answered(sequence, std::move(reply));
   output_ready_replies();
   return true;
@@ -205,6 +276,7 @@ void Pipeline::flush() {
   if (barrier_)
     owner_.info().last_active = shared_.context.now().monotonic;  // it was waiting, not idle
   barrier_ = blocking_ = false;
+  largest_write_bytes_ = 0;
 }
 
 void Pipeline::withdraw(node::Ticket ticket) {
@@ -221,6 +293,7 @@ void Pipeline::withdraw_blocked() {
 void Pipeline::withdraw_all() {
   replies_.each_ticket([this](node::Ticket ticket) { withdraw(ticket); });
   replies_.clear();
+  recalled_.clear();
 }
 
 }  // namespace coterie::server

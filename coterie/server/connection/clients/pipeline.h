@@ -17,12 +17,17 @@
 //      not tell a message from a reply.
 //   6. Their confirmations, and all output behind them, are withheld until the cluster has counted
 //      the change (subscription_reports.h). Meanwhile only more of their kind are started.
+//   7. Commands that were recalled for lack of room still count as under way. They are asked again in
+//      their order, and until then nothing else is started.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "coterie/server/connection/clients/known_users.h"
 #include "coterie/server/connection/clients/outbox.h"
@@ -91,9 +96,25 @@ class Pipeline {
   // Whether another command may be started, as far as that does not depend on the command.
   bool has_room(const ConnectionLimits& limits) const {
     return !barrier_ && replies_.size() < limits.unanswered_max &&
-           replies_.unanswered_bytes() < limits.unanswered_bytes_max;
+           replies_.unanswered_bytes() < limits.unanswered_bytes_max &&
+           expected_bytes() < limits.output.window_bytes && recalled_.empty();
   }
   const ReplyQueue& replies() const { return replies_; }
+
+  // --- The size of replies (output_budget.h).
+  uint64_t usual_reply_bytes() const { return usual_reply_bytes_; }
+  void assume_replies_of(uint64_t bytes) { usual_reply_bytes_ = bytes; }
+  // Of the commands that the node has been asked, or is about to be.
+  uint64_t expected_bytes() const {
+    if (blocking_) return replies_.guessed_bytes();
+    const uint64_t asked =
+        recalled_.empty() ? replies_.size() : recalled_.back().first - replies_.begin_sequence();
+    return std::max<uint64_t>(replies_.guessed_bytes(), asked * usual_reply_bytes_);
+  }
+  // Rule 7, for as many commands as the gateway hands back. Not from within a call of the gateway.
+  void recall();
+  bool has_recalled() const { return !recalled_.empty(); }
+  void ask_next_recalled();  // REQUIRES: has_recalled()
 
   // --- For the response times. The commands that follow have waited since `when`.
   void input_arrived(Instant when) { input_at_ = when; }
@@ -116,7 +137,11 @@ class Pipeline {
   // Through the log; rule 1 and 2. REQUIRES: !reads_under_way()
   void ask_log(const state::CommandDefinition& command, uint8_t db, Words args,
                std::unique_ptr<ReplyPlan> plan = nullptr);
-  // The same for a command that may wait for ever, as BLPOP does.
+  // The same for a read. False: it was not asked, since more than `window_bytes` would be expected.
+  bool read_through_log(const state::CommandDefinition& command, Words args, uint64_t window_bytes);
+  // Before a write. Sends the deferred reads past the log if their replies would exceed `window_bytes`.
+  void keep_large_reads_apart(uint64_t window_bytes);
+  // Like ask_log(), for a command that may wait for ever, as BLPOP does.
   void block_in_log(const state::CommandDefinition& command, Words args);
   // Past the log. REQUIRES: nothing is under way through it
   void ask_read(const state::CommandDefinition& command, uint8_t db, Words args, bool stale,
@@ -140,6 +165,8 @@ class Pipeline {
  private:
   uint64_t owe_reply(Words args = {});
   void expect(uint64_t sequence, node::Ticket ticket, Route route);
+  ReplyForecast::Guess guess_reply(const state::CommandDefinition& read, uint8_t db,
+                                   Words args) const;
   void withdraw(node::Ticket ticket);
   void output_ready_replies();
   void end_timing_at_once(bool done);
@@ -149,6 +176,9 @@ class Pipeline {
   Client& client_;
   Outbox& outbox_;
   ReplyQueue replies_;
+  std::vector<std::pair<uint64_t, node::Recalled>> recalled_;  // by sequence, the newest first
+  uint64_t usual_reply_bytes_ = 0;
+  uint64_t largest_write_bytes_ = 0;  // since nothing was under way
   Instant input_at_;
   const state::CommandDefinition* timed_ = nullptr;  // until it is owed a reply
   bool barrier_ = false;   // rule 4: nothing is started until replies_ is empty

@@ -24,6 +24,7 @@ void ReplyQueue::clear() {
   reads_ = 0;
   log_ = 0;
   unanswered_bytes_ = 0;
+  guessed_bytes_ = 0;
   ready_bytes_ = 0;
 }
 

@@ -12,6 +12,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/connection/clients/reply_forecast.h"
 #include "coterie/server/connection/clients/transaction.h"
 #include "coterie/server/connection/clients/watches.h"
 #include "coterie/server/node/messages/gateway.h"
@@ -51,6 +52,7 @@ struct PendingReply {
   node::Ticket ticket = 0;
   const state::CommandDefinition* timed = nullptr;  // what the client has sent; null: not timed
   Instant asked_at;
+  ReplyForecast::Guess guess;
   uint32_t request_bytes = 0;
   Route route = Route::none;
   bool blocking = false;
@@ -66,6 +68,7 @@ class ReplyQueue {
   size_t reads_under_way() const { return reads_; }
   size_t log_under_way() const { return log_; }
   size_t unanswered_bytes() const { return unanswered_bytes_; }
+  size_t guessed_bytes() const { return guessed_bytes_; }  // of replies that are still to come
   // Of replies that are there and wait for an earlier one.
   size_t ready_bytes() const { return ready_bytes_; }
 
@@ -92,6 +95,10 @@ class ReplyQueue {
     if (route == Route::log) ++log_;
     // Reads that overtake a write, or are overtaken by one, are what this queue exists to prevent.
     COTERIE_ASSERT(reads_ == 0 || log_ == 0);
+  }
+  void set_guess(uint64_t sequence, ReplyForecast::Guess guess) {
+    guessed_bytes_ = guessed_bytes_ - at(sequence).guess.bytes + guess.bytes;
+    at(sequence).guess = guess;
   }
   // Valid until the next push or pop. REQUIRES: the element is still in the queue
   PendingReply& at(uint64_t sequence) {
@@ -138,6 +145,7 @@ class ReplyQueue {
     if (reply.route == Route::read) --reads_;
     if (reply.route == Route::log) --log_;
     unanswered_bytes_ -= reply.request_bytes;
+    guessed_bytes_ -= reply.guess.bytes;
   }
   void erase_popped();
 
@@ -149,6 +157,7 @@ class ReplyQueue {
   size_t reads_ = 0;
   size_t log_ = 0;
   size_t unanswered_bytes_ = 0;
+  size_t guessed_bytes_ = 0;
   size_t ready_bytes_ = 0;
 };
 

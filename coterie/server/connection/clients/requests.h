@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/connection/clients/reply_forecast.h"
 #include "coterie/server/connection/clients/ticket_table.h"
 #include "coterie/server/state/data/activity.h"
 
@@ -51,11 +52,13 @@ class Requests {
   }
 
   UndecidedReads& undecided_reads() { return undecided_reads_; }
+  ReplyForecast& forecast() { return forecast_; }
 
  private:
   state::Activity& activity_;
   TicketTable<Expected> expected_;
   UndecidedReads undecided_reads_;
+  ReplyForecast forecast_;
 };
 
 }  // namespace coterie::server

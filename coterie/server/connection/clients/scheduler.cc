@@ -2,6 +2,7 @@
 #include "coterie/server/connection/clients/scheduler.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/context/host_process.h"
@@ -12,6 +13,14 @@ void Scheduler::schedule(Client& client) {
   if (std::exchange(client.scheduled_, true)) return;
   runnable_.push_back(client.info().id);
   context_.want_turn();
+}
+
+void Scheduler::schedule_fairly(std::vector<Client*> clients) {
+  std::ranges::stable_sort(clients, {}, &Client::answered_at_);
+  for (Client* client : clients) {
+    schedule(*client);
+    client->touch();
+  }
 }
 
 void Scheduler::resume_held() {
@@ -36,17 +45,16 @@ void Scheduler::resume_held() {
 
 void Scheduler::check_load() {
   const uint64_t pending = context_.gateway().pending_bytes();
-  const uint64_t bound = context_.limits().pending_bytes_max;
+  const uint64_t bound =
+      under_pressure(context_.limits().pending_bytes_max, context_.view().memory_pressure());
   if (!overloaded_ && pending > bound) {
     COTERIE_COVERAGE_MARK("clients' requests under way reach their bound");
     overloaded_ = true;
     ++counters_.turns_overloaded;
   } else if (overloaded_ && pending <= bound / 2) {
     overloaded_ = false;
-    for (const auto& [id, client] : clients_.all()) {
-      schedule(*client);
-      client->touch();
-    }
+    const auto all = clients_.all() | std::views::values;
+    schedule_fairly({all.begin(), all.end()});
   }
 }
 

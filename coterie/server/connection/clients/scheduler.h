@@ -17,6 +17,8 @@ class Scheduler {
 
   // The client is resumed in the next turn.
   void schedule(Client& client);
+  // Likewise, beginning with those that have gone longest without an answer.
+  void schedule_fairly(std::vector<Client*> clients);
   bool has_work() const { return !runnable_.empty(); }
   void resume_held();
 

@@ -24,6 +24,15 @@ struct InputLimits {
   Duration turn_max = seconds(15);      // to complete a request, while the others wait
 };
 
+// See clients/output_budget.h.
+struct OutputLimits {
+  size_t total_bytes_max = size_t{2} << 30;  // of all clients; the node's memory limit lowers it
+  size_t window_bytes = 64u << 20;   // of the replies that are expected for one client; likewise
+  size_t free_bytes = 64u << 10;     // a client that has no more to read is not behind
+  Duration pause_max = seconds(15);  // commands wait so long for a client that reads nothing
+  Duration standstill_max = seconds(1);  // likewise if it cannot write, or if others wait too
+};
+
 // What a connection may cost. docs/internals/ARCHITECTURE.md, "Flow control", says what happens at each bound
 // and what frees it. A limit that ends a connection says so to the client first where it can, and
 // in the log.
@@ -42,7 +51,8 @@ struct ConnectionLimits {
   InputLimits input;                       // of the incomplete requests of all connections
 
   // What only the clients free. They may be writing still and read afterwards, as every library's
-  // pipeline does, so nothing waits for them: beyond, a connection is closed.
+  // pipeline does, so commands wait for them only for a while: beyond, a connection is closed.
+  OutputLimits output;
   size_t output_bytes_max = 1u << 30;  // replies that one client has not taken
   // The same for a subscriber, who asked for it once and may be slow for ever. More than the
   // largest message.
@@ -52,7 +62,7 @@ struct ConnectionLimits {
   // All of that, with what is queued after MULTI, watched and subscribed to, of all connections
   // together; beyond: the one with the most is closed.
   size_t clients_bytes_max = size_t{2} << 30;
-  bool clients_bytes_given = false;  // if not, a small memory limit lowers clients_bytes_max
+  bool clients_bytes_given = false;  // then it replaces output.total_bytes_max
   size_t clients_percent_max = 0;    // of maxmemory: holds instead, if both are set
 
   // Beyond these a command is refused with an error that names the limit.

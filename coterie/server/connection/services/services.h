@@ -82,7 +82,7 @@ class Services : public NodeContext {
   Reply queued_;
   state::Activity activity_;
   Measurements measurements_{process()};
-  Clients clients_{limits().input};
+  Clients clients_{limits()};
   KnownUsers known_users_;
   Scheduler scheduler_{*this, clients_, counters()};
   Requests requests_{activity_};

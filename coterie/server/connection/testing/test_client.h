@@ -85,6 +85,7 @@ class FakeGateway : public StubNode {
   node::ClientSink* sink = nullptr;
   std::vector<Asked> asked;
   uint64_t pending = 0;
+  node::MemoryPressure pressure = node::MemoryPressure::none;
   size_t arguments = state::batch_arguments_max;
   node::NodeStatus current;
   std::vector<uint64_t> transfers;
@@ -102,6 +103,7 @@ class FakeGateway : public StubNode {
     for (Asked& a : asked) a.cancelled = a.cancelled || a.ticket == ticket;
   }
   uint64_t pending_bytes() const override { return pending; }
+  node::MemoryPressure memory_pressure() const override { return pressure; }
   size_t arguments_max() const override { return arguments; }
   node::NodeStatus status() const override { return current; }
   std::optional<uint64_t> state_digest() const override {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -65,6 +66,12 @@ struct Asker {
   std::span<const GroupId> shown = {};  // those groups, ascending; valid during the call
 };
 
+// A request that has had no effect, and may be asked again.
+struct Recalled {
+  Payload command;  // as server/state/format/batch.h encodes it
+  bool stale = false;
+};
+
 class Gateway {
  public:
   virtual ~Gateway() = default;
@@ -81,6 +88,9 @@ class Gateway {
   // The client is gone: no reply is wanted. A waiting BLPOP is taken out of the line by an entry; a
   // write already on its way is still applied.
   virtual void cancel(Ticket ticket) = 0;
+  // There is no room for the reply yet: the request is cancelled and handed back. None: it is too late
+  // for that. A connection recalls its newest request first.
+  virtual std::optional<Recalled> recall(Ticket /*ticket*/) { return {}; }
   // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
   // unless it is served before. False: it does not wait there.
   virtual bool unblock(Ticket ticket) = 0;

@@ -12,4 +12,10 @@ enum class MemoryPressure : uint8_t {
   critical,  // whatever can be taken up again later is dropped
 };
 
+// What is left of a buffer's usual bound.
+constexpr uint64_t under_pressure(uint64_t bytes, MemoryPressure pressure) {
+  if (pressure == MemoryPressure::none) return bytes;
+  return bytes / (pressure == MemoryPressure::high ? 4 : 16);
+}
+
 }  // namespace coterie::node

@@ -3,6 +3,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/format/batch.h"
 
 namespace coterie::node {
@@ -13,6 +14,8 @@ void ProposalQueue::reset() {
   filled_ = 0;
   bytes_ = 0;
   requests_ = 0;
+  unapplied_.clear();
+  unapplied_bytes_ = 0;
 }
 
 void ProposalQueue::take_again_what_was_passed_over(SessionId session, Expected& expected,
@@ -77,6 +80,10 @@ bool ProposalQueue::fill(PayloadBuilder& body, size_t bytes_max, Index index,
     body.append(block.bytes.view());
     if (block.first_number > 0)
       expected_[block.session].in_log.push_back({block.first_number, index});
+    if (is_cache_ && block.requests > 0) {
+      unapplied_.emplace_back(block).index = index;
+      unapplied_bytes_ += block.bytes.size();
+    }
     from.insert(block.from);
     bytes_ -= block.bytes.size();
     requests_ -= block.requests;
@@ -92,6 +99,53 @@ bool ProposalQueue::fill(PayloadBuilder& body, size_t bytes_max, Index index,
     }
   }
   return body.size() > start;
+}
+
+// Apply has stopped within the block, and not for a gap or a full window, which only the sender can mend.
+bool ProposalQueue::was_postponed(const Block& block, const state::State& state) {
+  const auto view = state.session(block.session);
+  if (!view || view->replies_full ||
+      view->last_applied - view->acknowledged > state::Limits::session_window)
+    return false;
+  const uint64_t next = view->last_applied + 1;
+  return next >= block.first_number && next < block.first_number + block.requests;
+}
+
+// With their later blocks, which are behind a gap now.
+void ProposalQueue::put_back(const std::set<SessionId>& sessions) {
+  std::vector<Block> again;
+  for (Block& block : std::exchange(unapplied_, {})) {
+    if (!sessions.contains(block.session)) {
+      unapplied_.push_back(std::move(block));
+      continue;
+    }
+    unapplied_bytes_ -= block.bytes.size();
+    bytes_ += block.bytes.size();
+    requests_ += block.requests;
+    expected_[block.session].in_log.clear();
+    expected_[block.session].waits = true;
+    again.push_back(std::move(block));
+  }
+  blocks_.insert(blocks_.begin() + static_cast<std::ptrdiff_t>(filled_), again.begin(),
+                 again.end());
+}
+
+void ProposalQueue::applied(const state::State& state) {
+  const state::ClusterSettings& settings = state.settings();
+  is_cache_ = settings.maxmemory > 0 && settings.policy() != state::EvictionPolicy::noeviction;
+  std::set<SessionId> postponed;
+  for (auto block = unapplied_.begin();
+       block != unapplied_.end() && block->index <= state.applied();) {
+    if (was_postponed(*block, state) && !COTERIE_MUTANT("flow-postponed-write-forgotten"))
+      postponed.insert(block->session);
+    if (postponed.contains(block->session)) {
+      ++block;
+    } else {
+      unapplied_bytes_ -= block->bytes.size();
+      block = unapplied_.erase(block);
+    }
+  }
+  if (!postponed.empty()) put_back(postponed);
 }
 
 }  // namespace coterie::node

@@ -8,7 +8,8 @@
 //
 // What is in the log may still be passed over by apply: the state keeps only so many bytes of
 // replies for a session until they are acknowledged. What follows a number that was passed over in
-// the log is passed over too, so it is taken in again when its node sends it again.
+// the log is passed over too, so it is taken in again when its node sends it again. What
+// apply postpones until keys are evicted, the queue itself puts into the log again.
 #pragma once
 
 #include <cstdint>
@@ -42,6 +43,10 @@ class ProposalQueue {
   // stand at `index`. Adds to `from` the nodes whose they are. Returns true when something was
   // appended.
   bool fill(PayloadBuilder& body, size_t bytes_max, Index index, std::set<NodeId>& from);
+  // After each entry.
+  void applied(const state::State& state);
+  // Of the blocks in entries that are not applied yet. Only a cache keeps track of them.
+  uint64_t unapplied_bytes() const { return unapplied_bytes_; }
 
  private:
   struct Block {
@@ -50,6 +55,7 @@ class ProposalQueue {
     uint64_t first_number;  // 0: it has none
     uint32_t requests;
     Payload bytes;
+    Index index = {};  // of its entry
   };
   struct InLog {
     uint64_t first_number;
@@ -64,11 +70,17 @@ class ProposalQueue {
   static void take_again_what_was_passed_over(SessionId session, Expected& expected,
                                               const state::State& state);
 
+  static bool was_postponed(const Block& block, const state::State& state);
+  void put_back(const std::set<SessionId>& sessions);
+
   std::map<SessionId, Expected> expected_;  // of each session that has sent to this leader
   std::vector<Block> blocks_;
   size_t filled_ = 0;  // of blocks_, already put into entries
   uint64_t bytes_ = 0;
   uint64_t requests_ = 0;
+  bool is_cache_ = false;
+  std::deque<Block> unapplied_;
+  uint64_t unapplied_bytes_ = 0;
 };
 
 }  // namespace coterie::node

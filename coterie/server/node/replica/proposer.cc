@@ -55,6 +55,7 @@ void Proposer::propose_entries(Now now) {
 }
 
 void Proposer::applied(const Entry& entry) {
+  proposals_.applied(core_.state);
   if (entry.kind == EntryKind::commands && entry.term == core_.raft.term()) cold_ = false;
   if (entry.kind == EntryKind::membership && !core_.applied_membership.context.empty())
     log_time_.set_majority(core_.applied_membership.majority());
@@ -101,10 +102,16 @@ void Proposer::propose(EntryKind kind, PayloadBuilder& body) {
   core_.step(raft::Propose{seal_entry(header, body)});
 }
 
+// For further writes in the log.
+uint64_t Proposer::room_bytes() const {
+  return std::min(catch_up_.room_bytes(),
+                  evictor_.room_bytes(core_.state, proposals_.unapplied_bytes()));
+}
+
 // REQUIRES: proposing()
 Instant Proposer::batch_closes_at() const {
   if (core_.entries_wait) return Instant::never();
-  if (proposals_.empty() || evictor_.holds_writes(core_.state) || catch_up_.room_bytes() == 0)
+  if (proposals_.empty() || evictor_.holds_writes(core_.state) || room_bytes() == 0)
     return Instant::never();
   // Keepalives alone would use it up within a day.
   if (core_.majority_room.is_last() && proposals_.requests() == 0) return Instant::never();
@@ -119,8 +126,8 @@ void Proposer::propose_batches(Now now) {
   propose_eviction();
   if (now.monotonic < batch_closes_at()) return;
   const uint64_t requests = proposals_.requests();
-  while (!proposals_.empty() && catch_up_.room_bytes() > 0) {
-    const uint64_t bytes_max = std::min(core_.options.entry_bytes, catch_up_.room_bytes());
+  while (!proposals_.empty() && room_bytes() > 0) {
+    const uint64_t bytes_max = std::min(core_.options.entry_bytes, room_bytes());
     PayloadBuilder body(entry_header_bytes + std::min(proposals_.bytes(), bytes_max) + 64);
     reserve_entry_header(body);
     std::set<NodeId> from;

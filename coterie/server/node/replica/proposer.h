@@ -39,6 +39,10 @@ class Proposer {
   // into the log, and what this one has put there since is known to the proposal queue.
   bool proposing() const { return leads_ && core_.state.applied_term() == core_.raft.term(); }
   bool holds_reads() { return evictor_.holds_reads(core_.state); }
+  // Writes wait because the data are far above the limit, and keys are being evicted.
+  bool waits_for_eviction() const {
+    return !proposals_.empty() && evictor_.room_bytes(core_.state, 0) == 0;
+  }
   std::optional<int64_t> leader_time_ms(Now now) const;
 
   ProposalQueue& queue() { return proposals_; }
@@ -49,6 +53,7 @@ class Proposer {
  private:
   bool may_propose() const;
   void propose(EntryKind kind, PayloadBuilder& body);
+  uint64_t room_bytes() const;
   Instant batch_closes_at() const;
   void propose_batches(Now now);
   void raise_feature_level();

@@ -53,7 +53,9 @@ void Reads::submit(Ticket ticket, const state::CommandDefinition& definition, ui
                    std::span<const std::string_view> args, bool stale, Now now,
                    state::Caller caller) {
   if (!stale && waiting_.empty()) waiting_.reserve(last_round_size_);
-  (stale ? stale_ : waiting_).push_back(make_read(ticket, definition, db, args, now, caller));
+  (stale ? stale_ : waiting_)
+      .emplace_back(make_read(ticket, definition, db, args, now, caller))
+      .stale = stale;
 }
 
 void Reads::refuse(Read& read, std::string_view error) {
@@ -84,25 +86,31 @@ void Reads::refuse_servable(Index applied, std::string_view error) {
 }
 
 template <class Container>
-bool Reads::cancel_in(Container& reads, Ticket ticket) {
+std::optional<Payload> Reads::cancel_in(Container& reads, Ticket ticket) {
   const auto found =
       std::lower_bound(reads.begin(), reads.end(), ticket,
                        [](const Read& read, Ticket wanted) { return read.ticket < wanted; });
-  if (found == reads.end() || found->ticket != ticket || !found->wanted) return false;
+  if (found == reads.end() || found->ticket != ticket || !found->wanted) return {};
   pending_bytes_ -= bytes_of(*found);
   found->wanted = false;
-  found->command = {};
-  return true;
+  return std::exchange(found->command, {});
 }
 
 // A client that leaves may cancel thousands, so it only marks them.
-bool Reads::cancel(Ticket ticket) {
-  if (cancel_in(waiting_, ticket) || cancel_in(stale_, ticket) || cancel_in(pipelined_, ticket))
-    return true;
+bool Reads::cancel(Ticket ticket) { return cancel_in(pipelined_, ticket) || recall(ticket); }
+
+std::optional<Recalled> Reads::recall(Ticket ticket) {
+  if (auto command = cancel_in(waiting_, ticket)) return Recalled{*std::move(command), false};
+  if (auto command = cancel_in(stale_, ticket)) return Recalled{*std::move(command), true};
   for (auto& [number, round] : rounds_) {
-    if (cancel_in(round.reads, ticket)) return true;
+    if (auto command = cancel_in(round.reads, ticket))
+      return Recalled{*std::move(command), round.stale};
   }
-  return std::erase_if(long_reads_, [&](const auto& read) { return read.first == ticket; }) > 0;
+  const auto sliced = std::ranges::find(long_reads_, ticket, &SlicedRead::ticket);
+  if (sliced == long_reads_.end()) return {};
+  Recalled request = std::move(sliced->request);
+  long_reads_.erase(sliced);
+  return request;
 }
 
 std::optional<uint64_t> Reads::begin_round(Now now) {
@@ -226,8 +234,10 @@ size_t Reads::serve_one(Read& read, const state::State& state) {
   state::name_read(state.data(), read.ticket);
   if (state::is_long_read(state, *read.definition, command.db(), args_)) {
     COTERIE_COVERAGE_MARK("reads: a long read in slices");
-    long_reads_.emplace_back(
-        read.ticket, state::LongRead(state, *read.definition, command.db(), args_, random_.next()));
+    long_reads_.push_back(
+        {read.ticket,
+         {bytes, read.stale},
+         state::LongRead(state, *read.definition, command.db(), args_, random_.next())});
     return 0;
   }
   answers_.emplace_back(read.ticket, state.read(*read.definition, command.db(), args_,
@@ -347,9 +357,9 @@ void Reads::serve(const state::State& state, uint16_t level_to_come, Now now) {
   std::erase_if(long_reads_, [&](auto& read) {
     if (running == 0) return false;
     --running;
-    auto reply = read.second.advance(share);
+    auto reply = read.work.advance(share);
     if (!reply) return false;
-    answers_.emplace_back(read.first, *std::move(reply));
+    answers_.emplace_back(read.ticket, *std::move(reply));
     return true;
   });
 }

@@ -4,7 +4,7 @@
 // a round fails they are asked again, until their time is over. They are served in the order of
 // their tickets, so that a pipeline never sees the data go back in time. Only so many bytes of
 // replies are made in a turn, so that those of a long pipeline leave while the next ones are made,
-// and a client that has too many unread is closed before the rest is made.
+// and the rest can be recalled if their client falls behind.
 #pragma once
 
 #include <cstdint>
@@ -43,6 +43,8 @@ class Reads {
               state::Caller caller = {});
   // False: it is not a read that waits.
   bool cancel(Ticket ticket);
+  // See Gateway::recall. Not for the reads between writes.
+  std::optional<Recalled> recall(Ticket ticket);
   // Those for which no round has begun get this error.
   void refuse_waiting(std::string_view error);
   // In place of serve(): those that need no later state than that at `applied` get this error.
@@ -95,6 +97,7 @@ class Reads {
     Payload command;  // as server/state/format/batch.h encodes it
     Instant deadline;
     bool wanted = true;
+    bool stale = false;
     uint32_t reply_bytes = 0;  // of a pipelined one, as estimated
   };
   // In order of their tickets.
@@ -107,6 +110,11 @@ class Reads {
     bool probe = false;
     Now began = {};  // unlike `asked`, it is never moved
     bool stale = false;
+  };
+  struct SlicedRead {
+    Ticket ticket = 0;
+    Recalled request;
+    state::LongRead work;
   };
   struct GrantedProbe {
     uint64_t number = 0;
@@ -122,7 +130,7 @@ class Reads {
   static void prefetch(const Container& reads, const state::State& state);
   size_t serve_one(Read& read, const state::State& state);
   template <class Container>
-  bool cancel_in(Container& reads, Ticket ticket);
+  std::optional<Payload> cancel_in(Container& reads, Ticket ticket);
   Read make_read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                  std::span<const std::string_view> args, Now now, state::Caller caller);
   void refuse(Read& read, std::string_view error);
@@ -139,7 +147,7 @@ class Reads {
   uint64_t pipelined_served_ = 0;
   uint64_t pipelined_bytes_of_turn_ = 0;  // of the replies that were made
   std::map<uint64_t, Round> rounds_;
-  std::vector<std::pair<Ticket, state::LongRead>> long_reads_;
+  std::vector<SlicedRead> long_reads_;
   std::vector<std::string_view> args_;  // of the read that is being served
   size_t last_round_size_ = 0;
   uint64_t next_round_ = 1;

@@ -46,6 +46,7 @@ class Replica {
   void read(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
             std::span<const std::string_view> args, bool stale, Now now, state::Caller caller = {});
   void cancel(Ticket ticket);
+  std::optional<Recalled> recall(Ticket ticket) { return reads_.recall(ticket); }
   bool unblock(Ticket ticket);
   void save(Ticket ticket);
   SaveStatus save_status() const;
@@ -174,6 +175,7 @@ class Replica {
   void apply(const Entry& entry);
   bool sends_own_writes() const { return last_leader_ && core_.options.remote_sessions == nullptr; }
   void watch_followers(Now now);
+  bool excuse_held_writes(Now now);
 
   ReplicaCore core_;
   Callbacks callbacks_;

@@ -102,6 +102,27 @@ void Lane::cancel(node::Ticket ticket) {
   }
 }
 
+std::optional<node::Recalled> Lane::recall(node::Ticket ticket) {
+  const auto found = std::ranges::lower_bound(queue_, ticket, {}, &Request::ticket);
+  if (found == queue_.end() || found->ticket != ticket || found->answered || found->blocking)
+    return {};
+  node::Recalled recalled{found->bytes, found->stale};
+  if (std::cmp_greater_equal(found - queue_.begin(), reach_)) {
+    if (found + 1 != queue_.end()) return {};
+    owner_.release(*found);
+    queue_.pop_back();
+    return recalled;
+  }
+  if (open_ > 0 && found->read_call == 0 && !found->early_reply) return {};
+  found->answered = true;  // so that it is dropped before the next round
+  found->early_reply.reset();
+  if (found->read_call != 0) {
+    routing_.groups.cancel(std::exchange(found->read_call, 0));
+    end_call();
+  }
+  return recalled;
+}
+
 bool Lane::unblock(node::Ticket ticket) {
   if (queue_.empty() || queue_.front().ticket != ticket || !queue_.front().blocking) return false;
   owner_.schedule(*this);
@@ -348,19 +369,21 @@ void Lane::send_reads(size_t number) {
   });
   std::vector<std::string_view> args;
   for (size_t i = 0; i < batch.requests.size(); ++i) {
-    const Request& request = *batch.requests[i];
+    Request& request = *batch.requests[i];
     const state::CommandView view = request.view();
     view.args(args);
-    routing_.groups.read(batch.group,
-                         {request.command, view.db(), args, view.caller(), request.stale, catalog_,
-                          request.ticket, at_any_replica},
-                         of_round([this, number, i](Reply reply) {
-                           on_read(batches_[number], i, std::move(reply));
-                         }));
+    request.read_call =
+        routing_.groups.read(batch.group,
+                             {request.command, view.db(), args, view.caller(), request.stale,
+                              catalog_, request.ticket, at_any_replica},
+                             of_round([this, number, i](Reply reply) {
+                               on_read(batches_[number], i, std::move(reply));
+                             }));
   }
 }
 
 void Lane::on_read(Batch& batch, size_t position, Reply reply) {
+  batch.requests[position]->read_call = 0;
   if (batch.stopped) return;
   batch.requests[position]->early_reply = std::move(reply);
   for (; batch.answered < batch.requests.size(); ++batch.answered) {

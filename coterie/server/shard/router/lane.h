@@ -39,6 +39,7 @@ class Lane {
   void begin(uint64_t key, bool ordered);
   void add(Request&& request) { queue_.push_back(std::move(request)); }
   void cancel(node::Ticket ticket);
+  std::optional<node::Recalled> recall(node::Ticket ticket);
   bool unblock(node::Ticket ticket);
 
   void turn(Instant now);

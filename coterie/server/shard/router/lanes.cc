@@ -161,6 +161,11 @@ bool Lanes::cancel(node::Ticket ticket) {
   return lane != nullptr;
 }
 
+std::optional<node::Recalled> Lanes::recall(node::Ticket ticket) {
+  Lane* lane = lane_of(ticket);
+  return lane == nullptr ? std::nullopt : lane->recall(ticket);
+}
+
 bool Lanes::unblock(node::Ticket ticket) {
   Lane* lane = lane_of(ticket);
   return lane != nullptr && lane->unblock(ticket);

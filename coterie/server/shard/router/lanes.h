@@ -35,6 +35,7 @@ class Lanes final : private Lane::Owner {
   // Both are false for a ticket that is in no lane.
   bool cancel(node::Ticket ticket);
   bool unblock(node::Ticket ticket);
+  std::optional<node::Recalled> recall(node::Ticket ticket);  // as in node::Gateway
 
   // Starts what can be started. Due in every turn before the groups send, and again if has_work().
   void turn();

@@ -39,6 +39,7 @@ struct Request {
 
   bool wanted = true;  // its client is still there
   bool answered = false;
+  CallId read_call = 0;                   // while a group is asked past the log
   std::optional<Reply> early_reply = {};  // of a read, until those before it have theirs
 
   state::CommandView view() const { return state::CommandView::trusted(bytes.view()); }

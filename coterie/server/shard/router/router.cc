@@ -29,6 +29,11 @@ void Router::cancel(node::Ticket ticket) {
   if (lanes_ == nullptr || !lanes_->cancel(ticket)) control_.cancel(ticket);
 }
 
+std::optional<node::Recalled> Router::recall(node::Ticket ticket) {
+  if (lanes_ != nullptr) return lanes_->recall(ticket);
+  return control_.replica() == nullptr ? std::nullopt : control_.replica()->recall(ticket);
+}
+
 bool Router::unblock(node::Ticket ticket) {
   return (lanes_ != nullptr && lanes_->unblock(ticket)) || control_.unblock(ticket);
 }

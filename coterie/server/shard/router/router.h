@@ -29,6 +29,7 @@ class Router final : public node::Gateway {
   node::Ticket read(node::Asker asker, const state::CommandDefinition& definition, uint8_t db,
                     Words args, bool stale, state::Caller caller) override;
   void cancel(node::Ticket ticket) override;
+  std::optional<node::Recalled> recall(node::Ticket ticket) override;
   bool unblock(node::Ticket ticket) override;
   node::Ticket ticket_of(uint64_t number) const override {
     return control_.replica()->session().ticket_of(number);

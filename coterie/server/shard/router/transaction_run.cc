@@ -420,6 +420,7 @@ void TransactionRun::ask_groups(std::map<GroupId, state::Rehearse> requests,
   const auto missing = std::make_shared<size_t>(requests.size());
   for (auto& [group, request] : requests) {
     request.id = attempt_->id();
+    request.divisible = plan_.requests.size() > 1;
     request.locks = attempt_->locks_in(group);
     const Payload bytes = state::encode(request);
     const std::string_view argument = bytes.view();
@@ -445,8 +446,12 @@ void TransactionRun::ask_groups(std::map<GroupId, state::Rehearse> requests,
 void TransactionRun::commit(Rehearsed rehearsed) {
   add_collection(rehearsed);
   for (const GroupId group : rehearsed.growing) {
-    if (const auto full = no_room_.find(group); full != no_room_.end())
-      return fail(reply_error(full->second), true);
+    if (const auto full = no_room_.find(group); full != no_room_.end()) {
+      if (full->second != state::no_room_before_eviction)
+        return fail(reply_error(full->second), true);
+      obstacle_ = group;
+      return restart(Routing::backoff(1));  // its own locks may be in the way of eviction
+    }
     // Only the home could refuse the commit. The others must apply whatever it has decided.
     if (routing_.groups.has_full_disks(group)) {
       return fail(reply_error(fmt::format("{} (group {})", node::disks_full_error, group)), true);

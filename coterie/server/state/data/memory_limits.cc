@@ -29,9 +29,21 @@ bool can_evict(const StateData& state) {
   return state.settings.maxmemory > 0 && evictable_keys(state) > 0;
 }
 
+uint64_t higher_limit_bytes(const StateData& state) {
+  return std::max(data_limit_bytes(state), state.settings.memory_ceiling);
+}
+
+// For the writes between two decisions to evict.
+uint64_t eviction_margin_bytes(const StateData& state) {
+  constexpr uint64_t margin_bytes_max = 32u << 20;
+  return std::min(working_bytes(state) / 2, margin_bytes_max);
+}
+
 // The data never grow beyond this, whatever is evicted later. REQUIRES: there is a limit
 uint64_t hard_limit_bytes(const StateData& state) {
-  return std::max(data_limit_bytes(state), state.settings.memory_ceiling) + working_bytes(state);
+  const bool postpones = state.has(Feature::postponed_writes) && can_evict(state);
+  return higher_limit_bytes(state) + (postpones ? eviction_margin_bytes(state) : 0) +
+         working_bytes(state);
 }
 
 }  // namespace
@@ -82,6 +94,17 @@ uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level) {
 
 uint64_t working_bytes(const StateData& state) {
   return working_bytes(state.settings.memory_ceiling, state.feature_level);
+}
+
+uint64_t eviction_mark_bytes(const StateData& state) {
+  if (!can_evict(state)) return UINT64_MAX;
+  return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
+}
+
+bool awaits_eviction(const StateData& state) {
+  return state.settings.maxmemory > 0 && state.has(Feature::postponed_writes) &&
+         counted_bytes(state) > higher_limit_bytes(state) + eviction_margin_bytes(state) &&
+         can_evict(state) && !COTERIE_MUTANT("flow-full-cache-refuses");
 }
 
 bool is_out_of_memory(const StateData& state) {

@@ -31,6 +31,13 @@ uint64_t evictable_keys(const StateData& state);
 uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level);
 uint64_t working_bytes(const StateData& state);  // below level 5, as if there were no ceiling
 
+// A full cache makes writers wait. The leader proposes writes only while the data stay below this mark.
+// UINT64_MAX: nothing can be evicted.
+uint64_t eviction_mark_bytes(const StateData& state);
+// From level 12 on: writes have added far more than their own size, so further ones are postponed
+// until keys have been evicted. A request that is not postponed has all of working_bytes() to grow by.
+bool awaits_eviction(const StateData& state);
+
 // Whether commands that may add data are refused now. Below level 5 the leader decides that.
 bool is_out_of_memory(const StateData& state);
 // The same within a transaction or script that began when `counted_before` bytes were counted. As

@@ -116,7 +116,23 @@ TEST_F(MemoryLimits, TheCeilingHoldsWithoutMaxmemoryAndComesThroughASnapshot) {
   EXPECT_EQ(run({"ONCE", "c", "1", "SET", "a", "1"}), "+OK\r\n");
 }
 
-TEST_F(MemoryLimits, WritesThatOutrunEvictionEndAtTheCeiling) {
+TEST_F(MemoryLimits, WritesThatOutrunEvictionArePostponedWhileKeysCanBeEvicted) {
+  set_ceiling(8 * mib);
+  run({"#8", "maxmemory", "8mb", "maxmemory-policy", "volatile-lru"});
+  run({"SET", "evictable", "v", "PX", "5000"});
+  EXPECT_EQ(refused_of_pipeline(bitmaps(32)), 0u);
+  EXPECT_LT(counted(), 11 * mib);
+  const uint64_t applied = log.last(session);
+  EXPECT_EQ(run({"SET", "k", "v"}), "");
+  EXPECT_EQ(log.last(session), applied);
+  log.stamp(log.now_ms + 6'000);
+  EXPECT_THAT(run({"SET", "k", "v"}), StartsWith("-OOM "));
+}
+
+TEST_F(MemoryLimits, BelowLevel12WritesThatOutrunEvictionEndAtTheCeiling) {
+  log.state = State();
+  log.feature_level = 11;
+  session = log.open(1);
   set_ceiling(8 * mib);
   run({"#8", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru"});
   EXPECT_EQ(refused_of_pipeline(bitmaps(6)), 0u);

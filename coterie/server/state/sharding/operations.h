@@ -140,6 +140,9 @@ struct Fetched {
   std::vector<uint32_t> large = {};  // positions among the keys that were asked for
 };
 
+// In Locked::no_room, from level 12 on: the transaction is to give up its locks and begin again.
+inline constexpr std::string_view no_room_before_eviction = "TRYAGAIN keys are being evicted";
+
 struct Locked {
   enum class Outcome : uint8_t { granted, busy, moved, behind, aborted, stale_epoch };
   Outcome outcome = Outcome::granted;
@@ -303,6 +306,10 @@ struct Rehearse {
   uint64_t fetch_bytes = 0;
   std::vector<Step> steps = {};  // to be tried on a copy of the state
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
+  // The steps are of separate commands, so large replies may be refused with an error.
+  bool divisible = false;
+
+  static constexpr size_t wire_fields_min = 6;
 };
 struct Rehearsed {
   bool holds_locks = false;  // false: not on this replica, or not any more
