@@ -104,6 +104,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) {
     return name.starts_with("login-") || name.starts_with("replay-") || name.starts_with("mixed-");
   });
+  // Likewise: flow_mutants_test.cc.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("flow-"); });
   // Likewise: offer_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("offer-"); });
   // So have these: disk_mutants_test.cc.

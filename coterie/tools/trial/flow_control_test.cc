@@ -5,11 +5,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "coterie/base/assert.h"
 #include "coterie/base/coverage_count.h"
 #include "coterie/server/connection/testing/flow_control_client.h"
 #include "coterie/server/node/node.h"
 #include "coterie/tools/sim/simulation.h"
+#include "coterie/tools/trial/flow_test_util.h"
 #include "coterie/tools/trial/plan_settings.h"
 
 namespace coterie::trial {
@@ -21,46 +21,6 @@ using testing::HasSubstr;
 
 constexpr uint32_t nodes = 3;
 constexpr Duration patience = seconds(60);  // of virtual time, for all pipelines of a run
-
-// A whole node and its clients, whose bytes it takes and gives in its turns.
-class FlowNode final : public world::Process {
- public:
-  FlowNode(world::World& world, const node::NodeOptions& options, const server::Settings& settings)
-      : world_(world), hub_(settings) {
-    auto started = node::Node::start(world, options, hub_);
-    COTERIE_ASSERT(started.has_value());
-    node_ = *std::move(started);
-    hub_.attach(node_->interfaces());
-  }
-
-  // REQUIRES: within a turn of the node
-  PipelineClient& connect(const PipelineClient::Way& way, std::string pipeline) {
-    clients_.push_back(std::make_unique<PipelineClient>(hub_, way, std::move(pipeline)));
-    return *clients_.back();
-  }
-  const server::Hub& hub() const { return hub_; }
-  const raft::Raft* raft() const {
-    return node_->control().replica() == nullptr ? nullptr : &node_->control().replica()->raft();
-  }
-
-  void on_frame(NodeId from, Payload frame) override { node_->on_frame(from, std::move(frame)); }
-  void on_link(NodeId peer, world::LinkChange change) override { node_->on_link(peer, change); }
-  void on_wake() override { node_->on_wake(); }
-  void end_turn() override {
-    bool moved = false;
-    for (const auto& client : clients_) moved |= client->server_reads();
-    hub_.turn(world_.now());
-    node_->end_turn();
-    for (const auto& client : clients_) moved |= client->server_sends();
-    if (moved || hub_.has_work()) world_.want_turn();
-  }
-
- private:
-  world::World& world_;
-  server::Hub hub_;
-  std::unique_ptr<node::Node> node_;
-  std::vector<std::unique_ptr<PipelineClient>> clients_;
-};
 
 // What one of the pipelines is, and what must come of it.
 struct Pipeline {
@@ -135,6 +95,7 @@ class ClusterRun {
       pipelines_.push_back(draw_pipeline(random_, number));
     plan_ = draw_cluster(seed, pipelines_);
     settings_.limits = draw_limits();
+    if (seed % 2 == 0) settings_.limits.output.window_bytes = 1 + mix_seed(seed, 2) % 100'000;
     settings_.warn = [this](const std::string& line) { lines_.push_back(line); };
     sim::SimOptions options = simulation_options(plan_);
     if (random_.chance(0.5))
@@ -243,6 +204,39 @@ TEST(ClusterFlowControl, EveryPipelineGetsItsRepliesOrIsClosedAtALimitThatItReac
   for (const char* path : {"replica: writes wait for the link to the leader",
                            "session: a gap was refused", "simulated send queue full"})
     EXPECT_GT(reached(path), 0u) << path;
+}
+
+TEST(BackPressure, AFullCacheRefusesNoWrite) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    for (const FlowCluster cluster : {FlowCluster{1, 0, seed}, {3, 0, seed}, {3, 3, seed}}) {
+      for (const Growth growth : {Growth::by_values, Growth::by_offsets, Growth::by_transactions}) {
+        EXPECT_EQ(writes_to_full_cache(cluster, growth), "")
+            << cluster.text() << ", growth " << static_cast<int>(growth);
+      }
+    }
+  }
+}
+
+TEST(BackPressure, TheLeaderPacesWritesAtOlderLevelsToo) {
+  EXPECT_EQ(writes_to_full_cache({.feature_level = 11}, Growth::by_values), "");
+}
+
+TEST(BackPressure, ClientsThatKeepReadingGetAllTheirLargeReplies) {
+  for (uint64_t seed = 1; seed <= 2; ++seed) {
+    for (const FlowCluster cluster : {FlowCluster{3, 0, seed}, {3, 3, seed}, {5, 3, seed}}) {
+      for (const Readers readers :
+           {Readers{.keys = 1}, {}, {.writes_between = true}, {.clients = 40, .reads = 8}}) {
+        EXPECT_EQ(large_reads(cluster, readers), "")
+            << cluster.text() << ", " << readers.clients << " clients, " << readers.keys
+            << " keys, mixed " << readers.writes_between;
+      }
+    }
+  }
+}
+
+TEST(BackPressure, AClientThatIsBehindMayWriteAllBeforeItReads) {
+  EXPECT_EQ(long_pipeline_behind_large_reads({}), "");
+  EXPECT_EQ(long_pipeline_behind_large_reads({.groups = 3}), "");
 }
 
 }  // namespace

@@ -80,8 +80,8 @@ void Reads::refuse_servable(Index applied, std::string_view error) {
     for (Read& read : at->second.reads) refuse(read, error);
     at = rounds_.erase(at);
   }
-  for (const auto& [ticket, read] : std::exchange(long_reads_, {}))
-    answers_.emplace_back(ticket, reply_error(error));
+  for (const SlicedRead& read : std::exchange(long_reads_, {}))
+    answers_.emplace_back(read.ticket, reply_error(error));
   more_to_serve_ = false;
 }
 

@@ -37,17 +37,22 @@ Duration Replica::excuse_own_work() {
 }
 
 // Writes that are held back wait as they would for a busy leader: no time limit runs.
+// False: it is too early to say so again.
+bool Replica::excuse_held_writes(Now now) {
+  if (!long_work_.tell_peers(now.monotonic)) return false;
+  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
+  if (core_.options.remote_sessions != nullptr && proposer_.leads())
+    core_.options.remote_sessions->holds_writes();
+  return true;
+}
+
 void Replica::watch_followers(Now now) {
   catch_up_.observe({core_.state.memory_bytes(), snapshotter_.files().making_at(),
                      snapshotter_.files().made_bytes()},
                     now.monotonic);
   const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
   core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
-  if (!catch_up_.slows_writers() || proposer_.queue().empty() ||
-      !long_work_.tell_peers(now.monotonic))
-    return;
-  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
-  if (core_.options.remote_sessions != nullptr) core_.options.remote_sessions->holds_writes();
+  if (!catch_up_.slows_writers() || proposer_.queue().empty() || !excuse_held_writes(now)) return;
   if (now.monotonic < slowed_note_at_) return;
   slowed_note_at_ = now.monotonic + slowed_note_interval;
   core_.io.log(world::LogLevel::warning,

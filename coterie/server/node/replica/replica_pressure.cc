@@ -21,10 +21,7 @@ void Replica::pass_on_wait(Now now) {
   core_.entries_wait = !to_apply_.empty() && !core_.apply_pace.allows_entry();
   if (!core_.entries_wait) return;
   COTERIE_COVERAGE_MARK("replica: entries wait for a frozen copy");
-  if (!long_work_.tell_peers(now.monotonic)) return;
-  excuse_requests(long_work_.on_busy(core_.options.raft.node, now.monotonic), now);
-  if (core_.options.remote_sessions != nullptr && proposer_.leads())
-    core_.options.remote_sessions->holds_writes();
+  excuse_held_writes(now);
 }
 
 }  // namespace coterie::node
