@@ -239,9 +239,9 @@ class PeerTlsTest(ClusterTest):
                 node.send(signal.SIGHUP)
             wait_until(lambda: all(links(node)["tls_peer_reloads"] > reloads[node] for node in cluster.nodes), "all nodes to reload")
             cluster[count].client().incr("count")
-        for node in cluster.nodes:
-            wait_until(lambda: node.log_text().rpartition("has reloaded")[2].count("with TLS") >= 2, f"node {node.number} to reopen its links")
-        self.wait_encrypted(cluster)
+            for node in cluster.nodes:
+                wait_until(lambda: node.log_text().rpartition("has reloaded")[2].count("with TLS") >= 2, f"node {node.number} to reopen its links")
+            self.wait_encrypted(cluster)
         self.assertEqual([node.client().get("count") for node in cluster.nodes], ["3"] * 3)
         self.assertEqual(terms(cluster), before)
         self.assertNotIn("the leader's connection closed", "".join(node.log_text() for node in cluster.nodes))

@@ -70,6 +70,7 @@ void OutgoingLink::begin_attempt() {
   attempt_began_ = loop_.now();
   state_ = State::resolving;
   tls_failure_.reset();
+  renews_when_up_ = false;
   timer_ = loop_.timers.at(loop_.now() + options_.peers.attempt_timeout,
                            [this] { attempt_timed_out(); });
 }
@@ -125,6 +126,9 @@ void OutgoingLink::prefer_tls() {
 void OutgoingLink::renew() {
   constexpr std::string_view reason = "the certificates were reloaded";
   if (state_ == State::waiting || state_ == State::resolving) return;
+  // The peer may have adopted this connection already, and would take its closing for a crash.
+  renews_when_up_ = state_ == State::greeting;
+  if (renews_when_up_) return;
   if (state_ != State::up) return dial_again(reason);
   if (timer_ != 0) return;
   timer_ = loop_.timers.at(loop_.now() + renewal_delay(options_, peer_),
@@ -272,6 +276,7 @@ void OutgoingLink::come_up() {
   loop_.log(tls_failure_ ? LogLevel::warning : LogLevel::info,
             fmt::format("connected to node {} at {}{}", peer_, address_, how));
   loop_.link_changed(peer_, LinkChange::outgoing_up);
+  if (renews_when_up_) renew();
 }
 
 // The peer never sends more than its answer; all that can be received is the end, and the

@@ -105,6 +105,7 @@ class OutgoingLink {
   bool writable_ = true;                     // false: wait until the socket is
   std::optional<std::string> break_reason_;  // break at the end of the turn
   bool taken_ = false;
+  bool renews_when_up_ = false;
   std::map<std::string, std::string> complaints_;  // by address: the same reason is logged once
 };
 
