@@ -12,14 +12,24 @@ namespace coterie::store {
 
 namespace {
 
+// A condensed record. Its entries count up to where the next piece begins.
+struct LogPiece {
+  const Record* record = nullptr;
+  uint32_t sequence = 0;
+
+  Index first() const { return record->entry.index; }
+};
+
 // The log as it is known from some place in the stream of records on.
 struct Run {
   bool known = false;
   bool after_hole = false;  // what stood before its first entry is not known
   Index first;              // of the first entry, or of the next one if there is none
-  std::vector<Entry> entries;
+  std::vector<LogPiece> pieces;
 
-  Index next() const { return first + entries.size(); }
+  Index next() const {
+    return pieces.empty() ? first : pieces.back().first() + pieces.back().record->count;
+  }
 };
 
 struct Link {
@@ -57,6 +67,7 @@ class LogAssembler {
   void lay_out();
   void read_forward();
   void read_record(const Record& record, uint32_t sequence);
+  void list_entries();
   void list_live();
   void judge_end();
   bool newest_is_lost(const SegmentScan& newest) const;
@@ -186,10 +197,9 @@ void LogAssembler::read_record(const Record& record, uint32_t sequence) {
       }
       if (!run_.known || index < run_.first) {
         run_ = {true, run_.after_hole, index, {}};
-      } else {
-        run_.entries.resize(static_cast<size_t>(index - run_.first));
       }
-      run_.entries.push_back(record.entry);
+      while (!run_.pieces.empty() && run_.pieces.back().first() >= index) run_.pieces.pop_back();
+      run_.pieces.push_back({&record, sequence});
       break;
     }
   }
@@ -312,15 +322,30 @@ void LogAssembler::connect() {
     return;
   }
   if (snapshot_ && run_.first <= snapshot_->index) {
-    const Entry& covered = run_.entries[static_cast<size_t>(snapshot_->index - run_.first)];
-    if (covered.term != snapshot_->term) {
+    const auto later =
+        std::ranges::upper_bound(run_.pieces, snapshot_->index, {}, &LogPiece::first);
+    if (std::prev(later)->record->entry.term != snapshot_->term) {
       COTERIE_COVERAGE_MARK("log contradicts the snapshot and is dropped");
       log_.reanchor = true;
       return;
     }
   }
   log_.next = run_.next();
-  log_.entries = std::move(run_.entries);
+  list_entries();
+}
+
+void LogAssembler::list_entries() {
+  LogOutline& outline = log_.outline;
+  for (const auto& [record, sequence] : run_.pieces) {
+    const Entry& entry = record->entry;
+    log_.places.add(
+        {entry.index, record->count, sequence, record->offset, record->end, record->entry_bytes},
+        0);
+    if (outline.terms.empty() || outline.terms.rbegin()->second != entry.term)
+      outline.terms[entry.index] = entry.term;
+    if (entry.kind == EntryKind::membership) outline.memberships.push_back(entry);
+    if (record->sought) outline.last_sought = entry.index;
+  }
 }
 
 // The segments of the chain up to where the log ends, and what they say up to there.
@@ -368,7 +393,41 @@ void LogAssembler::sort_segments() {
           : std::max({written, state_.newest_segment, state_.open_segment, state_.cut_segment});
 }
 
+bool continues_run(const Record& run, const Record& record) {
+  return run.kind == RecordKind::entry && record.kind == RecordKind::entry &&
+         record.offset == run.end && record.entry.index == run.entry.index + run.count &&
+         record.entry.term == run.entry.term;
+}
+
 }  // namespace
+
+void condense(SegmentScan& scan, const std::set<LogEnd>& borders, const LogLoading& loading) {
+  std::vector<Record> runs;
+  const auto joins_last_run = [&](const Record& record) {
+    if (runs.empty() || !continues_run(runs.back(), record)) return false;
+    const auto border = borders.upper_bound({scan.sequence, runs.back().offset});
+    return record.offset - runs.back().offset < scan.file_bytes / runs_per_segment &&
+           (border == borders.end() || *border >= LogEnd{scan.sequence, record.end});
+  };
+  for (Record& record : scan.records) {
+    Entry& entry = record.entry;
+    const bool is_membership = entry.kind == EntryKind::membership;
+    record.sought = record.kind == RecordKind::entry && loading.is_sought != nullptr &&
+                    loading.is_sought(entry);
+    record.entry_bytes = entry.bytes.size();
+    entry.bytes = is_membership ? Payload::copy_of(entry.bytes.view()) : Payload();
+    if (is_membership || record.sought || !joins_last_run(record)) {
+      runs.push_back(std::move(record));
+      continue;
+    }
+    Record& run = runs.back();
+    ++run.count;
+    run.entry_bytes += record.entry_bytes;
+    run.end = record.end;
+    run.prefix_crc = record.prefix_crc;
+  }
+  scan.records = std::move(runs);
+}
 
 AssembledLog assemble_log(std::vector<SegmentScan> scans, const StateRecord& state,
                           const std::optional<SnapshotFile>& snapshot) {

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,7 +29,8 @@ struct LiveSegment {
 };
 
 struct AssembledLog {
-  std::vector<Entry> entries;      // contiguous
+  EntryPlaces places;
+  LogOutline outline;              // of all its entries
   Index next = Index(1);           // of the next entry to be written
   bool damaged = false;            // entries that may have been acknowledged are lost
   bool reanchor = false;           // before the next entry a reset to `next` must be written
@@ -43,7 +45,12 @@ struct AssembledLog {
   std::vector<std::string> notes;
 };
 
-// `scans` ordered by sequence. `snapshot`: the one that will be used.
+// Drops the bytes of all entries but memberships, and joins the records of one term into runs, so that
+// the scans of a long log fit into memory. No run reaches across one of the `borders`, which must
+// include each place where the state or a later segment says that the log ends.
+void condense(SegmentScan& scan, const std::set<LogEnd>& borders, const LogLoading& loading);
+
+// `scans`: condensed, and ordered by sequence. `snapshot`: the one that will be used.
 AssembledLog assemble_log(std::vector<SegmentScan> scans, const StateRecord& state,
                           const std::optional<SnapshotFile>& snapshot);
 

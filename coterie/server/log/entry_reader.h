@@ -1,42 +1,43 @@
-// Reads entries back from the segments of a running log, a bounded piece at a time, for a reader that
-// is further behind than the entries in memory reach. It holds no segment: compaction may remove
-// the one that it needs.
+// Reads entries back from the places where they were written, and checks them as recovery does.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <memory>
+#include <string>
 #include <vector>
 
 #include "coterie/base/entry.h"
 #include "coterie/base/result.h"
-#include "coterie/server/log/log.h"
+#include "coterie/server/log/assemble_log.h"
+#include "coterie/server/log/recovery.h"
 
 namespace coterie::store {
 
+// One read of one file. It stays valid whatever happens to the log.
 class EntryReader {
  public:
-  using Done = std::function<void(Result<std::vector<Entry>>)>;
+  // For the entries of `run` from `first` on. REQUIRES: its segment is in `live`
+  EntryReader(const EntryRun& run, Index first, const std::vector<LiveSegment>& live,
+              const ReplicaId& replica);
 
-  // Begins in the segment that holds entry `first`. `log` outlives the reader.
-  EntryReader(const Log& log, Index first);
+  std::string file() const { return segment_name(run_.sequence); }
+  uint64_t offset() const { return run_.offset; }
+  uint64_t size_bytes() const { return run_.end - run_.offset; }
 
-  // The entries of about the next `bytes` of the files, in the order in which they were written.
-  // There may be none. They include entries before `first`, and entries that later ones have
-  // replaced: the caller tells those by their term. Fault::not_found: nothing more can be read.
-  // `done` may be called at once, and is not called after the reader is destroyed.
-  // REQUIRES: one read at a time
-  void read(uint64_t bytes, Done done);
+  // Takes what the disk has answered. Returns the entries before the first bad record, or Fault::io
+  // if there is none.
+  Result<std::vector<Entry>> entries_in(const Result<Payload>& piece) const;
 
  private:
-  void take(const Payload& piece, const DataKey& key, std::vector<Entry>& entries);
+  Result<Entry> entry_at(const Payload& piece, uint64_t& offset) const;
 
-  const Log& log_;
-  uint32_t sequence_ = 0;
-  uint64_t offset_ = 0;
-  uint64_t cut_record_bytes_ = 0;  // of the record at `offset_`, if the last piece ended within it
-  bool segment_ended_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  EntryRun run_;
+  Index first_;
+  uint32_t seed_;
+  DataKey key_;
 };
+
+// All entries of a log that was just recovered, from `first` on.
+Result<std::vector<Entry>> load_entries(const AssembledLog& log, Index first,
+                                        const ReplicaId& replica, const FileLoader& load);
 
 }  // namespace coterie::store

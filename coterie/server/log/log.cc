@@ -1,4 +1,4 @@
-// See log.h. The public face; the work is done in log_open.cc, log_write.cc and log_sync.cc.
+// See log.h. The public face; the work is done in log_open.cc, log_write.cc, log_read.cc and log_sync.cc.
 #include "coterie/server/log/log.h"
 
 #include <utility>
@@ -16,7 +16,9 @@ Log::Log(world::Disk& disk, LogOptions options, std::function<void(uint64_t)> on
 }
 Log::~Log() { impl_->phase = Impl::Phase::ended; }
 
-Result<Recovery> Log::open(SnapshotTaker* taker) { return impl_->open(taker); }
+Result<Recovery> Log::open(SnapshotTaker* taker, const LogLoading& loading) {
+  return impl_->open(taker, loading);
+}
 
 bool Log::recovered_is_durable() const {
   return impl_->phase != Impl::Phase::unopened && !impl_->recovery_unsynced;
@@ -59,6 +61,7 @@ void Log::reset(Index next) {
   log.next = next;
   log.gathered.push_back({log.gathered_number, {}, next});
   ++log.resets.submitted;
+  log.places = {};
 }
 
 void Log::close(std::function<void()> done) { impl_->close(std::move(done)); }

@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/result.h"
 #include "coterie/base/time.h"
+#include "coterie/server/log/entry_places.h"
 #include "coterie/server/log/keyring.h"
 #include "coterie/server/world/world.h"
 
@@ -112,6 +114,19 @@ class SnapshotTaker {
   virtual Result<void> finish() = 0;
 };
 
+// How much of the log Log::open() returns. It checks all of it, one segment at a time.
+struct LogLoading {
+  uint64_t bytes = UINT64_MAX;                // of the newest entries, but the last one at least
+  bool (*is_sought)(const Entry&) = nullptr;  // see LogOutline::last_sought
+};
+
+// What is known of entries that were not loaded.
+struct LogOutline {
+  std::map<Index, Term> terms;     // by the first index of each
+  std::vector<Entry> memberships;  // the entries of that kind
+  Index last_sought;               // in the whole log; 0: there is none
+};
+
 // What a data directory holds when it is opened.
 struct Recovery {
   std::optional<ReplicaIdentity>
@@ -126,8 +141,10 @@ struct Recovery {
   HardState hard_state;
   bool clean = true;                     // the last stop was clean, or every write was synced
   std::optional<SnapshotFile> snapshot;  // the newest that is whole and of use
-  std::vector<Entry> entries;            // contiguous, from just behind the snapshot or earlier
-  std::vector<std::string> notes;        // what was cut or found damaged, for the operator
+  // The log is contiguous, from just behind the snapshot or earlier. It ends with `entries`.
+  LogOutline outline;
+  std::vector<Entry> entries;
+  std::vector<std::string> notes;  // what was cut or found damaged, for the operator
 };
 
 class Log {
@@ -148,7 +165,10 @@ class Log {
   // with a note; the replica is then as wiped. Snapshots are shown to `taker`, if there is one,
   // from the newest on, until one is of use: that is Recovery::snapshot. One that is not is left
   // where it is.
-  Result<Recovery> open(SnapshotTaker* taker = nullptr);
+  Result<Recovery> open(SnapshotTaker* taker = nullptr, const LogLoading& loading = {});
+  // The entries that open() has found, from `first` on; none if that one is not among them.
+  // Synchronous as well. REQUIRES: it has found an identity, or a former one
+  Result<std::vector<Entry>> load(Index first) const;
   // What open() has returned is durable. A process that was killed leaves to the next one what the
   // kernel has not written yet, or never will: it is written again first, and until then nothing
   // may be said to others that depends on it. Writes wait by themselves; so does it, on a full
@@ -183,6 +203,14 @@ class Log {
   // call that writes follows.
   void close(std::function<void()> done);
 
+  const EntryPlaces& places() const;  // of the entries whose writes have completed
+  // Reads back about `bytes` of entries: `first` at least, and none behind `last`. Fault::not_found,
+  // perhaps at once: compact() or reset() has removed it. Any other fault is reported only when a start
+  // would take the loss for damage, not for a torn write. `done` is not called after close().
+  // REQUIRES: recovered_is_durable(), and the newest write of each of these entries is durable
+  using ReadDone = std::function<void(Result<std::vector<Entry>>)>;
+  void read(Index first, Index last, uint64_t bytes, ReadDone done) const;
+
   // The disk is full: writes wait, or soon will; or what open() has found waits to be settled. All
   // is tried again by flush().
   bool full() const;
@@ -211,7 +239,6 @@ class Log {
   const std::vector<std::string>& leftovers() const;
 
  private:
-  friend class EntryReader;
   struct Impl;
   std::shared_ptr<Impl> impl_;
 };

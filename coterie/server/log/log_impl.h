@@ -50,7 +50,7 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   Impl(world::Disk& disk_arg, const LogOptions& options_arg);
 
   // Opening: log_open.cc
-  Result<Recovery> open(SnapshotTaker* taker);
+  Result<Recovery> open(SnapshotTaker* taker, const LogLoading& loading);
   void adopt(RecoveredDirectory&& directory);
   void write_identity(const ReplicaIdentity& identity, std::function<void(Result<void>)> done);
   void rewrite_identity(const ReplicaIdentity& identity, std::function<void(Result<void>)> done);
@@ -77,8 +77,12 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   uint64_t encrypted_round_bytes() const;
   void write_chunk();
   void chunk_written(uint64_t end, Index low, size_t count, Result<void> result);
+  void note_places(uint64_t end, size_t count);
   void report(uint64_t number);
   void end_round();
+
+  // Reading back: log_read.cc
+  void read(Index first, Index last, uint64_t bytes, ReadDone done);
 
   // Syncing and ending: log_sync.cc
   void sync_segments(std::function<void()> done);
@@ -112,6 +116,7 @@ struct Log::Impl : std::enable_shared_from_this<Log::Impl> {
   std::function<void(Error)> on_failure;
   StateFile state;
   SegmentFiles segments;
+  EntryPlaces places;
   SyncLatency gauge;
 
   Phase phase = Phase::unopened;

@@ -37,7 +37,7 @@ void add_identity_rename(world::Disk& disk, std::vector<Step>& steps) {
 
 }  // namespace
 
-Result<Recovery> Log::Impl::open(SnapshotTaker* taker) {
+Result<Recovery> Log::Impl::open(SnapshotTaker* taker, const LogLoading& loading) {
   COTERIE_ASSERT(phase == Phase::unopened);
   COTERIE_TRY(files, disk.list());
   for (const world::FileInfo& file : files) {
@@ -49,7 +49,7 @@ Result<Recovery> Log::Impl::open(SnapshotTaker* taker) {
   const auto load = [&](std::string_view name, uint64_t offset, uint64_t size_bytes) {
     return disk.load_piece(name, offset, size_bytes);
   };
-  COTERIE_TRY(directory, recover_directory(files, load, taker, options.keys.get()));
+  COTERIE_TRY(directory, recover_directory(files, load, taker, options.keys.get(), loading));
   phase = Phase::unowned;
   Recovery recovery = std::move(directory.recovery);
   directory.recovery = {};
@@ -65,6 +65,7 @@ void Log::Impl::adopt(RecoveredDirectory&& directory) {
   if (!identity) return;
   state.adopt(identity->replica, found.state, found.state_spare_slot);
   segments.adopt(*identity, found.log, found.sequence_max);
+  places = found.log.places;
   synced_end = found.log.end;
   next = found.log.next;
   if (found.log.reanchor) {

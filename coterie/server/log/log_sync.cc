@@ -69,7 +69,9 @@ void Log::Impl::compact_now() {
   if (phase != Phase::ready || resets.durable < resets.submitted) return;
   segments.compact(compact_to);
   const std::vector<LiveSegment>& live = segments.live();
-  if (!live.empty()) unsynced.erase(unsynced.begin(), unsynced.lower_bound(live.front().sequence));
+  if (live.empty()) return;
+  places.drop_segments_before(live.front().sequence);
+  unsynced.erase(unsynced.begin(), unsynced.lower_bound(live.front().sequence));
 }
 
 // ReplicaIdentity that have not been begun are not written any more.

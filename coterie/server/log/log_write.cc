@@ -203,6 +203,7 @@ void Log::Impl::chunk_written(uint64_t end, Index low, size_t count, Result<void
     return;
   }
   if (!result) return fail_with(std::move(result).error());
+  note_places(end, count);
   segments.advance(end);
   if (options.fsync == FsyncMode::always) {
     segments.lower(segments.sequence(), low);
@@ -220,6 +221,24 @@ void Log::Impl::chunk_written(uint64_t end, Index low, size_t count, Result<void
   // A durable reset says that nothing before it is needed.
   if (reset_next) compact(reset_next);
   continue_round();
+}
+
+// Of the first `count` records of the round, which are the batch at segments.offset().
+void Log::Impl::note_places(uint64_t end, size_t count) {
+  const bool encrypted{segments.key()};
+  uint64_t offset = segments.offset() + (segments.begun() ? 0 : opening_bytes(encrypted));
+  uint64_t resets_to_come = resets.submitted - resets.written;
+  for (size_t i = 0; i < count; ++i) {
+    const uint64_t bytes = round[i].body_bytes();
+    const uint64_t behind = i + 1 == count ? end : offset + record_bytes(bytes, encrypted);
+    if (round[i].reset_next) {
+      --resets_to_come;
+    } else if (resets_to_come == 0) {
+      places.add({round[i].entry.index, 1, segments.sequence(), offset, behind, bytes},
+                 segments.segment_bytes() / runs_per_segment);
+    }
+    offset = behind;
+  }
 }
 
 void Log::Impl::end_round() {

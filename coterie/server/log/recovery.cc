@@ -7,6 +7,7 @@
 
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/log/backlog_format.h"
+#include "coterie/server/log/entry_reader.h"
 #include "coterie/server/log/identity_format.h"
 #include "coterie/server/log/segment_format.h"
 #include "coterie/server/log/snapshot.h"
@@ -165,9 +166,13 @@ Result<void> recover_snapshot(const std::vector<world::FileInfo>& files, const F
 
 Result<std::vector<SegmentScan>> scan_segments(const std::vector<world::FileInfo>& files,
                                                const FileLoader& load, const ReplicaId& replica,
-                                               const Keyring* keys) {
+                                               const Keyring* keys, const StateRecord& state,
+                                               const LogLoading& loading) {
   std::vector<SegmentScan> scans;
-  for (const world::FileInfo& file : files) {
+  std::set<LogEnd> borders{state.cut, state.end};
+  // The newest first, since each says where an earlier one ends.
+  for (size_t i = files.size(); i-- > 0;) {
+    const world::FileInfo& file = files[i];
     const auto sequence = segment_sequence(file.name);
     if (!sequence) continue;
     auto bytes = load_whole(file, load);
@@ -179,14 +184,17 @@ Result<std::vector<SegmentScan>> scan_segments(const std::vector<world::FileInfo
       continue;
     }
     COTERIE_TRY(scan, scan_segment(*bytes, *sequence, replica, keys));
+    if (scan.begun()) borders.insert(scan.records.front().opening);
+    condense(scan, borders, loading);
     scans.push_back(std::move(scan));
   }
+  std::ranges::reverse(scans);
   return scans;
 }
 
-Term newest_term(const std::vector<Entry>& entries) {
+Term newest_term(const LogOutline& outline) {
   Term newest;
-  for (const Entry& entry : entries) newest = std::max(newest, entry.term);
+  for (const auto& [first, term] : outline.terms) newest = std::max(newest, term);
   return newest;
 }
 
@@ -209,7 +217,7 @@ void conclude(RecoveredDirectory& out) {
         "recover` to see what can be saved");
     hard_state.damaged = true;
   }
-  const Term newest = newest_term(out.log.entries);
+  const Term newest = newest_term(out.log.outline);
   if (recovery.identity && newest > hard_state.term) {
     // The term is durable before any entry of it.
     lose_state(out, fmt::format("the state file says term {}, but the log holds entries of term {}",
@@ -229,7 +237,17 @@ void conclude(RecoveredDirectory& out) {
     hard_state.vote = {};
   }
   recovery.hard_state = hard_state;
-  recovery.entries = std::move(out.log.entries);
+}
+
+Result<void> load_newest_entries(const FileLoader& load, const ReplicaId& replica, uint64_t bytes,
+                                 RecoveredDirectory& out) {
+  const Index first = out.log.places.reach_back(out.log.next.previous(), bytes);
+  COTERIE_TRY(entries, load_entries(out.log, first, replica, load));
+  out.recovery.entries = std::move(entries);
+  LogOutline& outline = out.recovery.outline = std::move(out.log.outline);
+  outline.terms.erase(outline.terms.lower_bound(first), outline.terms.end());
+  std::erase_if(outline.memberships, [&](const Entry& entry) { return entry.index >= first; });
+  return {};
 }
 
 }  // namespace
@@ -253,7 +271,7 @@ Result<void> check_master_keys(const std::vector<world::FileInfo>& files, const 
 
 Result<RecoveredDirectory> recover_directory(const std::vector<world::FileInfo>& files,
                                              const FileLoader& load, SnapshotTaker* taker,
-                                             const Keyring* keys) {
+                                             const Keyring* keys, const LogLoading& loading) {
   RecoveredDirectory out;
   for (const world::FileInfo& file : files) {
     if (!is_log_file(file.name)) continue;
@@ -272,10 +290,11 @@ Result<RecoveredDirectory> recover_directory(const std::vector<world::FileInfo>&
   const ReplicaId replica = out.recovery.identity->replica;
   COTERIE_CHECK(recover_state(files, load, replica, out));
   COTERIE_CHECK(recover_snapshot(files, load, taker, keys, out));
-  COTERIE_TRY(scans, scan_segments(files, load, replica, keys));
+  COTERIE_TRY(scans, scan_segments(files, load, replica, keys, out.state, loading));
   out.log = assemble_log(std::move(scans), out.state, out.recovery.snapshot);
   out.sequence_max = std::max(out.sequence_max, out.state.newest_segment);
   conclude(out);
+  COTERIE_CHECK(load_newest_entries(load, replica, loading.bytes, out));
   return out;
 }
 

@@ -29,7 +29,7 @@ struct RecoveredDirectory {
   Recovery recovery;
   StateRecord state;  // as on the disk, and what recovery has found; when there is an identity
   unsigned state_spare_slot = 0;
-  AssembledLog log;                    // its entries are those of `recovery`
+  AssembledLog log;                    // its outline has gone to `recovery`
   uint32_t sequence_max = 0;           // of all segments that are there or were
   std::vector<std::string> all_files;  // of the log
   std::vector<std::string> useless;    // temporary files, bad snapshots, and those that are older
@@ -43,12 +43,14 @@ using FileLoader = std::function<Result<Payload>(std::string_view name, uint64_t
                                                  uint64_t size_bytes)>;
 
 // Fault::invalid: another format, another replica's file, or a master key that is not in `keys`.
-// Fault::io: identity or state cannot be read. The message says what to do. Otherwise something is
+// Fault::io: identity or state cannot be read, or an entry that was good a moment ago.
+// The message says what to do. Otherwise something is
 // recovered, if only that nothing can be.
 // `taker` may be null: see Log::open().
 Result<RecoveredDirectory> recover_directory(const std::vector<world::FileInfo>& files,
                                              const FileLoader& load, SnapshotTaker* taker = nullptr,
-                                             const Keyring* keys = nullptr);
+                                             const Keyring* keys = nullptr,
+                                             const LogLoading& loading = {});
 
 // Reads only the headers of segments and snapshots. Fault::invalid: one of them is intact and names
 // a master key that is not in `keys`. All other faults are left to recover_directory().

@@ -148,10 +148,14 @@ struct Record {
   RecordKind kind = RecordKind::entry;
   uint64_t offset = 0;
   uint64_t end = 0;         // where the next one is expected
-  Entry entry;              // of an entry; its bytes are a copy
+  Entry entry;              // of an entry; its bytes may be a slice of the file
   LogEnd opening;           // of an opening
   Index reset_next;         // of a reset
   uint32_t prefix_crc = 0;  // CRC32C of the file's bytes up to `end`
+  // After condense() in assemble_log.h, it stands for a run of entries that begins with `entry`.
+  uint64_t count = 1;
+  uint64_t entry_bytes = 0;  // of them all
+  bool sought = false;       // the first of them is
 };
 
 enum class SegmentTail : uint8_t {

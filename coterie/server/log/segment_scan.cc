@@ -230,10 +230,6 @@ Result<SegmentScan> scan_segment(const Payload& file, uint32_t sequence, const R
                                       "program that wrote it");
     }
     if (verdict == Verdict::good) {
-      // A copy, so that one entry does not keep the whole file in memory.
-      if (record.kind == RecordKind::entry && !scan.key) {
-        record.entry.bytes = Payload::copy_of(record.entry.bytes.view());
-      }
       offset = scan.end = record.end;
       prefix_crc = crc32c(file.view().substr(summed_bytes, offset - summed_bytes), prefix_crc);
       summed_bytes = offset;

@@ -5,7 +5,6 @@
 
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/replica/compaction.h"
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/raft/lone_machine.h"
 #include "coterie/server/state/all_commands.h"
@@ -14,6 +13,7 @@ namespace coterie::node::testing {
 namespace {
 
 constexpr uint64_t bound_bytes = 128u << 10;
+constexpr uint64_t memory_bytes = 32u << 10;
 constexpr uint64_t value_bytes = 2'000;
 constexpr uint64_t keys = 150;
 constexpr uint64_t writers = 4;
@@ -22,6 +22,7 @@ class Returning : public ::testing::Test {
  protected:
   void SetUp() override {
     cluster.options.replica.catch_up_log_bytes = bound_bytes;
+    cluster.options.replica.memory_log_bytes = memory_bytes;
     cluster.options.replica.raft.snapshot_chunk_bytes = 16u << 10;
     cluster.options.replica.request_timeout = seconds(1);
     for (uint64_t id = 1; id <= 3; ++id) {
@@ -59,7 +60,7 @@ class Returning : public ::testing::Test {
     });
   }
   void TearDown() override {
-    EXPECT_LE(log_bytes_most, bound_bytes + 3 * writers * value_bytes);
+    EXPECT_LE(log_bytes_most, memory_bytes);
     for (const auto& [ticket, reply] : cluster.at(leader)->replies) ASSERT_EQ(reply, "+OK\r\n");
   }
   const raft::Raft& machine() { return cluster.replica(leader)->raft(); }
@@ -84,7 +85,7 @@ TEST_F(Returning, AFollowerCatchesUpWhateverTheLoad) {
   ASSERT_TRUE(write_until([&] { return sent > sent_before + 4 * keys; }));
   EXPECT_EQ(lines_with("has installed the snapshot"), 1);
   EXPECT_FALSE(progress().snapshotting);
-  EXPECT_GE(progress().match.next(), machine().first_index());
+  EXPECT_GE(progress().match.next(), machine().first_stored());
   EXPECT_EQ(lines_with("writes are slowed"), 1);
   EXPECT_TRUE(cluster.run_until([&] { return cluster.whole(); }));
 }
@@ -111,7 +112,7 @@ TEST_F(Returning, AFollowerWithoutProgressDoesNotStopTheWriters) {
 // It still answers heartbeats, and snapshots are made for it again and again.
 TEST_F(Returning, AFollowerWhoseDiskHangsHoldsTheWritersUpOnlyOnce) {
   start_follower(0);
-  ASSERT_TRUE(write_until([&] { return progress().match > machine().first_index(); }));
+  ASSERT_TRUE(write_until([&] { return progress().match > machine().first_stored(); }));
   cluster.simulation.stall_disk(NodeId(follower));
   const uint64_t sent_before = sent;
   EXPECT_TRUE(
@@ -138,12 +139,10 @@ TEST(ReadReplicaThatIsDown, HoldsNeitherTheWritersNorTheLog) {
     write();
     leader.turn(raft::PeerDown{NodeId(2)});
 
-    CatchUp catch_up(*leader, bound_bytes, CatchUp::usual_patience);
+    const store::EntryPlaces places;
+    CatchUp catch_up(*leader, places, bound_bytes, CatchUp::usual_patience);
     catch_up.observe({}, leader.time);
     EXPECT_EQ(catch_up.first_needed() > leader->last_index(), read_replica);
-    Compaction compaction(*leader, {bound_bytes, 0, value_bytes});
-    compaction.advance(leader->commit());
-    EXPECT_EQ(compaction.first_needed(catch_up) > point + 10, read_replica);
   }
 }
 

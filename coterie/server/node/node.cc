@@ -150,6 +150,9 @@ void Node::end_turn() {
   if (only_control_works()) {
     end_turn_of_control();
   } else {
+    for (const auto& [id, group] : held_) {
+      if (Replica* replica = group->replica()) replica->set_replicas_of_node(held_.size());
+    }
     groups_->begin_turn();
     work_across_groups();
     groups_->run_replicas();

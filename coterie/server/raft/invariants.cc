@@ -76,7 +76,7 @@ Result<void> Invariants::check_leader(const Raft& machine, Seen& seen) {
   // speaks for those before.
   Index last = committed();
   while (last && committed_[last.value - 1].by_term >= machine.term()) last = last.previous();
-  if (!last || last < machine.first_index()) return {};
+  if (!last || last < machine.first_stored()) return {};
   if (machine.term_at(last) != committed_term(last)) {
     return broken(machine,
                   "leader completeness: entry {} of term {} was committed and is not in its log",
@@ -104,15 +104,19 @@ Result<void> Invariants::check_log(const Raft& machine, Seen& seen) {
   return {};
 }
 
+const Invariants::Content* Invariants::find_content(Index index, Term term) const {
+  if (slots_.size() < index.value) return nullptr;
+  const Slot& slot = slots_[index.value - 1];
+  if (slot.first.term == term) return &slot.first;
+  const auto other = std::ranges::find(slot.others, term, &Content::term);
+  return other == slot.others.end() ? nullptr : &*other;
+}
+
 Result<void> Invariants::check_content(const Raft& machine, const Entry& entry) {
   const Content content{entry.term, machine.term_at(entry.index.previous()), check_of(entry)};
   if (slots_.size() < entry.index.value) slots_.resize(entry.index.value);
   Slot& slot = slots_[entry.index.value - 1];
-  const Content* known = nullptr;
-  if (slot.first.term == entry.term) known = &slot.first;
-  for (const Content& other : slot.others) {
-    if (other.term == entry.term) known = &other;
-  }
+  const Content* known = find_content(entry.index, entry.term);
   if (known == nullptr) {
     if (!slot.first.term) {
       slot.first = content;
@@ -147,20 +151,25 @@ Result<void> Invariants::check_commit(const Raft& machine, Seen& seen) {
     return broken(machine, "holds a snapshot at {} of term {} that nobody committed", point,
                   machine.snapshot().term);
   }
-  for (Index i = std::max(seen.commit.next(), machine.first_index()); i <= commit; i = i.next()) {
-    const Entry& entry = *machine.entry_at(i);
+  for (Index i = std::max(seen.commit, point).next(); i <= commit; i = i.next()) {
+    const Entry* held = machine.entry_at(i);
+    const Term term = machine.term_at(i);
+    const Content* shown = find_content(i, term);
+    if (held == nullptr && shown == nullptr)
+      return broken(machine, "commits entry {} of term {}, which nobody has held", i, term);
+    const uint64_t check = held != nullptr ? check_of(*held) : shown->check;
     if (i > committed().next())
       return broken(machine, "commits {} before anybody committed what is before it", i);
     if (i > committed()) {
-      committed_.push_back({entry.term, check_of(entry), machine.term()});
+      committed_.push_back({term, check, machine.term()});
       continue;
     }
     const Committed& known = committed_[i.value - 1];
-    if (known.term != entry.term || known.check != check_of(entry)) {
+    if (known.term != term || known.check != check) {
       return broken(
           machine,
           "state machine safety: commits entry {} of term {}, where one of term {} was committed",
-          i, entry.term, known.term);
+          i, term, known.term);
     }
   }
   seen.commit = commit;

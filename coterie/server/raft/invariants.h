@@ -70,6 +70,7 @@ class Invariants {
     Term led;  // the term whose leadership was checked
   };
 
+  const Content* find_content(Index index, Term term) const;
   Seen& begin_incarnation(const Raft& machine);
   Result<void> check_hard_state(const Raft& machine, Seen& seen);
   Result<void> check_leader(const Raft& machine, Seen& seen);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -45,6 +46,11 @@ struct Recovered {
   // Contiguous, from snapshot.index + 1 or below it. When they do not agree with the snapshot, none
   // is used.
   std::vector<Entry> entries;
+  // The log may begin with entries that stay on the disk (Raft::unload_before). These are their terms,
+  // by the first index of each, and those of them that hold a membership.
+  // REQUIRES, if there are any: `entries` is not empty, and the whole log agrees with the snapshot.
+  std::map<Index, Term> unloaded_terms = {};
+  std::vector<Entry> unloaded_memberships = {};
 };
 
 // Whether recovered entries go on where the snapshot ends, or hold its last entry. A snapshot from
@@ -105,7 +111,7 @@ struct Compact {
 
 // Entries below keep_from leave memory, though no snapshot may hold them; their terms stay known.
 // Whoever releases entries makes a snapshot when Raft::wants_snapshot(). REQUIRES: the entry at
-// keep_from is durable and was given out as committed.
+// keep_from is durable and was given out as committed, or all that are released were unloaded.
 struct Release {
   Index keep_from;
 };
@@ -199,6 +205,7 @@ struct Effects {
   std::vector<Message> messages;
   std::vector<Write> writes;
   // Next in order; each exactly once per incarnation of the machine, after the snapshot's.
+  // Unloaded entries are left out: their owner reads them back.
   std::vector<Entry> committed;
   std::vector<ReadGrant> reads;
   std::vector<SnapshotRead> snapshot_reads;

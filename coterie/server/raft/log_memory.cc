@@ -32,14 +32,33 @@ void LogMemory::append(Entry entry) {
   entries_.push_back(std::move(entry));
 }
 
+void LogMemory::note_term(Index first, Term term) {
+  if (released_.empty() || released_.back().term != term) released_.push_back({first, term});
+}
+
+void LogMemory::append_unloaded(Index last, Term term) {
+  COTERIE_ASSERT(entries_.empty() && term >= base_term_);
+  if (last <= base_) return;
+  note_term(base_, base_term_);
+  note_term(first(), term);
+  unloaded_ += last.value - base_.value;
+  base_ = last;
+  base_term_ = term;
+}
+
 void LogMemory::truncate(Index from) {
-  COTERIE_ASSERT(from > base_);
+  COTERIE_ASSERT(from > (released_.empty() ? base_ : released_.front().first));
   if (from > last()) return;
   ++truncations_;
-  while (last() >= from) {
+  while (last() >= from && !entries_.empty()) {
     bytes_ -= entries_.back().bytes.size();
     entries_.pop_back();
   }
+  if (from > base_) return;
+  unloaded_ -= std::min(unloaded_, first().value - from.value);
+  base_term_ = term_at(from.previous());
+  base_ = from.previous();
+  while (released_.back().first > base_) released_.pop_back();
 }
 
 void LogMemory::pop_front() {
@@ -54,15 +73,25 @@ void LogMemory::drop_before(Index from) {
   if (from >= first()) released_.clear();
   while (released_.size() > 1 && released_[1].first < from) released_.erase(released_.begin());
   while (first() < from) pop_front();
+  forget_unloaded_before(from);
 }
 
 void LogMemory::release_before(Index from) {
+  unload_before(from);
+  forget_unloaded_before(from);
+}
+
+void LogMemory::unload_before(Index from) {
   COTERIE_ASSERT(from <= last().next());
-  while (first() < from) {
-    if (released_.empty() || released_.back().term != base_term_)
-      released_.push_back({base_, base_term_});
+  for (; first() < from; ++unloaded_) {
+    note_term(base_, base_term_);
     pop_front();
   }
+}
+
+// REQUIRES: from <= first()
+void LogMemory::forget_unloaded_before(Index from) {
+  unloaded_ = std::min(unloaded_, first().value - from.value);
 }
 
 void LogMemory::reset(Index base, Term base_term) {
@@ -71,7 +100,7 @@ void LogMemory::reset(Index base, Term base_term) {
   base_term_ = base_term;
   released_.clear();
   entries_.clear();
-  bytes_ = 0;
+  bytes_ = unloaded_ = 0;
 }
 
 void LogMemory::add_to(Digest& digest) const {
@@ -79,6 +108,7 @@ void LogMemory::add_to(Digest& digest) const {
     digest.add(run.first.value);
     digest.add(run.term.value);
   }
+  if (unloaded_ > 0) digest.add(unloaded_);
   digest.add(base_.value);
   digest.add(base_term_.value);
   digest.add(entries_.size());

@@ -1,7 +1,7 @@
 // LogMemory holds the entries that a machine keeps in memory: all behind a base, of which only
 // index and term are still known. Entries are appended at the end, truncated there where a leader's
 // log differs, and dropped at the front once a snapshot has them. Before that they may be
-// released at the front, which leaves their terms.
+// released at the front, which leaves their terms, or unloaded: then they are still on the disk.
 //
 // Properties: 1. indexes are contiguous from base + 1; 2. terms do not fall.
 #pragma once
@@ -21,6 +21,8 @@ class LogMemory {
   LogMemory(Index base, Term base_term) : base_(base), base_term_(base_term) {}
 
   Index base() const { return base_; }
+  // The entries behind it, up to base(), are unloaded.
+  Index stored_base() const { return Index(base_.value - unloaded_); }
   Term base_term() const { return base_term_; }
   Index first() const { return base_.next(); }
   Index last() const { return base_ + entries_.size(); }
@@ -35,12 +37,16 @@ class LogMemory {
 
   // REQUIRES: entry.index == last() + 1, entry.term >= last_term()
   void append(Entry entry);
-  // Drops all from `from` on. REQUIRES: base() < from
+  // Unloaded entries of one term, up to `last`. REQUIRES: no entry is in memory
+  void append_unloaded(Index last, Term term);
+  // Drops all from `from` on. REQUIRES: the term before `from` is known
   void truncate(Index from);
   // Drops all below `from`. REQUIRES: from <= last() + 1
   void drop_before(Index from);
   // The same, but term_at() goes on knowing them.
   void release_before(Index from);
+  // The same, but stored_base() stays.
+  void unload_before(Index from);
   // Drops everything; the log goes on behind (base, term).
   void reset(Index base, Term base_term);
 
@@ -53,10 +59,13 @@ class LogMemory {
   };
 
   void pop_front();
+  void note_term(Index first, Term term);
+  void forget_unloaded_before(Index from);
 
   std::vector<TermRun> released_;  // each up to the next, the last one up to the base
   Index base_;
   Term base_term_;
+  uint64_t unloaded_ = 0;
   std::deque<Entry> entries_;
   uint64_t bytes_ = 0;
   uint64_t truncations_ = 0;

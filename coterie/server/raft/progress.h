@@ -27,7 +27,7 @@ struct Progress {
     uint64_t bytes = 0;
   };
   struct Snapshot {
-    SnapshotPoint point;          // index 0: none reaches the entries in memory yet
+    SnapshotPoint point;          // index 0: none reaches the stored entries yet
     uint64_t acked_bytes = 0;     // the follower has it up to here
     uint64_t sent_bytes = 0;      // and was sent it up to here
     uint64_t reported_bytes = 0;  // where it last said it is

@@ -33,6 +33,21 @@ LogMemory recovered_log(const SnapshotPoint& snapshot, std::vector<Entry>& entri
   return log;
 }
 
+// The part before recovered.entries. Its base is chosen as above.
+LogMemory unloaded_log(const Recovered& recovered) {
+  const SnapshotPoint& snapshot = recovered.snapshot;
+  const std::map<Index, Term>& terms = recovered.unloaded_terms;
+  auto run = terms.begin();
+  LogMemory log = run->first > snapshot.index ? LogMemory(snapshot.index, snapshot.term)
+                                              : LogMemory(run->first, run->second);
+  while (run != terms.end()) {
+    const Term term = run->second;
+    const Index end = ++run == terms.end() ? recovered.entries.front().index : run->first;
+    log.append_unloaded(end.previous(), term);
+  }
+  return log;
+}
+
 }  // namespace
 
 bool agrees(const SnapshotPoint& snapshot, const std::vector<Entry>& entries) {
@@ -47,7 +62,8 @@ Raft::Raft(const Options& options, Recovered recovered, Now now)
     : options_(options),
       random_(options.seed),
       hard_state_(recovered.hard_state),
-      log_(recovered_log(recovered.snapshot, recovered.entries)),
+      log_(recovered.unloaded_terms.empty() ? recovered_log(recovered.snapshot, recovered.entries)
+                                            : unloaded_log(recovered)),
       snapshot_(recovered.snapshot),
       memberships_(bootstrap(recovered.snapshot)),
       commit_(recovered.snapshot.index),
@@ -57,12 +73,16 @@ Raft::Raft(const Options& options, Recovered recovered, Now now)
   COTERIE_ASSERT(options.heartbeat_interval * 2 < options.election_timeout_min);
   COTERIE_ASSERT(options.election_timeout_min < options.election_timeout_max);
   COTERIE_ASSERT(options.in_flight_messages_max > 0 && options.snapshot_chunks_max > 0);
-  for (Entry& entry : recovered.entries) {
+  const auto note_membership = [this](const Entry& entry) {
     if (entry.kind == EntryKind::membership && entry.index > snapshot_.index) {
       Result<Membership> membership = Membership::from_entry(entry);
       COTERIE_ASSERT(membership.has_value());  // a leader has proposed it, and its CRC is right
       memberships_.append(entry.index, *std::move(membership));
     }
+  };
+  for (const Entry& entry : recovered.unloaded_memberships) note_membership(entry);
+  for (Entry& entry : recovered.entries) {
+    note_membership(entry);
     log_.append(std::move(entry));
   }
   if (hard_state_.term < log_.last_term()) {
@@ -203,7 +223,7 @@ void Raft::on(PeerUp&& input, Turn&) {
   if (peer.snapshotting) {
     peer.snapshot.sent_bytes = peer.snapshot.acked_bytes;
   } else {
-    start_probing(peer, peer.match.next());
+    probe_anew(peer, peer.match.next());
   }
 }
 
@@ -232,12 +252,12 @@ void Raft::on(Compact&& input, Turn&) {
 }
 
 void Raft::on(Release&& input, Turn& turn) {
-  COTERIE_ASSERT(input.keep_from <= emitted_ && input.keep_from <= durable_index_);
+  COTERIE_ASSERT(input.keep_from <= std::max(log_.first(), std::min(emitted_, durable_index_)));
   log_.release_before(input.keep_from);
   for (auto& [node, peer] : progress_) {
     // The log would not go on from the snapshot that it is being sent.
     const Index sent = peer.snapshot.point.index;
-    if (peer.snapshotting && sent && sent < log_.base()) start_snapshot(peer, turn);
+    if (peer.snapshotting && sent && sent < log_.stored_base()) start_snapshot(peer, turn);
   }
 }
 

@@ -22,6 +22,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -70,6 +71,15 @@ class Raft {
   // This replica knows that its removal is committed. If a peer has only told it so, it forgets
   // that in a restart and is told again. Learners that were away are not told.
   bool removed() const;
+
+  // Entries below `keep_from` leave memory, but remain in the log until a Release or Compact: the
+  // owner can read them from its disk. REQUIRES: they are durable, and the last entry stays
+  void unload_before(Index keep_from);
+  // The entry at peer.next is unloaded, and that follower waits for it.
+  bool needs_unloaded(const Progress& peer) const;
+  // Sends as many as that follower needs and can take. REQUIRES: they are contiguous, and in the log
+  void send_unloaded(NodeId to, std::span<const Entry> entries, Now now, Effects& out);
+  Index first_stored() const { return log_.stored_base().next(); }  // in memory or unloaded
 
   Role role() const;
   Term term() const;
@@ -225,7 +235,9 @@ class Raft {
   void accepted(Progress& peer, const AppendReply& reply, Turn& turn);
   void start_probing(Progress& peer, Index next);
   void replicate_to(Progress& peer, Turn& turn);
-  void send_append(Progress& peer, bool with_entries, Turn& turn);
+  void send_append(Progress& peer, bool with_entries, Turn& turn,
+                   std::span<const Entry> unloaded = {});
+  bool may_send_entries(Progress& peer, Instant now) const;
   void send_heartbeat(Progress& peer, Turn& turn);
   void heartbeat(Turn& turn);
   bool window_open(const Progress& peer) const;
@@ -240,6 +252,9 @@ class Raft {
   void advance_commit();
   Index held_without_leader() const;
   bool wants_notice(Progress& peer, Turn& turn) const;
+
+  // unloaded_entries.cc
+  void probe_anew(Progress& peer, Index next);
 
   // long_work.cc
   void on(PeerBusy&& input, Turn& turn);

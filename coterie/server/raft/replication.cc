@@ -78,6 +78,10 @@ bool Raft::window_open(const Progress& peer) const {
          peer.in_flight_bytes < options_.in_flight_bytes_max;
 }
 
+bool Raft::may_send_entries(Progress& peer, Instant now) const {
+  return !holds_back() && window_open(peer) && !waits_for_copy_rate(peer, now);
+}
+
 void Raft::replicate_to(Progress& peer, Turn& turn) {
   peer.paced_until = Instant::never();
   if (!peer.member.replica || awaits_its_removal(peer)) {
@@ -85,7 +89,7 @@ void Raft::replicate_to(Progress& peer, Turn& turn) {
     return;
   }
   if (peer.snapshotting) return read_snapshot(peer, turn);
-  if (peer.next.previous() < log_.base()) return start_snapshot(peer, turn);
+  if (peer.next.previous() < log_.stored_base()) return start_snapshot(peer, turn);
   if (peer.probing) {
     if (!peer.probe_sent) send_append(peer, !holds_back(), turn);
     return;
@@ -94,14 +98,15 @@ void Raft::replicate_to(Progress& peer, Turn& turn) {
     peer.paced_until = until;
     return;
   }
-  while (!holds_back() && peer.next <= log_.last() && window_open(peer) &&
-         !waits_for_copy_rate(peer, turn.now.monotonic))
+  while (peer.next <= log_.last() && may_send_entries(peer, turn.now.monotonic) &&
+         peer.next >= log_.first())
     send_append(peer, true, turn);
   if (wants_notice(peer, turn)) send_append(peer, false, turn);
 }
 
-// REQUIRES: the entry before peer.next is known.
-void Raft::send_append(Progress& peer, bool with_entries, Turn& turn) {
+// REQUIRES: the entry before peer.next is known, and `unloaded` is empty or begins at peer.next.
+void Raft::send_append(Progress& peer, bool with_entries, Turn& turn,
+                       std::span<const Entry> unloaded) {
   Append append;
   append.previous_index = peer.next.previous();
   append.previous_term = log_.term_at(append.previous_index);
@@ -117,7 +122,10 @@ void Raft::send_append(Progress& peer, bool with_entries, Turn& turn) {
   uint64_t bytes = 0;
   Index last = append.previous_index;
   while (with_entries && last < log_.last()) {
-    const Payload& record = log_.at(last.next())->bytes;
+    const size_t count = append.entries.size();
+    const Entry* entry = count < unloaded.size() ? &unloaded[count] : log_.at(last.next());
+    if (entry == nullptr) break;
+    const Payload& record = entry->bytes;
     if (bytes > 0 && bytes + record.size() > bytes_max) break;
     append.entries.push_back(record);
     bytes += record.size();
@@ -163,7 +171,7 @@ void Raft::heartbeat(Turn& turn) {
     peer.recently_active = !peer.down && now - peer.heard_at < options_.election_timeout_max;
     if (peer.snapshotting) retry_snapshot(peer, turn);
     // Otherwise it gets the log, unless a snapshot is due: flush starts it.
-    const bool fed = !peer.snapshotting && peer.next.previous() >= log_.base();
+    const bool fed = !peer.snapshotting && peer.next.previous() >= log_.stored_base();
     if (fed && peer.probing && peer.probe_sent) {
       send_append(peer, false, turn);  // asked again, without its entries
     } else if (fed && !peer.probing && peer.match.next() < peer.next &&
@@ -195,7 +203,7 @@ Progress* Raft::heard_peer(const Message& message, bool damaged, uint64_t incarn
       const Index next = peer.match.next();
       peer.match = Index();
       peer.damaged = false;
-      if (!peer.snapshotting) start_probing(peer, next);
+      if (!peer.snapshotting) probe_anew(peer, next);
     }
     peer.incarnation = incarnation;
   }
@@ -232,8 +240,10 @@ void Raft::refused(Progress& peer, const AppendReply& reply) {
   if (peer.probing && reply.rejected != peer.next.previous()) return;  // of an earlier probe
   if (reply.rejected > log_.last()) return;                            // not ours
   Index agree = std::min(reply.hint_index, log_.last());
-  while (agree > log_.base() && log_.term_at(agree) > reply.hint_term) agree = agree.previous();
-  if (agree == log_.base() && agree && log_.base_term() > reply.hint_term) agree = agree.previous();
+  while (agree > log_.stored_base() && log_.term_at(agree) > reply.hint_term)
+    agree = agree.previous();
+  if (agree == log_.stored_base() && agree && log_.term_at(agree) > reply.hint_term)
+    agree = agree.previous();
   if (!peer.probing) COTERIE_COVERAGE_MARK("append refused in the stream");
   start_probing(peer, std::max(agree, peer.match).next());
 }
@@ -245,7 +255,7 @@ void Raft::accepted(Progress& peer, const AppendReply& reply, Turn& turn) {
   peer.match = std::max(peer.match, reply.durable);
   peer.next = std::max(peer.next, reply.matched.next());
   if (peer.snapshotting) {
-    if (reply.matched < log_.base()) return;
+    if (reply.matched < log_.stored_base()) return;
     COTERIE_COVERAGE_MARK("follower caught up without its snapshot");
     note(turn, false, fmt::format("node {} needs no snapshot any more", peer.member.node));
     start_probing(peer, peer.next);
@@ -520,8 +530,8 @@ void Raft::send(const Member& to, Term as_of, Body body, Turn& turn) {
 void Raft::emit_committed(Turn& turn) {
   while (emitted_ < commit_) {
     votes_cast_ = 0;
-    emitted_ = emitted_.next();
-    turn.out.committed.push_back(*log_.at(emitted_));
+    emitted_ = std::clamp(log_.base(), emitted_.next(), commit_);
+    if (const Entry* entry = log_.at(emitted_)) turn.out.committed.push_back(*entry);
   }
 }
 

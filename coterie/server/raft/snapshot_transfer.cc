@@ -15,7 +15,7 @@ namespace coterie::raft {
 
 // Only once the follower has answered probe_first_entry(), and is still waiting.
 bool Raft::wants_snapshot() const {
-  if (snapshot_.index >= log_.base()) return false;
+  if (snapshot_.index >= log_.stored_base()) return false;
   return std::any_of(progress_.begin(), progress_.end(), [](const auto& each) {
     const Progress& peer = each.second;
     return peer.snapshotting && peer.recently_active && peer.answered_at > peer.snapshot.moved_at;
@@ -31,7 +31,7 @@ bool Raft::sends_snapshot() const {
 
 // A follower may hold more than its leader knows, and then needs no snapshot.
 void Raft::probe_first_entry(Progress& peer, Turn& turn) {
-  peer.next = std::max(peer.next, log_.first());
+  peer.next = std::max(peer.next, first_stored());
   send_append(peer, false, turn);
 }
 
@@ -40,21 +40,21 @@ void Raft::start_snapshot(Progress& peer, Turn& turn) {
   peer.snapshotting = true;
   peer.snapshot = Progress::Snapshot();
   peer.snapshot.moved_at = peer.snapshot.acked_at = turn.now.monotonic;
-  if (snapshot_.index < log_.base()) {
+  if (snapshot_.index < log_.stored_base()) {
     COTERIE_COVERAGE_MARK("follower waits for a newer snapshot");
     return probe_first_entry(peer, turn);
   }
   peer.snapshot.point = snapshot_;
   note(turn, false,
        fmt::format("sends node {} a snapshot up to {}: its log ends before {}", peer.member.node,
-                   snapshot_.index, log_.first()));
+                   snapshot_.index, first_stored()));
   read_snapshot(peer, turn);
 }
 
 void Raft::read_snapshot(Progress& peer, Turn& turn) {
   Progress::Snapshot& sending = peer.snapshot;
   if (!sending.point.index) {
-    if (snapshot_.index >= log_.base()) start_snapshot(peer, turn);
+    if (snapshot_.index >= log_.stored_base()) start_snapshot(peer, turn);
     return;
   }
   if (sending.reading || (sending.total_bytes > 0 && sending.sent_bytes >= sending.total_bytes))
@@ -126,7 +126,7 @@ void Raft::handle(const Message& message, SnapshotReply& reply, Turn& turn) {
     COTERIE_COVERAGE_MARK("snapshot sent");
     note(turn, false,
          fmt::format("node {} has installed the snapshot up to {}", peer.member.node, reply.index));
-    return start_probing(peer, std::max(peer.match, reply.index).next());
+    return probe_anew(peer, std::max(peer.match, reply.index).next());
   }
   if (reply.refused) {
     COTERIE_COVERAGE_MARK("snapshot started again");

@@ -39,9 +39,7 @@ void MemoryGuard::fit(node::ReplicaOptions& options) {
   options.memory_ceiling = plan_.announced.cautious;
   options.ceiling_percent = plan_.announced.percent;
   options.applying = crash_record_.applying();
-  lower(options.catch_up_log_bytes, plan_.log);
-  lower(options.snapshot_log_bytes, plan_.log / 2);
-  lower(options.keep_log_bytes, plan_.log / 8);
+  lower(options.memory_log_bytes, plan_.log);
 }
 
 void MemoryGuard::fit(Settings& settings) const {

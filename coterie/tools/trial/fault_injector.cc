@@ -97,7 +97,20 @@ bool FaultInjector::may_lose_data(NodeId node) const {
   return voters >= 3 && whole(node) && all_are_whole();
 }
 
+// A write has gone astray, and the node has noticed when it needed the entry again.
+bool FaultInjector::stopped_for_lost_entry(NodeId node) const {
+  if (!astray_.contains(node)) return false;
+  const auto reason = simulation_.stop_reason(node);
+  return reason && reason->find("cannot be read back") != std::string::npos;
+}
+
 void FaultInjector::look() {
+  for (const NodeId node : nodes_) {
+    if (!stopped_for_lost_entry(node)) continue;
+    simulation_.after(milliseconds(1), [this, node] {
+      if (stopped_for_lost_entry(node)) simulation_.start(node);
+    });
+  }
   look_in_storm();
   look_at_lagging();
   look_at_hanging_log();
@@ -127,6 +140,7 @@ std::optional<std::string> FaultInjector::unexplained_stop() const {
     // Who is joining cannot do so on a full disk, and says so.
     const bool joining = (!been_whole_ || damaged_.contains(node) || members_ != nullptr) &&
                          !(reason && reason->starts_with("group "));  // a data group waits instead
+    if (stopped_for_lost_entry(node)) continue;
     if (reason && members_ != nullptr && members_->explains_stop(node)) continue;
     if (reason && !may_stop(node) && !(joining && full_.contains(node)))
       return fmt::format("node {} stopped: {}", node, *reason);

@@ -151,6 +151,7 @@ class FaultInjector {
   void write_in_vain(const PlannedFault& fault, NodeId node);
   void kill_damaged(const PlannedFault& fault);
   bool misdirect(const PlannedFault& fault);
+  bool stopped_for_lost_entry(NodeId node) const;
   bool will_hear_of_failed_sync(NodeId node);
   void let_sync(NodeId node);
   void undo_later(const PlannedFault& fault, std::function<void()> undo);

@@ -82,7 +82,7 @@ bool FaultInjector::lag(const PlannedFault& fault) {
 // Whether the leader has nothing else for who is kept away.
 bool FaultInjector::needs_snapshot(const raft::Raft& leader) const {
   const raft::Raft& behind = *raft_of(simulation_, lagging_->node);
-  if (!lagging_->led) return leader.first_index() > behind.last_index().next();
+  if (!lagging_->led) return leader.first_stored() > behind.last_index().next();
   // Its log may be longer than that of the others, and differ.
   const auto peer = leader.progress().find(lagging_->node);
   return peer != leader.progress().end() && peer->second.snapshotting;

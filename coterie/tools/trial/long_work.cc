@@ -132,7 +132,7 @@ bool LongWorkChecks::check_catch_up() {
   const auto is_fed_by_log = [&] {
     const auto peer = progress.find(behind);
     return peer != progress.end() && !peer->second.snapshotting && !peer->second.probing &&
-           peer->second.match.next() >= replica(from).raft().first_index();
+           peer->second.match.next() >= replica(from).raft().first_stored();
   };
   if (!run_until_([&] { return link.connected(); }, answer_time))
     return broken("a follower that has returned is not connected to");
@@ -141,11 +141,19 @@ bool LongWorkChecks::check_catch_up() {
     if (!write_under_load(bound_bytes * 4, answer_time, "while a follower catches up"))
       return false;
   }
+  const auto lag_bytes = [&] {
+    const auto peer = progress.find(behind);
+    const Index has = peer == progress.end() ? Index() : peer->second.match;
+    return replica(from).log().places().bytes_between(has.next(), Index(UINT64_MAX));
+  };
+  const uint64_t lag_before = lag_bytes();
   for (int round = 0; round < 4; ++round) {
     if (!is_fed_by_log())
       return broken(fmt::format("node {} does not catch up while clients write", behind));
     if (!write_under_load(bound_bytes, answer_time, "while a follower catches up")) return false;
   }
+  if (lag_bytes() > lag_before + bound_bytes * 3 / 2)
+    return broken(fmt::format("node {} falls ever further behind while clients write", behind));
   link.set_options(usual);
 
   simulation_.stall_disk(behind);
@@ -163,17 +171,18 @@ bool LongWorkChecks::write_under_load(uint64_t bytes, Duration within,
   if (!node) return broken("the leader is lost " + situation);
   const raft::Raft& raft = replica(node).raft();
   const uint64_t bound_bytes = log_bound_bytes();
+  const uint64_t memory_bytes = node_of(simulation_, node)->options().replica.memory_log_bytes;
   const uint64_t write_bytes = bound_bytes / writes_in_bound;
   const uint64_t wanted = answered_ + bytes / write_bytes;
   for (uint64_t i = 0; i < writers; ++i)
     keep_asking(node, {"DEL", std::string(write_bytes, 'w')}, {});
   const auto over = [&] {
-    // The oldest entry may reach across the bound, and each writer's newest is not applied yet.
-    const Entry* oldest = raft.entry_at(raft.first_index());
-    const uint64_t beyond_bytes = (oldest == nullptr ? 0 : oldest->bytes.size()) + bound_bytes / 2;
-    if (raft.log_bytes() > bound_bytes + beyond_bytes) {
-      broken(fmt::format("the leader keeps {} bytes of log {}; its bound is {}", raft.log_bytes(),
-                         situation, bound_bytes));
+    uint64_t held_bytes = 0;
+    for (Index at = raft.first_index(); at < raft.durable_index(); at = at.next())
+      held_bytes += raft.entry_at(at)->bytes.size();
+    if (held_bytes > memory_bytes) {
+      broken(fmt::format("the leader keeps {} bytes of durable log in memory {}; its bound is {}",
+                         held_bytes, situation, memory_bytes));
     }
     return broken_ || answered_ >= wanted;
   };

@@ -97,6 +97,7 @@ node::NodeOptions node_options(const Plan& plan, NodeId node) {
   // The next snapshot is always due, whatever the size of the data.
   if (knobs.snapshot_log_kib == 1) options.replica.snapshot_log_percent = 0;
   set(options.replica.keep_log_bytes, knobs.keep_log_kib << 10);
+  set(options.replica.memory_log_bytes, knobs.keep_log_kib << 10);
   set(options.replica.snapshot_step_bytes_max, knobs.snapshot_step_bytes);
   if (plan.eventual > 0) options.replica.codec = &sim::run_length_codec();
   options.replica.memory_ceiling = planned_ceiling(plan, node);

@@ -24,9 +24,11 @@ raft::Membership newest_membership(const store::Recovery& recovery,
   if (recovery.snapshot) {
     if (auto point = snapshot_point(*recovery.snapshot)) membership = point->membership;
   }
-  for (const Entry& entry : recovery.entries) {
-    if (entry.kind != EntryKind::membership) continue;
-    if (auto changed = from_wire<raft::Membership>(entry.body())) membership = *changed;
+  for (const auto* entries : {&recovery.outline.memberships, &recovery.entries}) {
+    for (const Entry& entry : *entries) {
+      if (entry.kind != EntryKind::membership) continue;
+      if (auto changed = from_wire<raft::Membership>(entry.body())) membership = *changed;
+    }
   }
   return membership;
 }
@@ -53,7 +55,7 @@ Result<void> ForceNewCluster::open() {
       [this](uint64_t) { log_->close([this] { std::exchange(done_, nullptr)({}); }); },
       [this](Error error) { std::exchange(done_, nullptr)(tl::unexpected(std::move(error))); });
   StateTaker taker(codec_);  // a snapshot that a start could not use is none
-  COTERIE_TRY(recovery, log_->open(&taker));
+  COTERIE_TRY(recovery, log_->open(&taker, {.bytes = 0}));
   recovery_ = std::move(recovery);
   return {};
 }
@@ -108,7 +110,8 @@ Result<std::map<std::string, uint64_t>> ForceNewCluster::skip(Index index) {
                     "reaches up to entry {}. Check the number in the node's log message",
                     index, recovery_.snapshot->index));
   }
-  COTERIE_TRY(skipped, skip_entry(recovery_.entries, index));
+  COTERIE_TRY(entries, log_->load(index));
+  COTERIE_TRY(skipped, skip_entry(entries, index));
   rewritten_ = std::move(skipped.entries);
   return std::move(skipped.requests);
 }

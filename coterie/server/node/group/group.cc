@@ -36,7 +36,7 @@ Group::Group(GroupIo io, NodeOptions options, ClientSink& sink)
 
 Result<void> Group::open() {
   StateTaker taker(options_.replica.codec);
-  COTERIE_TRY(recovery, log_.open(&taker));
+  COTERIE_TRY(recovery, log_.open(&taker, loading_of_log(options_.replica)));
   if (recovery.snapshot) recovery.snapshot->plain_bytes = taker.plain_bytes();
   history_.emplace(io_);
   members_.emplace(io_, options_.node, options_.named,

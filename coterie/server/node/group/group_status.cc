@@ -12,7 +12,7 @@ void add_replica_status(Replica& replica, NodeStatus& status) {
   status.leader = raft.leader();
   status.term = raft.term();
   status.commit = raft.commit();
-  status.first = raft.first_index();
+  status.first = raft.first_stored();
   status.last = raft.last_index();
   status.snapshot = raft.snapshot().index;
   status.saves = replica.save_status();

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/log/entry_reader.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -34,8 +33,8 @@ struct BackupReaders::Reader {
   ApplyPace::Handle pace;  // until the copy is read
 
   Index next;  // the first entry that it has not been sent; 0: not known yet
-  std::optional<store::EntryReader> disk;
-  bool reads_disk = false;
+  std::shared_ptr<bool> reads_disk =
+      std::make_shared<bool>(false);  // a read may outlast the reader
   std::vector<Entry> from_disk;
 };
 
@@ -99,23 +98,6 @@ void BackupReaders::await_round(Reader& reader, uint64_t round) {
   reader.deadline = now.monotonic + request_timeout_;
   reader.piece.until_ms = now.wall.ms;
   reader.piece.last = false;
-}
-
-void BackupReaders::begin_term(const Entry& entry) {
-  newest_term_ = terms_[entry.index] = entry.term;
-  if (terms_.size() > terms_kept) terms_.erase(terms_.begin());
-}
-
-void BackupReaders::log_was_replaced() {
-  terms_.clear();
-  newest_term_ = {};
-}
-
-// Index and term name an entry (Ongaro & Ousterhout 2014, section 5.3).
-bool BackupReaders::is_committed(const Entry& entry) const {
-  if (COTERIE_MUTANT("backup-ships-replaced-entries")) return true;
-  const auto later = terms_.upper_bound(entry.index);
-  return later != terms_.begin() && std::prev(later)->second == entry.term;
 }
 
 void BackupReaders::on_digest(const StateDigest& digest) {
@@ -195,12 +177,11 @@ void BackupReaders::serve_snapshot(Reader& reader) {
 }
 
 void BackupReaders::serve_log(Reader& reader) {
-  if (reader.reads_disk || reader.failed) return;
+  if (*reader.reads_disk || reader.failed) return;
   const Index first = reader.next, goal = reader.piece.position.index;
   std::vector<std::string_view> data;
   const std::vector<Entry> from_disk = std::exchange(reader.from_disk, {});
   for (const Entry& entry : from_disk) {
-    if (entry.index != reader.next || entry.index > goal || !is_committed(entry)) continue;
     data.push_back(entry.bytes.view());
     reader.next = reader.next.next();
   }
@@ -213,8 +194,6 @@ void BackupReaders::serve_log(Reader& reader) {
     reader.next = reader.next.next();
   }
   reader.piece.last = reader.next > goal;
-  // The rest of what was read has been dropped, so the place in the files is of no use.
-  if (reader.piece.last || bytes_max > 0) reader.disk.reset();
   reader.piece.digests.clear();
   for (auto digest = std::ranges::lower_bound(digests_, first, {}, &StateDigest::index);
        digest != digests_.end() && digest->index < reader.next; ++digest) {
@@ -224,23 +203,18 @@ void BackupReaders::serve_log(Reader& reader) {
 }
 
 void BackupReaders::read_disk(Reader& reader) {
-  const auto lacks_it = [this, &reader] {
+  *reader.reads_disk = true;
+  const auto done = [this, &reader,
+                     alive = std::weak_ptr(reader.reads_disk)](Result<std::vector<Entry>> read) {
+    if (alive.expired()) return;
+    *reader.reads_disk = false;
+    io_.want_turn();
+    if (read) return reader.from_disk.swap(*read);
     refuse(reader, fmt::format("{} this node's log does not reach back to entry {}", no_log_error,
                                reader.next));
   };
-  if (terms_.empty() || reader.next < terms_.begin()->first) return lacks_it();
-  if (!reader.disk) reader.disk.emplace(log_, reader.next);
-  reader.reads_disk = true;
-  reader.disk->read(
-      piece_bytes(reader), [this, &reader, lacks_it](Result<std::vector<Entry>> read) {
-        reader.reads_disk = false;
-        io_.want_turn();
-        // The entry is gone when the files go on behind it.
-        const bool passed = read && !read->empty() && read->front().index > reader.next &&
-                            is_committed(read->front());
-        if (!read || passed) return lacks_it();
-        reader.from_disk = *std::move(read);
-      });
+  log_.read(reader.next, std::min(reader.piece.position.index, raft_.durable_index()),
+            piece_bytes(reader), done);
 }
 
 void BackupReaders::answer(Reader& reader, std::span<const std::string_view> data) {

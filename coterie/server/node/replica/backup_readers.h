@@ -27,7 +27,6 @@ class BackupReaders {
   static constexpr size_t readers_max = 8;
   static constexpr Duration idle_limit = seconds(60);  // then a reader loses its place
   static constexpr size_t digests_kept = 1'024;
-  static constexpr size_t terms_kept = 4'096;  // the disk's log is not read further back
 
   static std::string too_many_error();
 
@@ -44,13 +43,7 @@ class BackupReaders {
   // Readers that are within a snapshot get no_memory_for_backup_error for their next piece.
   void drop_copies();
 
-  // For each committed entry, in order; at the start also for those behind the snapshot.
-  void committed(const Entry& entry) {
-    applied_bytes_ += entry.bytes.size();
-    if (entry.term != newest_term_) begin_term(entry);
-  }
-  // A snapshot from the leader has replaced the log.
-  void log_was_replaced();
+  void committed(const Entry& entry) { applied_bytes_ += entry.bytes.size(); }
   void on_digest(const StateDigest& digest);
   // The first entry to keep on the disk, when the replica itself needs those from `needed` on.
   // Readers hold the log back by one compaction at most.
@@ -66,8 +59,6 @@ class BackupReaders {
  private:
   struct Reader;
 
-  void begin_term(const Entry& entry);
-  bool is_committed(const Entry& entry) const;
   void await_round(Reader& reader, uint64_t round);
   bool begin(Reader& reader);
   size_t piece_bytes(Reader& reader) const;
@@ -85,8 +76,6 @@ class BackupReaders {
   Duration request_timeout_;
   size_t piece_bytes_max_;
   std::map<uint64_t, std::unique_ptr<Reader>> readers_;
-  std::map<Index, Term> terms_;  // of the committed entries, by the first index of each
-  Term newest_term_;
   std::deque<StateDigest> digests_;
   uint64_t applied_bytes_ = 0;
   uint64_t wanted_round_ = 0;

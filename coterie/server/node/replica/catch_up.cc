@@ -13,10 +13,12 @@ namespace coterie::node {
 namespace {
 constexpr uint64_t parts_for_making = 8;
 constexpr uint64_t parts_for_sending = 4;
+constexpr uint64_t loaded_bytes_a_ms_min = 20'000;
 }  // namespace
 
 void CatchUp::observe(const Own& own, Instant now) {
-  bound_bytes_ = std::max(log_bytes_, own.data_bytes / data_per_log_byte);
+  bound_bytes_ =
+      std::min(std::max(log_bytes_, own.data_bytes / data_per_log_byte), own.bound_bytes_max);
   first_needed_ = Index(UINT64_MAX);
   snapshot_is_needed_ = false;
   if (std::exchange(term_, raft_.term()) != raft_.term()) followers_.clear();
@@ -30,7 +32,7 @@ void CatchUp::observe(const Own& own, Instant now) {
     follow(follower, peer, own, now);
     if (!follower.waited_for) continue;
     snapshot_is_needed_ |= peer.snapshotting && peer.snapshot.point.index;
-    const Index needs = std::max(follower.has.next(), raft_.first_index());
+    const Index needs = std::max(follower.has.next(), raft_.first_stored());
     if (needs > first_needed_) continue;
     if (needs == first_needed_ && follower.received >= followers_[slowest].received) continue;
     first_needed_ = needs;
@@ -70,6 +72,8 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
       follower.earned_bytes =
           share_of(sent.acked_bytes - before, sent.total_bytes, parts_for_sending);
       follower.received = received;
+      follower.loaded_by =
+          now + milliseconds(static_cast<int64_t>(own.data_bytes / loaded_bytes_a_ms_min));
       progress = true;
     }
   } else if (trusted && own.making_at && own.made_bytes > made_bytes_) {
@@ -78,7 +82,9 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
         share_of(own.made_bytes - made_bytes_, own.data_bytes, parts_for_making);
     progress = true;
   }
-  if (progress) follower.progress_at = now;
+  follower.loads = peer.snapshotting && peer.recently_active && sent.total_bytes > 0 &&
+                   sent.acked_bytes == sent.total_bytes && now < follower.loaded_by;
+  if (progress || follower.loads) follower.progress_at = now;
   if (progress || !peer.recently_active) follower.stalled = false;
   // A snapshot that has partly arrived outlasts a broken connection. But writers do not wait for a
   // read replica that is away: no majority will ever need it.
@@ -96,31 +102,29 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
   if (COTERIE_MUTANT("catch-up-starts-over")) follower.waited_for = false;
 }
 
-// Moves the backlog's ends to where they are now. Returns the bytes that have left it.
-uint64_t CatchUp::measure_backlog() {
-  const Index end = raft_.last_index().next();
-  if (backlog_first_ < raft_.first_index() || first_needed_ < backlog_first_ ||
-      first_needed_ > backlog_end_) {
-    backlog_first_ = backlog_end_ = first_needed_;
-    backlog_bytes_ = 0;
-  }
-  uint64_t left_bytes = 0;
-  for (; backlog_first_ < first_needed_; backlog_first_ = backlog_first_.next())
-    left_bytes += raft_.entry_at(backlog_first_)->bytes.size();
-  backlog_bytes_ -= left_bytes;
-  for (; backlog_end_ < end; backlog_end_ = backlog_end_.next())
-    backlog_bytes_ += raft_.entry_at(backlog_end_)->bytes.size();
+// Returns the bytes that have left the backlog.
+uint64_t CatchUp::measure_backlog(bool loads) {
+  const Index unwritten = std::max(raft_.durable_index().next(), raft_.first_index());
+  uint64_t bytes = places_.bytes_between(first_needed_, unwritten);
+  for (Index at = std::max(first_needed_, unwritten); at <= raft_.last_index(); at = at.next())
+    bytes += raft_.entry_at(at)->bytes.size();
+  const uint64_t left_bytes = places_.bytes_between(backlog_first_, first_needed_);
+  missed_bytes_ += places_.bytes_between(first_needed_, backlog_first_);
+  // So a follower gains on writers that stay just short of being slowed.
+  missed_bytes_ -= std::min(missed_bytes_, left_bytes / 4);
+  missed_bytes_ = loads ? bytes : std::min(missed_bytes_, bytes);
+  backlog_bytes_ = bytes - missed_bytes_;
   return left_bytes;
 }
 
 void CatchUp::pace_writers(NodeId slowest) {
   uint64_t left_bytes = 0;
-  if (!slowest || raft_.log_bytes() < bound_bytes_ / 4) {
-    backlog_first_ = Index();
-    backlog_bytes_ = 0;
+  if (!slowest || (first_needed_ >= raft_.first_index() && raft_.log_bytes() < bound_bytes_ / 4)) {
+    backlog_bytes_ = missed_bytes_ = 0;
   } else {
-    left_bytes = measure_backlog();
+    left_bytes = measure_backlog(followers_[slowest].loads);
   }
+  backlog_first_ = first_needed_;
   slows_writers_ = backlog_bytes_ > bound_bytes_ / 2 && !COTERIE_MUTANT("writers-outrun-follower");
   if (!slows_writers_) {
     credit_bytes_ = 0;

@@ -1,7 +1,8 @@
 // How a leader makes sure that a follower which is behind catches up, whatever the write load. The
-// log that such a follower needs stays in memory for as long as the follower makes progress, and
-// the snapshot that it is being sent is not replaced. That log has a bound: from half of it on, new
-// writes are admitted only in proportion to the follower's progress, and at the bound not at all.
+// log that such a follower needs stays on the disk for as long as the follower makes progress, and
+// the snapshot that it is being sent is not replaced. What writers may add to that log has a bound:
+// from half of it on, they are admitted only in proportion to the follower's progress, and at the
+// bound not at all.
 // A follower that makes no progress is not waited for
 // (docs/decisions/0036-catching-up.md).
 #pragma once
@@ -12,6 +13,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/log/entry_places.h"
 #include "coterie/server/raft/raft.h"
 
 namespace coterie::node {
@@ -25,15 +27,21 @@ class CatchUp {
 
   // What the leader's own snapshots are doing.
   struct Own {
-    uint64_t data_bytes = 0;  // the size of the state
-    Index making_at;          // 0: no snapshot is being made
-    uint64_t made_bytes = 0;  // rises while one is made
+    uint64_t data_bytes = 0;                // the size of the state
+    Index making_at;                        // 0: no snapshot is being made
+    uint64_t made_bytes = 0;                // rises while one is made
+    uint64_t bound_bytes_max = UINT64_MAX;  // less on a disk that is nearly full
   };
 
   // `patience`: for a follower's next progress; it doubles each time that a follower has missed it,
-  // until that follower has caught up. `raft` outlives it.
-  CatchUp(const raft::Raft& raft, uint64_t log_bytes, Duration patience)
-      : raft_(raft), log_bytes_(log_bytes), bound_bytes_(log_bytes), patience_(patience) {}
+  // until that follower has caught up. `raft` and `places` outlive it.
+  CatchUp(const raft::Raft& raft, const store::EntryPlaces& places, uint64_t log_bytes,
+          Duration patience)
+      : raft_(raft),
+        places_(places),
+        log_bytes_(log_bytes),
+        bound_bytes_(log_bytes),
+        patience_(patience) {}
 
   // In each turn, before entries are proposed and before any are released.
   void observe(const Own& own, Instant now);
@@ -42,8 +50,6 @@ class CatchUp {
   // This node has been busy for so long, and could not help anybody forward.
   void excuse(Duration time);
 
-  // The most log that stays in memory for followers; one block of writes may go beyond it.
-  uint64_t bound_bytes() const { return bound_bytes_; }
   // The first entry that a follower which makes progress needs; above all entries when there is none.
   Index first_needed() const { return first_needed_; }
   // Such a follower is being sent the newest snapshot.
@@ -61,6 +67,8 @@ class CatchUp {
     Index has;  // by its log, or by the snapshot that it is being sent
     std::pair<Index, uint64_t> received;
     Instant progress_at{INT64_MIN / 2};
+    Instant loaded_by{INT64_MIN};  // if it has the whole snapshot
+    bool loads = false;
     int64_t patience_factor = 1;
     bool waited_for = false;
     bool stalled = false;       // it answers, but has made no progress since it was given up
@@ -70,9 +78,10 @@ class CatchUp {
   void follow(Follower& follower, const raft::Progress& peer, const Own& own, Instant now) const;
   uint64_t share_of(uint64_t bytes, uint64_t total_bytes, uint64_t parts) const;
   void pace_writers(NodeId slowest);
-  uint64_t measure_backlog();
+  uint64_t measure_backlog(bool loads);
 
   const raft::Raft& raft_;
+  const store::EntryPlaces& places_;
   const uint64_t log_bytes_;
   uint64_t bound_bytes_;
   const Duration patience_;
@@ -82,8 +91,10 @@ class CatchUp {
   Index first_needed_{UINT64_MAX};
   bool snapshot_is_needed_ = false;
 
-  // The entries in [backlog_first_, backlog_end_) have backlog_bytes_. Kept only under pressure.
-  Index backlog_first_, backlog_end_;
+  // The entries from backlog_first_ on have the sum of these bytes. Writers do not answer for what a
+  // follower has missed while it was away or loaded a snapshot.
+  Index backlog_first_{UINT64_MAX};
+  uint64_t missed_bytes_ = 0;
   uint64_t backlog_bytes_ = 0;
   bool slows_writers_ = false;
   int64_t credit_bytes_ = 0;  // negative after a block that was larger than the room

@@ -11,9 +11,8 @@ namespace {
 // After a snapshot could not be written the next is begun so much later.
 constexpr Duration retry = seconds(10);
 constexpr Duration retry_for_follower = seconds(1);
-// About what an entry takes besides its bytes, on the disk and in memory during a start.
+// About what an entry takes on the disk besides its bytes.
 constexpr uint64_t entry_overhead_bytes = 256;
-constexpr uint64_t entries_released_a_turn = 8192;
 
 constexpr uint64_t step_bytes_min = 64u << 10;
 constexpr uint64_t step_bytes_max = 1u << 20;
@@ -22,12 +21,11 @@ constexpr Duration step_pause = milliseconds(1);
 constexpr Duration busy_after_write = milliseconds(10);
 }  // namespace
 
-uint64_t Compaction::advance(Index applied) {
-  Growth added;
-  for (; applied_ < applied; applied_ = applied_.next()) {
-    added.bytes += raft_.entry_at(applied_.next())->bytes.size();
-    ++added.entries;
-  }
+uint64_t Compaction::advance(Index applied, uint64_t applied_bytes) {
+  if (applied <= applied_) return 0;
+  const Growth added{applied_bytes - applied_bytes_, applied.value - applied_.value};
+  applied_ = applied;
+  applied_bytes_ = applied_bytes;
   for (Growth* growth : {&since_snapshot_, &since_begun_}) {
     growth->bytes += added.bytes;
     growth->entries += added.entries;
@@ -38,44 +36,6 @@ uint64_t Compaction::advance(Index applied) {
 void Compaction::installed(Index index) {
   applied_ = index;
   since_snapshot_ = {};
-}
-
-// What a follower lacks stays while it makes progress. Otherwise it stays until the next snapshot,
-// within the bound of catch_up.h; for a silent follower, snapshot_log_bytes of it. A follower keeps
-// half of that: it may lead next, and does not know what the others lack.
-Index Compaction::first_needed(const CatchUp& catch_up) const {
-  Index first = raft_.first_index();
-  uint64_t bytes = raft_.log_bytes();
-  const uint64_t least = raft_.role() == raft::Role::leader
-                             ? limits_.keep_log_bytes
-                             : std::max(limits_.keep_log_bytes, limits_.snapshot_log_bytes / 2);
-  if (bytes <= least) return first;
-  const Index end = std::min(
-      {applied_, raft_.durable_index(), first + entries_released_a_turn, catch_up.first_needed()});
-  Index held_by_all = end;
-  Index held_by_active = end;
-  for (const auto& [node, peer] : raft_.progress()) {
-    if (peer.member.read_replica && !peer.recently_active) continue;
-    held_by_all = std::min(held_by_all, peer.match);
-    // A snapshot that has partly arrived outlasts a broken connection.
-    const bool receives = peer.snapshotting && peer.snapshot.acked_bytes > 0;
-    if (peer.recently_active || receives) held_by_active = std::min(held_by_active, peer.match);
-  }
-  for (; first < end; first = first.next()) {
-    bytes -= raft_.entry_at(first)->bytes.size();
-    if (first > held_by_active && bytes < catch_up.bound_bytes()) break;
-    if (bytes < (first <= held_by_all ? least : limits_.snapshot_log_bytes)) break;
-  }
-  return first;
-}
-
-Index Compaction::first_kept_behind(Index snapshot) const {
-  Index first = snapshot;
-  for (uint64_t bytes = 0; first > raft_.first_index(); first = first.previous()) {
-    bytes += raft_.entry_at(first)->bytes.size();
-    if (bytes >= limits_.keep_log_bytes) break;
-  }
-  return first;
 }
 
 bool Compaction::due(uint64_t data_bytes, bool asked, Instant now) const {

@@ -1,15 +1,13 @@
-// When a replica makes a snapshot, how fast, and which entries stay in memory. A snapshot is due
+// When a replica makes a snapshot, and how fast. A snapshot is due
 // when the log has grown by a share of the last one's size, so the bytes written for each byte of
-// log do not grow with the data (Ongaro's dissertation, 2014, section 5.1.2). Memory does not wait
-// for that: applied entries leave it unless a follower lacks them
-// (docs/decisions/0026-snapshots-in-proportion.md).
+// log do not grow with the data (Ongaro's dissertation, 2014, section 5.1.2;
+// docs/decisions/0026-snapshots-in-proportion.md).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 
 #include "coterie/base/time.h"
-#include "coterie/server/node/replica/catch_up.h"
 #include "coterie/server/raft/raft.h"
 
 namespace coterie::node {
@@ -27,12 +25,9 @@ class Compaction {
   Compaction(const raft::Raft& raft, const Limits& limits)
       : raft_(raft), limits_(limits), applied_(raft.snapshot().index) {}
 
-  // The state has come up to `applied`. Returns the bytes of the entries since the last call.
-  uint64_t advance(Index applied);
-  // The first entry that must stay in memory; a bounded number ahead of the first that is there.
-  Index first_needed(const CatchUp& catch_up) const;
-  // The first entry to be kept once there is a snapshot at this index.
-  Index first_kept_behind(Index snapshot) const;
+  // The state has come up to `applied`, by entries of `applied_bytes` since the start. Returns the
+  // bytes since the last call.
+  uint64_t advance(Index applied, uint64_t applied_bytes);
 
   // Whether to begin a snapshot of about `data_bytes`. `asked`: a client wants one.
   bool due(uint64_t data_bytes, bool asked, Instant now) const;
@@ -58,6 +53,7 @@ class Compaction {
   const raft::Raft& raft_;
   Limits limits_;
   Index applied_;
+  uint64_t applied_bytes_ = 0;
   Growth since_snapshot_, since_begun_;
   int64_t failures_ = 0;  // in a row
   Instant failed_at_{INT64_MIN / 2};

@@ -30,7 +30,7 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
           .ceiling = announced.at_level(feature_level_known),
           // A request is in memory several times on its way to the state.
           .request = state::working_bytes(cautious, first_level_of(Feature::memory_limits)),
-          .log = usable / 10,
+          .log = usable / 32,
           .clients = usable / 6,
           .input = usable / 16};
 }

@@ -31,7 +31,7 @@ struct MemoryPlan {
   NodeCeiling announced;
   uint64_t ceiling = 0;  // of the data, at the newest feature level
   uint64_t request = 0;  // the largest one
-  uint64_t log = 0;      // entries that are kept for a follower that catches up
+  uint64_t log = 0;      // the newest entries of all groups
   uint64_t clients = 0;  // replies and messages that clients have not read
   uint64_t input = 0;    // requests that are incomplete, and as much for those under way
 };

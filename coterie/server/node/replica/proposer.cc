@@ -8,6 +8,7 @@
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/successor_vote.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
@@ -115,6 +116,7 @@ Instant Proposer::batch_closes_at() const {
     return Instant::never();
   // Keepalives alone would use it up within a day.
   if (core_.majority_room.is_last() && proposals_.requests() == 0) return Instant::never();
+  if (waits_for_own_disk(core_)) return Instant::never();
   return group_commit_.closes_at(proposals_.requests(), proposals_.bytes());
 }
 
@@ -206,6 +208,7 @@ void Proposer::propose_housekeeping(Now now) {
   }
   // What a session has sent since then is in entries that wait, as for a majority that is busy.
   const Entry* waiting = core_.raft.entry_at(core_.state.applied().next());
+  if (waiting == nullptr && core_.state.applied() < core_.raft.last_index()) return;  // on the disk
   const int64_t known_ms = waiting == nullptr ? now_ms : std::min(now_ms, waiting->stamp_ms);
   if (known_ms - log_time_.even_since_ms() < state::Limits::session_silence_ms_max) return;
   for (SessionId silent : core_.state.silent_sessions(known_ms)) {

@@ -8,7 +8,6 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
@@ -45,19 +44,24 @@ std::unique_ptr<Replica> Replica::start(GroupIo& io, store::Log& log, store::Rec
   recovered.hard_state = recovery.hard_state;
   recovered.snapshot.membership = bootstrap.membership;
   recovered.entries = std::move(recovery.entries);
+  recovered.unloaded_terms = std::move(recovery.outline.terms);
+  recovered.unloaded_memberships = std::move(recovery.outline.memberships);
   state::State state;
   if (snapshot) {
     state = std::move(snapshot->state);
     recovered.snapshot = std::move(snapshot->point);
   }
-  if (!raft::agrees(recovered.snapshot, recovered.entries)) {
+  if (recovered.unloaded_terms.empty() && !raft::agrees(recovered.snapshot, recovered.entries)) {
     // It came from a leader, and the node went down before the log was dropped.
     COTERIE_COVERAGE_MARK("replica: the log is dropped for the snapshot");
     recovered.entries.clear();
     log.reset(recovered.snapshot.index.next());
   }
-  return std::unique_ptr<Replica>(new Replica(io, log, std::move(recovered), std::move(state),
-                                              recovery.snapshot, options, std::move(callbacks)));
+  std::unique_ptr<Replica> replica(new Replica(io, log, std::move(recovered), std::move(state),
+                                               recovery.snapshot, options, std::move(callbacks)));
+  if (recovery.outline.last_sought > replica->state().applied())
+    replica->users_changed_at_ = recovery.outline.last_sought;
+  return replica;
 }
 
 Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, state::State&& state,
@@ -82,15 +86,6 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
           core_, std::move(snapshot), catch_up_, backup_readers_,
           {[this] { on_state_replaced(); }, [this](Instant now) { session_.keep_alive(now); }}) {
   key_reports_.follow(core_.state);
-  for (auto entry = recovered.entries.rbegin();
-       entry != recovered.entries.rend() && entry->index > core_.state.applied() &&
-       !users_changed_at_;
-       ++entry) {
-    if (state::changes_users(*entry)) users_changed_at_ = entry->index;
-  }
-  for (const Entry& entry : recovered.entries) {
-    if (entry.index <= core_.state.applied()) backup_readers_.committed(entry);
-  }
 }
 
 void Replica::write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
@@ -315,6 +310,7 @@ void Replica::apply(const Entry& entry) {
   core_.state.apply(entry, applied_, serving_pipelined_reads());
   if (applying != nullptr) applying->index = 0;
   if (core_.pressure != MemoryPressure::critical) state_checks_.applied(core_.state, before_ms);
+  core_.applied_bytes += entry.bytes.size();
   backup_readers_.committed(entry);
   if (core_.options.remote_sessions == nullptr) key_reports_.after_apply(session_);
   const uint64_t revisions = core_.state.revision().value - revision_before.value;

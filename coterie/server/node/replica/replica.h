@@ -18,6 +18,7 @@
 #include "coterie/server/node/messages/node_view.h"
 #include "coterie/server/node/replica/copies.h"
 #include "coterie/server/node/replica/key_reports.h"
+#include "coterie/server/node/replica/log_window.h"
 #include "coterie/server/node/replica/proposer.h"
 #include "coterie/server/node/replica/read_leases.h"
 #include "coterie/server/node/replica/reads.h"
@@ -91,6 +92,7 @@ class Replica {
   }
   MemoryPressure pressure() const { return core_.pressure; }
   ApplyPace& apply_pace() { return core_.apply_pace; }
+  void set_replicas_of_node(uint64_t count) { core_.replicas_of_node = count; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
   // It leads, and has applied all that earlier leaders have committed.
   bool proposing() const { return proposer_.proposing(); }
@@ -116,6 +118,7 @@ class Replica {
   FeatureLevels& levels() { return levels_; }
   const FeatureLevels& levels() const { return levels_; }
 
+  const store::Log& log() const { return core_.log; }
   const raft::Raft& raft() const { return core_.raft; }
   const state::State& state() const { return core_.state; }
   // Only for moving its pieces in memory, which changes nothing that can be observed.
@@ -180,7 +183,8 @@ class Replica {
   ReplicaCore core_;
   Callbacks callbacks_;
   state::ApplyEffects applied_;
-  std::deque<Entry> to_apply_;
+  std::deque<Entry> to_apply_;  // the next few committed entries
+  LogWindow log_window_{core_, to_apply_};
   FeatureLevels levels_{core_.raft, core_.state, core_.options.raft.node,
                         core_.options.feature_level, core_.options.founding_level};
   Session session_;
@@ -199,7 +203,7 @@ class Replica {
                                 core_.options.snapshot_step_bytes_max};
   unsigned turns_deferred_ = 0;  // in a row, without applying
   CatchUp catch_up_{
-      core_.raft, core_.options.catch_up_log_bytes,
+      core_.raft, core_.log.places(), core_.options.catch_up_log_bytes,
       in_proportion(CatchUp::usual_patience, core_.options.raft.election_timeout_min)};
   uint64_t copy_rate_ = 0;
   Instant slowed_note_at_{INT64_MIN};

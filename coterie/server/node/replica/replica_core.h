@@ -38,13 +38,14 @@ class RemoteSessions {
 struct ReplicaOptions {
   raft::Options raft = default_raft_options();  // group, node, replica, seed and timing
   Duration request_timeout = seconds(10);
-  Duration busy_limit = seconds(120);  // a leader whose turn takes longer is replaced
-  // The most log in memory for a follower that catches up, unless the data are large (catch_up.h)
+  Duration busy_limit = seconds(120);     // a leader whose turn takes longer is replaced
+  uint64_t memory_log_bytes = 32u << 20;  // for all replicas of a node together (log_window.h)
+  // How far a follower that catches up may fall behind, unless the data are large (catch_up.h)
   uint64_t catch_up_log_bytes = 128u << 20;
   // A snapshot is due when the log has this size, and has grown by this share of the last one's.
   uint64_t snapshot_log_bytes = 64u << 20;
   uint64_t snapshot_log_percent = 50;
-  // Of the log kept in memory, also behind a snapshot, for followers a little behind
+  // Of the log kept behind a snapshot, for followers a little behind
   uint64_t keep_log_bytes = 8u << 20;
   uint64_t snapshot_bytes_max = store::snapshot_body_bytes_max;
   size_t snapshot_step_bytes_max = SIZE_MAX;  // tests make steps smaller than SnapshotPace does
@@ -73,6 +74,8 @@ struct ReplicaCore {
   state::State state;
   raft::Membership applied_membership;
   raft::Effects effects = {};  // that have not been carried out yet
+  uint64_t applied_bytes = 0;  // of all entries since the start
+  uint64_t replicas_of_node = 1;
   DiskRoom majority_room = {};
   MemoryPressure pressure = MemoryPressure::none;
   ApplyPace apply_pace = {};

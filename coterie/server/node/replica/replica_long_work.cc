@@ -47,9 +47,11 @@ bool Replica::excuse_held_writes(Now now) {
 }
 
 void Replica::watch_followers(Now now) {
-  catch_up_.observe({core_.state.memory_bytes(), snapshotter_.files().making_at(),
-                     snapshotter_.files().made_bytes()},
-                    now.monotonic);
+  catch_up_.observe(
+      {core_.state.memory_bytes(), snapshotter_.files().making_at(),
+       snapshotter_.files().made_bytes(),
+       snapshotter_.disk_budget().is_tight() ? core_.log.space().segment_bytes : UINT64_MAX},
+      now.monotonic);
   const bool hurries = catch_up_.slows_writers() && !COTERIE_MUTANT("shard-rate-holds-writers");
   core_.raft.set_copy_rate(hurries ? 0 : copy_rate_);
   if (!catch_up_.slows_writers() || proposer_.queue().empty() || !excuse_held_writes(now)) return;

@@ -11,7 +11,7 @@
 //    until a write is durable.
 // 5. Apply. Phase 4 has handed over the committed entries and the granted read indexes.
 // 6. Answer. This follows applying, so that a read need not wait another turn for its index.
-// 7. Compact. Only applied entries can be released, and a snapshot should include this turn's.
+// 7. Compact. A snapshot should include this turn's entries.
 //
 // Phases 5 to 7 can give Raft further input. Its effects wait for the next turn, which is then
 // requested at once.
@@ -32,6 +32,7 @@ void Replica::end_turn() {
   core_.apply_pace.observe(core_.pressure, now.monotonic);
   if (may_apply) apply_committed();
   pass_on_wait(now);
+  log_window_.queue_committed();  // for the next turn
   proposer_.after_applying(now);
   answer_clients(now);
   if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped()) drop_copies();
@@ -63,10 +64,13 @@ void Replica::propose_entries(Now now) {
 // Returns false if applying should wait for a later turn.
 bool Replica::send_and_persist(Now now) {
   if (copies_.take_asked()) notify_followers();
+  log_window_.unload();
+  log_window_.feed_followers(now);
   core_.raft.flush(now, core_.effects);
   long_work_.prepare_signs();               // before applying, which may be long work
   const bool deferred = defers_applying();  // looks at the effects that carry_out() consumes
   carry_out();
+  log_window_.queue_committed();
   return !deferred;
 }
 
@@ -106,7 +110,6 @@ void Replica::carry_out() {
     core_.log.write(write.number, write.hard_state, write.entries);
   }
   core_.log.flush(now);
-  for (Entry& entry : effects.committed) to_apply_.push_back(std::move(entry));
   for (const raft::ReadGrant& grant : effects.reads) {
     if (grant.granted) {
       grant_read(grant.number, grant.index, now);

@@ -87,10 +87,9 @@ Instant Snapshotter::next_deadline() const {
 }
 
 bool Snapshotter::compact(Now now) {
-  // Before advance(): whoever watches the machine between turns sees each committed entry.
-  if (const Index first = compaction_.first_needed(catch_up_); first > core_.raft.first_index())
-    core_.raft.step(raft::Release{first}, now, core_.effects);
-  const uint64_t applied_bytes = compaction_.advance(core_.state.applied());
+  if (log_needed_from_ && log_needed_from_ <= catch_up_.first_needed())
+    core_.log.compact(std::exchange(log_needed_from_, {}));
+  const uint64_t applied_bytes = compaction_.advance(core_.state.applied(), core_.applied_bytes);
   if (snapshots_.receiving()) snapshots_.expand();
   // The rest of a snapshot never comes to a leader, or to one that has got there by the log.
   if (snapshots_.receiving())
@@ -159,11 +158,12 @@ void Snapshotter::on_snapshot_made(const raft::SnapshotPoint& point, const Resul
   compaction_.made();
   const bool is_tight = disk_budget_.is_tight();
   disk_budget_.made(sizes_of_snapshot().snapshot_bytes, old_files_gone_at());
-  const Index keep_from = compaction_.first_kept_behind(point.index);
+  const Index keep_from = core_.log.places().reach_back(point.index, core_.options.keep_log_bytes);
   core_.io.log(world::LogLevel::info, "snapshot at " + std::to_string(point.index.value) + " made");
-  // Followers are fed from memory, so the disk need not keep what they lack.
   core_.step(raft::Compact{point, std::min(keep_from, catch_up_.first_needed())});
-  core_.log.compact(backup_readers_.first_kept(is_tight ? point.index : keep_from));
+  const Index needed = backup_readers_.first_kept(is_tight ? point.index : keep_from);
+  log_needed_from_ = needed > catch_up_.first_needed() ? needed : Index();
+  core_.log.compact(std::min(needed, catch_up_.first_needed()));
 }
 
 void Snapshotter::on_chunk(raft::Message&& message) {
@@ -181,8 +181,6 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
     chunks_from_ = core_.io.now().monotonic + receive_retry;
     return core_.step(raft::SnapshotInstalled{point, false});
   }
-  std::erase_if(core_.effects.committed,
-                [&](const Entry& entry) { return entry.index <= point.index; });
   state->observe_by(core_.state.observer());
   state->keep_view_copies_of(core_.state);
   saves_.installed(state->revision(), core_.io.now());
@@ -191,7 +189,6 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
   compaction_.installed(point.index);
   disk_budget_.installed(sizes_of_snapshot(), old_files_gone_at());
   core_.log.reset(point.index.next());
-  backup_readers_.log_was_replaced();
   callbacks_.installed();
   core_.io.log(world::LogLevel::info,
                "snapshot at " + std::to_string(point.index.value) + " installed");

@@ -73,6 +73,7 @@ class Snapshotter {
   Compaction compaction_{core_.raft,
                          {core_.options.snapshot_log_bytes, core_.options.snapshot_log_percent,
                           core_.options.keep_log_bytes}};
+  Index log_needed_from_;  // not 0: the disk keeps older entries only for a follower
   SnapshotPace snapshot_pace_;
   ApplyPace::Handle frozen_;                     // while a snapshot holds a frozen state
   Instant advanced_at_{0};                       // when that was last read

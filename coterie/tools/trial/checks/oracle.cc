@@ -81,10 +81,16 @@ void Oracle::fail(std::string reason, bool states_differ) {
 }
 
 void Oracle::look(const raft::Raft& machine, const state::State& state) {
+  for (Index at = machine.last_index(); at > judged_.state().applied(); at = at.previous()) {
+    const Entry* entry = machine.entry_at(at);
+    if (entry == nullptr || !proposed_.try_emplace({at, entry->term}, *entry).second) break;
+  }
   while (!broken_ && judged_.state().applied() < machine.commit()) {
-    const Entry* entry = machine.entry_at(judged_.state().applied().next());
-    if (entry == nullptr) break;
-    apply(*entry);
+    const Index next = judged_.state().applied().next();
+    const auto entry = proposed_.find({next, machine.term_at(next)});
+    if (entry == proposed_.end()) break;
+    apply(entry->second);
+    proposed_.erase(proposed_.begin(), std::next(entry));
   }
   Progress& progress = progress_[machine.node()];
   if (progress.incarnation != machine.incarnation() || state.applied() < progress.applied)

@@ -146,6 +146,8 @@ class Oracle {
   std::map<JudgedState::Request, Unanswered> unanswered_;
   std::vector<Published> published_;
   std::map<NodeId, Progress> progress_;
+  // An entry may have left every node's memory by the time that it is committed.
+  std::map<std::pair<Index, Term>, Entry> proposed_;
   std::optional<Snapshot> snapshot_;
   std::optional<Broken> broken_;
 };

@@ -93,7 +93,7 @@ void Promises::acknowledges(const raft::Message& message, const raft::AppendRepl
   const raft::Raft* leader = machine_at(message.to_node);
   const bool leads = leader != nullptr && leader->replica() == message.to &&
                      leader->role() == raft::Role::leader && leader->term() == message.term;
-  if (leads && place.term && place.index >= leader->first_index() &&
+  if (leads && place.term && place.index >= leader->first_stored() &&
       leader->term_at(place.index) != place.term) {
     return broken("node {} acknowledges entry {} to node {}, and has another one there than it",
                   message.from_node, place.index, message.to_node);
@@ -166,9 +166,8 @@ void Promises::look_at_commit(const raft::Raft& machine) {
   if (machine.commit() <= committed_) return;
   if (members_.empty()) members_[Index()] = machine.membership_at(machine.snapshot().index);
   for (Index i = committed_.next(); i <= machine.commit(); i = i.next()) {
-    const Entry* entry = machine.entry_at(i);
-    if (entry == nullptr || entry->kind != EntryKind::membership) continue;
-    if (auto members = raft::Membership::from_entry(*entry)) members_[i] = *std::move(members);
+    if (i >= machine.snapshot().index && machine.membership_at(i) != members_.rbegin()->second)
+      members_[i] = machine.membership_at(i);
   }
   const bool another = counted_in_.empty() || counted_in_.rbegin()->second != machine.term();
   if (another) counted_in_[committed_.next()] = machine.term();

@@ -194,6 +194,7 @@ constexpr MutantDescription descriptions[] = {
      "a replica applies an entry at the time of its own clock, not at the entry's"},
     {"follower-reads-alone", "node", "a follower serves reads without asking the leader"},
     {"messages-in-reverse", "node", "the messages of one entry are delivered in reverse order"},
+    {"needed-log-stays-in-memory", "node", "the entries that a follower lacks never leave memory"},
     {"older-snapshot-wins", "node",
      "a node's own snapshot takes the place of a newer one that came while it was made"},
     {"own-work-counts-as-silence", "node",

@@ -28,7 +28,7 @@ namespace coterie::trial {
 struct Knobs {
   uint64_t segment_kib = 0;       // of the log
   uint64_t snapshot_log_kib = 0;  // log that makes a snapshot due
-  uint64_t keep_log_kib = 0;      // of it kept behind a snapshot
+  uint64_t keep_log_kib = 0;      // of it kept behind a snapshot, and at most in memory
   uint64_t snapshot_chunk_bytes = 0;
   uint64_t snapshot_step_bytes = 0;  // of a snapshot made in one turn
   uint64_t entry_bytes = 0;          // a batch is closed above this
