@@ -171,7 +171,7 @@ class CatchingUp(ClusterTest):
             follower.start()
             with Background(slow_down):
                 wait_until(is_fed_by_log, "the follower to be fed by the log", patience_s=240, step_s=0.2)
-        self.assertLess(max(log_bytes), 140 * MIB)
+        self.assertLess(max(log_bytes), 40 * MIB)
         self.assertEqual(follower.log_text().count("is installed"), 1)
         cluster.wait_same_state()
 

@@ -406,7 +406,7 @@ void condense(SegmentScan& scan, const std::set<LogEnd>& borders, const LogLoadi
   const auto joins_last_run = [&](const Record& record) {
     if (runs.empty() || !continues_run(runs.back(), record)) return false;
     const auto border = borders.upper_bound({scan.sequence, runs.back().offset});
-    return record.offset - runs.back().offset < scan.file_bytes / runs_per_segment &&
+    return record.end - runs.back().offset <= scan.file_bytes / runs_per_segment &&
            (border == borders.end() || *border >= LogEnd{scan.sequence, record.end});
   };
   for (Record& record : scan.records) {

@@ -25,7 +25,7 @@ void EntryPlaces::add(const EntryRun& run, uint64_t run_bytes) {
     last.count = run.first.value - last.first.value;
     last.cut = true;
   }
-  if (!last.cut && last.end - last.offset < run_bytes && last.extend(run)) return;
+  if (!last.cut && run.end <= last.offset + run_bytes && last.extend(run)) return;
   runs_.push_back({run, last.bytes_before + last.bytes});
 }
 

@@ -25,12 +25,12 @@ struct EntryRun {
   bool extend(const EntryRun& more);
 };
 
-// A run stops growing when it takes this share of its segment.
+// A run of several entries takes this share of its segment at most.
 inline constexpr uint64_t runs_per_segment = 64;
 
 class EntryPlaces {
  public:
-  // Replaces all from run.first on. It joins the last run if that takes less than `run_bytes`.
+  // Replaces all from run.first on. It joins the last run if both fit into `run_bytes`.
   void add(const EntryRun& run, uint64_t run_bytes);
   void drop_segments_before(uint32_t sequence);
 

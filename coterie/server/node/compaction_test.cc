@@ -51,7 +51,7 @@ TEST_F(Growing, EachDoublingOfTheDataCostsAsManySnapshots) {
     EXPECT_LE(made() - before, 3u);
     cluster.simulation.run_for(seconds(1));
     EXPECT_LE(machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
-    EXPECT_LT(machine(follower).log_bytes(), cluster.options.replica.snapshot_log_bytes * 3 / 4);
+    EXPECT_LT(machine(follower).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
   }
 }
 
@@ -64,25 +64,23 @@ TEST_F(Growing, DataThatShrinkShortenTheLog) {
   EXPECT_TRUE(cluster.run_until([&] { return made() > before; }));
 }
 
-TEST_F(Growing, AFollowerThatMissedLittleIsFedFromMemory) {
-  grow_to_a_large_snapshot();
-  const uint64_t before = made();
-  stop_follower();
-  add_keys(12);
-  ASSERT_TRUE(follower_returns());
-  EXPECT_EQ(made(), before);
-}
-
-TEST_F(Growing, AFollowerThatMissedMuchGetsASnapshotWhenItIsBack) {
+TEST_F(Growing, AFollowerNeedsNoSnapshotWhileTheDiskHasItsEntries) {
   grow_to_a_large_snapshot();
   const uint64_t before = made();
   stop_follower();
   add_keys(60);
-  cluster.simulation.run_for(seconds(1));
-  EXPECT_LE(machine(leader).log_bytes(), cluster.options.replica.snapshot_log_bytes + 4'000);
-  EXPECT_EQ(made(), before);
+  EXPECT_LE(machine(leader).log_bytes(), cluster.options.replica.keep_log_bytes);
   ASSERT_TRUE(follower_returns());
-  EXPECT_EQ(made(), before + 1);
+  EXPECT_EQ(made(), before);
+}
+
+TEST_F(Growing, AFollowerThatMissedMuchGetsTheLastSnapshotAndTheLog) {
+  stop_follower();
+  grow_to_a_large_snapshot();
+  const uint64_t before = made();
+  add_keys(60);
+  ASSERT_TRUE(follower_returns());
+  EXPECT_EQ(made(), before);
   EXPECT_EQ(machine(follower).snapshot(), machine(leader).snapshot());
 }
 

@@ -79,5 +79,48 @@ TEST(RaftRelease, ATransferEndsWhenTheEntriesBehindItGo) {
   EXPECT_TRUE(machine->wants_snapshot());
 }
 
+TEST(RaftUnload, AFollowerIsProbedAtTheEndAndThenSentWhatTheOwnerReads) {
+  LoneMachine machine = leader();
+  machine.raft().unload_before(Index(9));
+  machine.turn(PeerUp{NodeId(3)});
+  ASSERT_EQ(machine.sent<Append>().size(), 1U);
+  EXPECT_EQ(machine.sent<Append>()[0].second.previous_index, Index(8));
+  refuse_probe(machine);
+  machine.accept(3, 1);
+  const Progress& peer = machine->progress().at(NodeId(3));
+  ASSERT_TRUE(machine->needs_unloaded(peer));
+
+  machine.out.clear();
+  machine.raft().send_unloaded(NodeId(3), log_of({1, 1, 2, 2}), machine.now(), machine.out);
+  ASSERT_EQ(machine.sent<Append>().size(), 1U);
+  EXPECT_EQ(machine.sent<Append>()[0].second.previous_term, Term(1));
+  EXPECT_EQ(machine.sent<Append>()[0].second.entries.size(), 3U);
+  EXPECT_EQ(peer.next, Index(5));
+
+  machine.turn(Release{Index(6)});
+  EXPECT_TRUE(peer.snapshotting);
+}
+
+TEST(RaftUnload, ANewLeaderReplacesUnloadedEntries) {
+  LoneOptions options;
+  options.hard_state.term = Term(3);
+  options.log = {1, 1, 2, 3, 3};
+  LoneMachine machine(options);
+  machine.raft().unload_before(Index(5));
+  Append append;
+  append.previous_index = Index(2);
+  append.previous_term = Term(1);
+  append.commit = Index(4);
+  const std::vector entries{entry_of(Term(4), Index(3)), entry_of(Term(4), Index(4))};
+  append.entries = {entries[0].bytes, entries[1].bytes};
+  machine.hear(2, 4, append);
+  EXPECT_EQ(machine.out.committed, entries);
+  machine.sync();
+  machine.raft().unload_before(Index(4));
+  EXPECT_EQ(machine->first_stored(), Index(1));
+  EXPECT_EQ(machine->term_at(Index(2)), Term(1));
+  EXPECT_EQ(machine->term_at(Index(3)), Term(4));
+}
+
 }  // namespace
 }  // namespace coterie::raft

@@ -31,8 +31,8 @@ void Replica::end_turn() {
   const bool may_apply = send_and_persist(now);
   core_.apply_pace.observe(core_.pressure, now.monotonic);
   if (may_apply) apply_committed();
-  pass_on_wait(now);
   log_window_.queue_committed();  // for the next turn
+  pass_on_wait(now);
   proposer_.after_applying(now);
   answer_clients(now);
   if (core_.pressure == MemoryPressure::critical || core_.state.keys_dropped()) drop_copies();
