@@ -171,7 +171,9 @@ Group connections() {
   return {
       "Clients",
       "At a limit that the node can clear by itself, the client waits. At a limit that only the "
-      "client can clear, the node closes the connection and logs the reason. See [flow "
+      "client can clear, the node closes the connection and logs the reason. Nodes with little "
+      "memory have lower limits on bytes, and [memory pressure](../operate/memory.md#the-governor) "
+      "lowers those of all clients together further. See [flow "
       "control](../internals/ARCHITECTURE.md#flow-control).",
       {{"connected clients", count(clients.clients_max),
         "`max number of clients reached`, and the connection is closed",
@@ -187,6 +189,24 @@ Group connections() {
         "the client that uses the most is disconnected",
         "memory is needed for data; set by `maxmemory-clients`, as a size or a share of "
         "`maxmemory`"},
+       {"the same, while `maxmemory-clients` is not set", "about a sixth of the node's memory",
+        "above half of it or 256 MiB, clients that are behind wait until they have read. At the "
+        "limit, clients with large replies take turns. An eighth above it, all wait",
+        "a client that keeps reading gets all its replies"},
+       {"unread replies up to which a client is not behind", bytes(clients.output.free_bytes), "",
+        "small replies do not wait for large ones"},
+       {"time that commands wait for a client that reads nothing; if it cannot send more either",
+        fmt::format("{}; {}", time(clients.output.pause_max), time(clients.output.standstill_max)),
+        "they are executed as far as there is room",
+        "it may read only after it has written its whole pipeline"},
+       {"time that clients wait for room while none becomes free",
+        time(clients.output.standstill_max),
+        "the largest clients are disconnected, first those that do not read",
+        "a few clients must not stop a node"},
+       {"replies that are expected for one connection", bytes(clients.output.window_bytes),
+        "later commands wait",
+        "judged by its recent replies. A sudden burst of writes, scripts or transactions with "
+        "large replies can still overrun a slow client"},
        {"incomplete requests of all clients", bytes(clients.input.total_bytes_max),
         "one large request is read at a time",
         "many clients that begin large requests must not fill the memory"},
@@ -510,7 +530,7 @@ Group cluster() {
 }
 
 // A field that is added to one of these wants a row above, and a new number here.
-static_assert(boost::pfr::tuple_size_v<server::ConnectionLimits> == 22);
+static_assert(boost::pfr::tuple_size_v<server::ConnectionLimits> == 23);
 static_assert(boost::pfr::tuple_size_v<server::ClientLimits> == 10);
 static_assert(boost::pfr::tuple_size_v<http::HttpLimits> == 5);
 
