@@ -27,7 +27,7 @@ class DocumentParts {
     if (node.is(json::Kind::string)) return write_string(path, node.as_string());
     const bool is_array = node.is(json::Kind::array);
     Result<void> result = send({"JSON.SET", key_, path, is_array ? "[]" : "{}"});
-    node.visit(0, [&](uint32_t rank, const state::Bytes* name, const json::Node& child) {
+    node.visit(0, [&](uint32_t rank, const std::string_view* name, const json::Node& child) {
       if (result) result = write_child(path, rank, name, child);
       return result.has_value();
     });
@@ -43,13 +43,13 @@ class DocumentParts {
 
   static bool has_paths_below(const std::string& path, const json::Node& node) {
     constexpr size_t index_bytes = 10, bracket_bytes = 2;
-    return node.visit(0, [&](uint32_t, const state::Bytes* name, const json::Node&) {
-      const uint64_t step = name != nullptr ? json::quoted_bytes(name->view()) : index_bytes;
+    return node.visit(0, [&](uint32_t, const std::string_view* name, const json::Node&) {
+      const uint64_t step = name != nullptr ? json::quoted_bytes(*name) : index_bytes;
       return path.size() + step + bracket_bytes <= json::PathLimits::bytes_max;
     });
   }
 
-  Result<void> write_child(const std::string& path, uint32_t rank, const state::Bytes* name,
+  Result<void> write_child(const std::string& path, uint32_t rank, const std::string_view* name,
                            const json::Node& child) {
     const auto own_path = [&] {
       return fmt::format(

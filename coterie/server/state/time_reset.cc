@@ -157,11 +157,11 @@ class TimeShift {
   }
 
   void shift_fields(HashValue& hash, Revision written) const {
-    const auto fields = hash.expiring_fields();
-    fields.visit(0, [&](const ExpiringField& field) {
-      const int64_t deadline_ms = new_deadline(field.deadline_ms, written);
-      if (deadline_ms != field.deadline_ms) hash.set_deadline(field.field.view(), deadline_ms);
-      return true;
+    const HashValue frozen = hash;
+    frozen.visit(0, frozen.expiring_size(), [&](const FieldText& one) {
+      const int64_t old_ms = frozen.deadline_ms(one.field.view());
+      const int64_t deadline_ms = new_deadline(old_ms, written);
+      if (deadline_ms != old_ms) hash.set_deadline(one.field.view(), deadline_ms);
     });
   }
 

@@ -76,7 +76,7 @@ bool patch_hash(RecordFields& fields, const ChangeNote& note, const HashValue& a
       hash->visit(0, hash->size(),
                   [&](const FieldText& one) { fits = fits && consider(one.field.view()); });
   } else {
-    const auto old_expiring = before.expiring_fields(), new_expiring = after.expiring_fields();
+    const auto &old_expiring = before.expiring_tree(), &new_expiring = after.expiring_tree();
     fits = TreeDifference(before.persistent_tree(), after.persistent_tree())
                .visit_candidates(same, of_element) &&
            TreeDifference(old_expiring, new_expiring).visit_candidates(same_expiring, of_element);

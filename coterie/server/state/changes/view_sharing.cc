@@ -62,7 +62,7 @@ uint64_t unshared_pages(const PagedString& before, const PagedString& after, uin
 uint64_t unshared_of_document(const json::Node& before, const json::Node& after, uint64_t& steps) {
   const uint64_t whole = before.weight().content_bytes;
   if (before.shares_all_with(after)) return 0;
-  if (!before.is_container() || before.kind() != after.kind()) return whole;
+  if (!before.is_container() || before.is_packed() || before.kind() != after.kind()) return whole;
   uint64_t bytes = 0;
   for (uint32_t rank = 0; rank < before.size();) {
     if (++steps > document_steps_max) return whole;
@@ -104,7 +104,7 @@ std::optional<uint64_t> unshared_of_collection(const Value& before, const Value&
   if (before.is(ValueType::hash) && are_trees(before.hash(), after.hash())) {
     const HashValue &a = before.hash(), &b = after.hash();
     return unshared_elements(a.persistent_tree(), b.persistent_tree(), steps) +
-           unshared_elements(a.expiring_fields(), b.expiring_fields(), steps);
+           unshared_elements(a.expiring_tree(), b.expiring_tree(), steps);
   }
   // A new score changes one leaf of this tree, and two of the tree by scores.
   if (before.is(ValueType::sorted_set) && are_trees(before.sorted_set(), after.sorted_set()))

@@ -190,14 +190,13 @@ void hscan(Execution& x) {
   const auto expiring = hash.expiring_fields();
   scan->limit_by(persistent);
   scan->limit_by(expiring);
-  const Range ranks = scan->covered(persistent);
   std::vector<FieldText> found;
-  hash.visit(persistent.first_rank() + ranks.first, ranks.count, [&](const FieldText& element) {
-    if (scan->matches(element.field.view())) found.push_back(element);
-  });
-  scan->visit(expiring, [&](const ExpiringField& element) {
-    if (element.deadline_ms > x.expiry_ms()) found.push_back(element.text());
-  });
+  for (const HashValue::Part* part : {&persistent, &expiring}) {
+    const Range ranks = scan->covered(*part);
+    part->visit(ranks.first, ranks.count, x.expiry_ms(), [&](const FieldText& element) {
+      if (scan->matches(element.field.view())) found.push_back(element);
+    });
+  }
   const bool values = !scan->options().no_values;
   scan->reply_header(x.reply(), found.size() * (values ? 2 : 1));
   for (const FieldText& element : found) {

@@ -76,13 +76,13 @@ bool apply_difference(json::Node& root, std::string_view pointer, std::optional<
   if (!pointer.empty() && pointer.front() != '/') return false;
   json::Location location;
   std::string step;
-  const json::Node* found = &root;  // nullptr: the last step leads to a new child
+  json::NodeRef found(root);  // nullptr: the last step leads to a new child
   while (!pointer.empty()) {
     step = take_pointer_step(pointer);
     const auto rank = found == nullptr ? std::nullopt : rank_of_pointer_step(*found, step);
     if (!rank) return false;
     location.push_back(*rank);
-    found = *rank < found->size() ? &found->at(*rank) : nullptr;
+    found = *rank < found->size() ? found->child_at(*rank) : nullptr;
   }
   if (node ? location.size() + json::depth_of(*node) > json::depth_max
            : found == nullptr || location.empty())
@@ -120,7 +120,7 @@ bool apply_document_edit(EditKind edit, snapshot::FrameReader& in, JsonValue& do
   if (edit != EditKind::set_node) return false;
   JsonValue node;
   do {
-    if (!node.read_element(in)) return false;
+    if (node.read_elements(in, UINT64_MAX) == 0) return false;
   } while (!in.at_end());
   return apply_difference(document.root(), pointer, node.root()) &&
          document.content_bytes() <= JsonValue::content_bytes_max;

@@ -119,7 +119,7 @@ class HashEdits : public ValueEdits {
     };
     return visit_changes(before_.persistent_tree(), after_.persistent_tree(), persistent_, out,
                          same, put) &&
-           visit_changes(before_.expiring_fields(), after_.expiring_fields(), expiring_, out,
+           visit_changes(before_.expiring_tree(), after_.expiring_tree(), expiring_, out,
                          same_expiring, put);
   }
 
@@ -162,7 +162,7 @@ bool apply_elements(FrameReader& in, Value& value) {
   const bool timed = in.get<uint8_t>() != 0;
   if (value.is(ValueType::stream) || (timed && !value.is(ValueType::hash))) return false;
   while (!in.at_end()) {
-    if (!(timed ? value.hash().read_element(in, true) : value.read_element(in))) return false;
+    if (value.read_elements(in, UINT64_MAX, timed) == 0) return false;
   }
   return true;
 }

@@ -25,9 +25,11 @@ class VersionComparer {
   explicit VersionComparer(uint64_t bytes_max) : bytes_left_(bytes_max) {}
 
   bool compare(const Node& before, const Node& after) {
-    if (before.shares_all_with(after)) return true;
+    if (before.is_packed() && after.is_packed() ? identical(before, after)
+                                                : before.shares_all_with(after))
+      return true;
     if (before.kind() != after.kind() || before.size() == 0 || after.size() == 0)
-      return identical(before, after) || note(&after);
+      return identical(before, after) || note(NodeRef(after));
     return after.is(Kind::array) ? compare_arrays(before, after) : compare_objects(before, after);
   }
 
@@ -35,12 +37,12 @@ class VersionComparer {
 
  private:
   struct Step {
-    const Bytes* name;  // nullptr: in an array
+    const std::string_view* name;  // nullptr: in an array
     uint32_t rank;
   };
 
   // `before` or `after` is nullptr if that version does not have the child.
-  bool compare_child(Step step, const Node* before, const Node* after) {
+  bool compare_child(Step step, NodeRef before, NodeRef after) {
     steps_.push_back(step);
     const bool fits =
         before != nullptr && after != nullptr ? compare(*before, *after) : note(after);
@@ -59,7 +61,8 @@ class VersionComparer {
     }
     while (rank < common) {
       const uint32_t shared = before.shared_run(rank, after, rank);
-      if (shared == 0 && !compare_child({nullptr, rank}, &before.at(rank), &after.at(rank)))
+      if (shared == 0 &&
+          !compare_child({nullptr, rank}, before.child_at(rank), after.child_at(rank)))
         return false;
       rank += std::max(shared, 1u);
     }
@@ -76,9 +79,10 @@ class VersionComparer {
         kept += shared;
         continue;
       }
-      const Bytes& name = before.name_at(rank);
-      const Node* successor = more && after.name_at(kept) == name ? &after.at(kept++) : nullptr;
-      if (!compare_child({&name, rank}, &before.at(rank), successor)) return false;
+      const std::string_view name = before.name_at(rank);
+      const NodeRef successor =
+          more && after.name_at(kept) == name ? after.child_at(kept++) : nullptr;
+      if (!compare_child({&name, rank}, before.child_at(rank), successor)) return false;
       ++rank;
     }
     return add_from(after, kept);
@@ -93,12 +97,13 @@ class VersionComparer {
   }
 
   bool add_from(const Node& container, uint32_t first) {
-    return container.visit(first, [&](uint32_t rank, const Bytes* name, const Node& child) {
-      return compare_child({name, rank}, nullptr, &child);
-    });
+    return container.visit(first,
+                           [&](uint32_t rank, const std::string_view* name, const Node& child) {
+                             return compare_child({name, rank}, nullptr, NodeRef(child));
+                           });
   }
 
-  bool note(const Node* node) {
+  bool note(NodeRef node) {
     std::string pointer;
     for (const Step& step : steps_) {
       pointer += '/';
@@ -107,7 +112,7 @@ class VersionComparer {
         continue;
       }
       if (pointer.size() + step.name->size() > bytes_left_) return false;
-      for (const char c : step.name->view())
+      for (const char c : *step.name)
         pointer += c == '~' ? "~0" : c == '/' ? "~1" : std::string_view(&c, 1);
     }
     const uint64_t bytes = pointer.size() + (node != nullptr ? node->weight().text_bytes : 0);

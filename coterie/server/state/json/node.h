@@ -5,13 +5,16 @@
 // of each array or object on that way some KiB (cow_tree.h), however many children it has. The
 // children of arrays and objects alike are addressed by their rank, from 0.
 //
+// A container with little text is one allocation with all that lies below it (packed.h).
+//
 // Nothing that a node answers depends on its history or on what it shares, except shared_run().
-// References to children are valid until the node is changed. All copies belong to one thread. A
+// Names, strings and NodeRefs are valid until the node is changed. All copies belong to one thread. A
 // node may be moved by memmove.
 #pragma once
 
 #include <cstdint>
 #include <cstring>
+#include <new>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -32,16 +35,27 @@ using Location = std::vector<uint32_t>;
 
 enum class Kind : uint8_t { null, boolean, integer, real, string, array, object };
 
-// The estimate of memory is the text, and so many bytes for each node, each member, and each container
-// that has children. They are format, since the estimate decides whether a write is refused.
+// A container with children is packed exactly if its text is no longer. It is format, as heap_bytes is.
+inline constexpr size_t packed_text_bytes_max = 2'048;
+
+// The nominal size is the text, and so many bytes for each node, each member, and each container
+// that has children. They are format, since that size decides whether a write is refused.
 inline constexpr uint64_t node_allowance = 16, member_allowance = 32, children_allowance = 64;
 
 // Of a node with all that lies below it.
 struct Weight {
   uint64_t nodes = 0;
   uint64_t text_bytes = 0;     // exactly what print() writes
-  uint64_t content_bytes = 0;  // the estimate of memory; at least text_bytes
+  uint64_t content_bytes = 0;  // the nominal size; at least text_bytes
+  uint64_t heap_bytes = 0;  // what it takes beside its 16 bytes, as a root or as a child of a tree
+
+  Weight& operator+=(const Weight& other);
+  Weight& operator-=(const Weight& other);
+  bool operator==(const Weight&) const = default;
 };
+
+class NodeRef;
+struct PackedBlock;
 
 class Node {
  public:
@@ -53,8 +67,8 @@ class Node {
   static Node natural(uint64_t value);
   static Node string(std::string_view text) { return string(Bytes(text)); }  // REQUIRES: UTF-8
   static Node string(Bytes text);
-  static Node array();
-  static Node object();
+  static Node array() { return empty(Kind::array); }
+  static Node object() { return empty(Kind::object); }
 
   Node(const Node& other);
   Node(Node&& other) noexcept : plain_{} { swap(other); }
@@ -64,32 +78,36 @@ class Node {
   Kind kind() const;
   bool is(Kind wanted) const { return kind() == wanted; }
   bool is_number() const { return is(Kind::integer) || is(Kind::real); }
-  bool is_container() const { return tag() == Tag::array || tag() == Tag::object; }
+  bool is_container() const { return tag() >= Tag::array && tag() <= Tag::packed_object; }
+  bool is_packed() const { return tag() == Tag::packed_array || tag() == Tag::packed_object; }
 
   // REQUIRES: it is of that kind (asserted); as_real() takes any number.
   bool as_boolean() const;
   int64_t as_integer() const;
   double as_real() const;
-  std::string_view as_string() const { return as_bytes().view(); }
-  const Bytes& as_bytes() const;
+  std::string_view as_string() const;
+  Bytes as_bytes() const;                            // copies at most packed_text_bytes_max
   std::optional<uint64_t> as_large_natural() const;  // none unless it is one beyond int64
 
-  uint32_t size() const;                      // the number of children; 0 unless it is a container
-  const Node& at(uint32_t rank) const;        // REQUIRES: rank < size()
-  const Bytes& name_at(uint32_t rank) const;  // REQUIRES: an object, and rank < size()
-  // In logarithmic time. None, or nullptr: it is no object, or has no such member.
+  uint32_t size() const;                  // the number of children; 0 unless it is a container
+  NodeRef child_at(uint32_t rank) const;  // REQUIRES: rank < size()
+  Node at(uint32_t rank) const;           // REQUIRES: rank < size()
+  std::string_view name_at(uint32_t rank) const;  // REQUIRES: an object, and rank < size()
+  // In logarithmic time, unless it is packed. None, or nullptr: it is no object, or has no such member.
   std::optional<uint32_t> rank_of(std::string_view name) const;
-  const Node* find(std::string_view name) const;
-  const Node& at(std::span<const uint32_t> location) const;  // REQUIRES: there is such a node
+  NodeRef find(std::string_view name) const;
+  Node at(std::span<const uint32_t> location) const;  // REQUIRES: there is such a node
 
-  // Calls visit(uint32_t rank, const Bytes* name, const Node& child) -> bool for the children from a
-  // rank on, until it returns false, as this then does. `name` is nullptr in an array.
+  // Calls visit(uint32_t rank, const std::string_view* name, const Node& child) -> bool for the children from a
+  // rank on, until it returns false, as this then does. `name` is nullptr in an array. `child`
+  // lives for that call; a NodeRef to it may be kept.
   template <class Visit>
   bool visit(uint32_t first, Visit visit) const {
-    return visit_children(first, &visit,
-                          [](void* call, uint32_t rank, const Bytes* name, const Node& child) {
-                            return (*static_cast<Visit*>(call))(rank, name, child);
-                          });
+    return visit_children(
+        first, &visit,
+        [](void* call, uint32_t rank, const std::string_view* name, const Node& child) {
+          return (*static_cast<Visit*>(call))(rank, name, child);
+        });
   }
 
   // Changes. REQUIRES: the node is of the kind that they are for, and the ranks exist.
@@ -116,7 +134,15 @@ class Node {
   // because they are shared. REQUIRES: both are arrays or both objects, and have these ranks
   uint32_t shared_run(uint32_t rank, const Node& other, uint32_t other_rank) const;
 
+  bool defragment(Mover& mover);
+
  private:
+  friend class Builder;
+  friend class NodeRef;
+  friend class PackedValue;
+  friend class PackedWriter;
+  friend bool identical(const Node& a, const Node& b);
+
   struct Container;
   struct Array;
   struct Object;
@@ -130,31 +156,46 @@ class Node {
     real,
     long_string,
     array,
-    object
+    object,  // the values up to here are part of digests
+    packed_array,
+    packed_object,
+    packed_string,
+    none  // of a NodeRef
   };
   struct Plain {
     union {
       uint64_t bits = 0;
       Container* container;  // nullptr: it has no children
+      PackedBlock* block;
     };
-    uint8_t text_bytes = 4;  // of what is no container
-    uint8_t unused[6] = {};
+    uint16_t offset = 0, size = 0;  // within the block
+    uint8_t text_bytes = 4;         // of what is no container
+    uint8_t unused[2] = {};
     Tag tag = Tag::null;
   };
-  using VisitChild = bool (*)(void* call, uint32_t rank, const Bytes* name, const Node& child);
+  using VisitChild = bool (*)(void* call, uint32_t rank, const std::string_view* name,
+                              const Node& child);
   using ChangeNode = void (*)(void* call, Node& node);
 
+  static Node empty(Kind kind);
   static Node scalar(Tag tag, uint64_t bits);
   Tag tag() const { return static_cast<Tag>(reinterpret_cast<const uint8_t*>(this)[15]); }
   bool is_short_string() const { return tag() < Tag::null; }
-  Container* counted() const { return tag() >= Tag::long_string ? plain_.container : nullptr; }
+  bool is_in_block() const { return tag() >= Tag::packed_array; }
+  bool is_tree() const { return is_container() && counted() != nullptr; }
+  Container* counted() const {
+    return tag() >= Tag::long_string && !is_in_block() ? plain_.container : nullptr;
+  }
+  static bool must_be_copied(uint32_t references);
+  // With its name and the comma or bracket that follows it.
+  Weight weight_as_child(const std::string_view* name) const;
   void swap(Node& other) noexcept {
     char kept[sizeof(Plain)];
     std::memcpy(kept, static_cast<void*>(this), sizeof kept);
     std::memcpy(static_cast<void*>(this), static_cast<void*>(&other), sizeof kept);
     std::memcpy(static_cast<void*>(&other), kept, sizeof kept);
   }
-  // REQUIRES: it is of that kind, and has children
+  // REQUIRES: it is a tree of that kind
   const Array& elements() const;
   const Object& members() const;
   template <class Form>
@@ -166,10 +207,56 @@ class Node {
   bool visit_children(uint32_t first, void* call, VisitChild on_child) const;
   void change_at(std::span<const uint32_t> location, void* call, ChangeNode on_node);
 
+  // These keep a tree a tree, however small it is. REQUIRES: it is not packed
+  void insert_in_tree(uint32_t rank, Node element);
+  void add_to_tree(Bytes name, Node value);         // REQUIRES: there is no such member
+  void replace_in_tree(uint32_t rank, Node value);  // of an object
+  void unpack();                                    // only the top level
+  void pack_if_small();
+  uint64_t digest_of_packed_children() const;
+
+  // In node_packed.cc.
+  std::string_view packed_bytes() const;  // REQUIRES: is_in_block()
+  bool is_part_of_block() const;
+  void detach();                               // so that it does not keep the rest of a block alive
+  Plain decode(std::string_view value) const;  // REQUIRES: it lies in the block
+  static Plain decode_number(std::string_view value);
+  bool visit_packed(uint32_t first, void* call, VisitChild on_child) const;
+  // Removes the child at a rank, adds one there, or both. `name` is theirs, or nullptr in an array.
+  // False: the result is too large to be packed, and nothing is changed. REQUIRES: it is no tree
+  bool splice(uint32_t rank, bool removes, const std::string_view* name, const Node* added);
+  void change_packed(std::span<const uint32_t> location, void* call, ChangeNode on_node);
+  void replace_packed(std::span<const uint32_t> location, Node fresh);
+
   union {
     Plain plain_;
     Bytes string_;
   };
+};
+
+// Stands for a pointer to a node, since one in a packed container has no address. It owns nothing, so
+// it does not make a change copy anything. It is valid until the node's document is changed or gone.
+// The text of a short string lies in the NodeRef itself.
+class NodeRef {
+ public:
+  NodeRef(std::nullptr_t = nullptr) { raw_[tag_at] = static_cast<uint8_t>(Node::Tag::none); }
+  explicit NodeRef(const Node& node) {
+    std::memcpy(raw_, static_cast<const void*>(&node), sizeof raw_);
+  }
+
+  bool operator==(std::nullptr_t) const {
+    return raw_[tag_at] == static_cast<uint8_t>(Node::Tag::none);
+  }
+  const Node* operator->() const { return std::launder(reinterpret_cast<const Node*>(raw_)); }
+  const Node& operator*() const { return *operator->(); }
+
+ private:
+  friend class Node;
+  static constexpr size_t tag_at = sizeof(Node) - 1;
+
+  explicit NodeRef(const Node::Plain& plain) { std::memcpy(raw_, &plain, sizeof raw_); }
+
+  alignas(Node) unsigned char raw_[sizeof(Node)] = {};
 };
 
 // The same content, with members in the same order. 1 and 1.0 differ, as 0.0 and -0.0 do.

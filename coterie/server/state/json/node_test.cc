@@ -19,8 +19,8 @@ namespace {
 struct ModelNode {
   explicit ModelNode(const Node& node) : kind(node.kind()) {
     if (!node.is_container()) scalar = print(node);
-    node.visit(0, [&](uint32_t, const Bytes* name, const Node& child) {
-      names.push_back(name != nullptr ? name->text() : "");
+    node.visit(0, [&](uint32_t, const std::string_view* name, const Node& child) {
+      names.push_back(name != nullptr ? std::string(*name) : "");
       return children.emplace_back(child), true;
     });
   }

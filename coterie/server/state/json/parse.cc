@@ -5,6 +5,7 @@
 #include <string>
 
 #include "coterie/base/utf8.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/text.h"
 
 namespace coterie::state::json {
@@ -169,12 +170,12 @@ class TextParser {
     out = Node::array();
     if (!skip_space()) return refuse("EOF while parsing a list");
     if (take(']')) return true;
-    for (;;) {
+    for (Builder elements(Kind::array);;) {
       Node element;
       if (!value(element, depth)) return false;
-      out.push_back(std::move(element));
+      elements.push_back(element);
       if (!skip_space()) return refuse("EOF while parsing a list");
-      if (take(']')) return true;
+      if (take(']')) return out = elements.finish(), true;
       if (!take(',')) return refuse_next("expected `,` or `]`");
       if (skip_space() && take(']')) return refuse("trailing comma");
     }
@@ -184,7 +185,7 @@ class TextParser {
     constexpr const char* cut = "EOF while parsing an object";
     out = Node::object();
     if (skip_space() && take('}')) return true;
-    for (;;) {
+    for (Builder members(Kind::object);;) {
       if (!skip_space()) return refuse(cut);
       if (text_[at_] != '"') return refuse_next("key must be a string");
       Bytes name;
@@ -193,9 +194,10 @@ class TextParser {
       if (!skip_space()) return refuse(cut);
       if (!take(':')) return refuse_next("expected `:`");
       if (!value(member, depth)) return false;
-      out.set(std::move(name), std::move(member));
+      const std::string_view text = name.view();
+      members.add(&text, member);
       if (!skip_space()) return refuse(cut);
-      if (take('}')) return true;
+      if (take('}')) return out = members.finish(), true;
       if (!take(',')) return refuse_next("expected `,` or `}`");
       if (skip_space() && take('}')) return refuse("trailing comma");
     }

@@ -39,7 +39,7 @@ class PiecePrinter {
         out_(out),
         layout_(layout) {}
 
-  bool enter(const Node& node, const Bytes* name, const Location& location) {
+  bool enter(const Node& node, const std::string_view* name, const Location& location) {
     if (room() == 0) return false;
     if (string_offset_ == 0) write_before(name, location);
     if (node.is(Kind::string)) return write_string(node.as_string());
@@ -65,13 +65,13 @@ class PiecePrinter {
     for (size_t i = 0; i < level; ++i) out_ += layout_.indent;
   }
 
-  void write_before(const Bytes* name, const Location& location) {
+  void write_before(const std::string_view* name, const Location& location) {
     if (location.empty()) return;
     if (location.back() > 0) out_ += ',';
     begin_line(location.size());
     if (name == nullptr) return;
     out_ += '"';
-    append_escaped(name->view(), out_);
+    append_escaped(*name, out_);
     out_ += "\":";
     if (!layout_.space.empty()) out_ += layout_.space;
   }
@@ -101,7 +101,7 @@ uint64_t layout_bytes(const Node& node, const Layout& layout, uint64_t level) {
   uint64_t bytes =
       (children + 1) * (layout.newline.size() + level * layout.indent.size()) +
       children * (layout.indent.size() + (node.is(Kind::object) ? layout.space.size() : 0));
-  node.visit(0, [&](uint32_t, const Bytes*, const Node& child) {
+  node.visit(0, [&](uint32_t, const std::string_view*, const Node& child) {
     bytes += layout_bytes(child, layout, level + 1);
     return true;
   });
@@ -125,10 +125,10 @@ bool print_piece(const Node& node, PrintPosition& position, uint64_t bytes, std:
 }
 
 bool is_position_in(const Node& node, const PrintPosition& position) {
-  const Node* reached = &node;
+  NodeRef reached(node);
   for (const uint32_t rank : position.next) {
     if (rank >= reached->size()) return false;
-    reached = &reached->at(rank);
+    reached = reached->child_at(rank);
   }
   return position.string_offset == 0 ||
          (reached->is(Kind::string) && position.string_offset < reached->as_string().size());

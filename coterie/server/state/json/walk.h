@@ -3,7 +3,7 @@
 //
 //   struct Visitor {
 //     // Before the children. `name`: nullptr unless it is a member. False: stop before this node.
-//     bool enter(const Node& node, const Bytes* name, const Location& location);
+//     bool enter(const Node& node, const std::string_view* name, const Location& location);
 //     void leave(const Node& container, size_t level);  // after the children, if any
 //   };
 #pragma once
@@ -16,15 +16,15 @@
 namespace coterie::state::json {
 
 template <class Visitor>
-bool walk_from_level(const Node& node, const Bytes* name, size_t level, Location& location,
-                     Visitor& visitor) {
+bool walk_from_level(const Node& node, const std::string_view* name, size_t level,
+                     Location& location, Visitor& visitor) {
   if (level == location.size()) {  // else it was entered in an earlier step
     if (!visitor.enter(node, name, location)) return false;
     if (!node.is_container()) return true;
     location.push_back(0);
   }
-  const bool complete =
-      node.visit(location[level], [&](uint32_t rank, const Bytes* child_name, const Node& child) {
+  const bool complete = node.visit(
+      location[level], [&](uint32_t rank, const std::string_view* child_name, const Node& child) {
         location[level] = rank;
         return walk_from_level(child, child_name, level + 1, location, visitor);
       });

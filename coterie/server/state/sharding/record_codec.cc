@@ -43,10 +43,10 @@ bool decode_records(std::string_view bytes, const std::function<void(DecodedReco
     if ((record.value.is(ValueType::string) && elements != 1) ||
         (timed && !record.value.is(ValueType::hash)))
       return false;
-    for (; elements > 0; --elements) {
-      const bool read =
-          timed ? record.value.hash().read_element(in, true) : record.value.read_element(in);
-      if (!read || !in.ok()) return false;
+    while (elements > 0) {
+      const uint64_t read = record.value.read_elements(in, elements, timed);
+      if (read == 0 || !in.ok()) return false;
+      elements -= read;
     }
     visit(std::move(record));
   }

@@ -341,9 +341,10 @@ Result<void> SnapshotLoader::Impl::take_record(FrameReader& in) {
 
 Result<void> SnapshotLoader::Impl::take_elements(FrameReader& in) {
   if (elements_missing == 0) return tl::unexpected(malformed("elements of no key"));
-  for (; elements_missing > 0 && in.ok() && !in.at_end(); --elements_missing) {
-    if (!(timed_hash ? record.value.hash().read_element(in, true) : record.value.read_element(in)))
-      return tl::unexpected(malformed("an element that is malformed or there twice"));
+  while (elements_missing > 0 && in.ok() && !in.at_end()) {
+    const uint64_t read = record.value.read_elements(in, elements_missing, timed_hash);
+    if (read == 0) return tl::unexpected(malformed("an element that is malformed or there twice"));
+    elements_missing -= read;
   }
   if (!in.ok() || elements_missing > 0) return {};
   const uint64_t records_before = state.keyspace.records(db);

@@ -1,7 +1,7 @@
 // A hash: fields with values (commands/hash.cc), of which some may have a deadline
 // (commands/hash_expiry.cc).
 //
-// A small hash without deadlines is packed (packed_elements.h). In any other, the fields without a
+// A small hash is packed (packed_fields.h). In any other, the fields without a
 // deadline are in one tree, in the order of their hashes, and the others in two more, by field and by
 // deadline. An expired field stays until remove_expired() takes it. Ranks go by deadline, so the live
 // fields are always those from rank expired() on: counting, listing and picking them never walks
@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -17,10 +18,11 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
-#include "coterie/server/state/containers/packed_elements.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/containers/packed_or_large.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/values/deadlines.h"
+#include "coterie/server/state/values/packed_fields.h"
 
 namespace coterie::state {
 
@@ -57,24 +59,39 @@ struct ExpiringFieldTraits : HashTraits {
   using Element = ExpiringField;
   static constexpr unsigned leaf_max = 63;  // a leaf takes 3 KiB, one of the allocator's sizes
   static uint64_t digest(const ExpiringField& element) {
+    return digest(element.text(), element.deadline_ms);
+  }
+  static uint64_t digest(const FieldText& element, int64_t deadline_ms) {
     Digest digest;
     digest.add(HashTraits::digest(element));
-    digest.add(static_cast<uint64_t>(element.deadline_ms));
+    digest.add(static_cast<uint64_t>(deadline_ms));
     return digest.value();
   }
 };
 
 class HashValue {
  public:
-  using Packed = PackedElements<2>;
-  // The fields without a deadline, in the order of their hashes, with ranks of their own.
-  struct PersistentFields {
-    const HashValue& hash;
+  using Packed = PackedFields::Pairs;
+  // The fields with a deadline, or those without one, in the order of their hashes and with ranks of
+  // their own. Valid until the hash is changed.
+  class Part {
+   public:
+    Part(const HashValue& hash, bool expiring);
 
-    uint64_t first_rank() const { return hash.expiring_size(); }  // among all fields
-    uint64_t size() const { return hash.size() - first_rank(); }
+    uint64_t size() const;
     uint64_t place_at(uint64_t rank) const;
     uint64_t rank_of_place(uint64_t place) const;  // how many have a lower one
+    // Visits those of `count` fields that have not expired.
+    void visit(uint64_t first, uint64_t count, int64_t now_ms,
+               const std::function<void(const FieldText&)>& visit) const;
+
+   private:
+    friend class HashValue;
+    uint64_t index_at(uint64_t rank) const;  // in the packed form
+
+    const HashValue& hash_;
+    bool expiring_;
+    PackedFields::Indexes indexes_;  // if the hash is packed
   };
 
   static constexpr std::string_view type_name = "hash";
@@ -95,21 +112,24 @@ class HashValue {
   void visit(uint64_t first, uint64_t count, Visit&& visit) const {
     if (count == 0) return;
     if (is_packed()) {
-      packed().visit(
-          first, [&](Packed::Cursor one) { return visit(text_of(packed(), one)), --count > 0; });
+      visit_packed(first, [&](const FieldText& one, int64_t) { return visit(one), --count > 0; });
     } else {
       trees().visit(first,
                     [&](const HashField& one, int64_t) { return visit(one.text()), --count > 0; });
     }
   }
-  PersistentFields persistent_fields() const { return {*this}; }
+  Part persistent_fields() const { return {*this, false}; }
+  Part expiring_fields() const { return {*this, true}; }
   // REQUIRES: !is_packed()
   const CowTree<HashTraits>& persistent_tree() const { return trees().persistent; }
-  CowTree<ExpiringFieldTraits> expiring_fields() const {
-    return is_packed() ? CowTree<ExpiringFieldTraits>() : trees().expiring;
-  }
+  const CowTree<ExpiringFieldTraits>& expiring_tree() const { return trees().expiring; }
 
-  bool has_deadlines() const { return !is_packed() && !trees().expiring.empty(); }
+  bool has_deadlines() const {
+    return is_packed() ? fields().has_deadlines() : !trees().expiring.empty();
+  }
+  uint64_t expiring_size() const {
+    return is_packed() ? fields().expiring_size() : trees().expiring.size();
+  }
   int64_t deadline_ms(std::string_view field) const;  // no_deadline: it has none, or is absent
   int64_t first_deadline_ms() const;                  // no_deadline: no field has one
   int64_t last_deadline_ms() const;                   // no_deadline: some field has none
@@ -125,19 +145,24 @@ class HashValue {
   // What each type of value has; see value.h. If has_deadlines(), each element is written with one.
   uint64_t elements() const { return size(); }
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in, bool with_deadline = false);
+  bool defragment(Mover& mover);
 
  private:
   struct Trees {
-    explicit Trees(const Packed& packed);
+    explicit Trees(const PackedFields& fields);
 
     CowTree<HashTraits> persistent;
     CowTree<ExpiringFieldTraits> expiring;
-    CowTree<DeadlineTraits> by_deadline;  // of the expiring ones
-    uint64_t text_bytes = 0;              // of all fields and values
+    CowTree<DeadlineTraits> by_deadline;           // of the expiring ones
+    estimate::Texts<PackedItem::bytes_max> texts;  // of all fields and values
 
+    bool contains(std::string_view field) const;
+    const ExpiringField* find_expiring(std::string_view field) const;
+    bool set(std::string_view field, std::string_view value, int64_t deadline_ms);
     void insert(HashField element, int64_t deadline_ms);  // REQUIRES: it is not there
     HashField take(std::string_view field);               // REQUIRES: it is there
     // Calls visit(const HashField&, deadline) -> bool from a rank on, until it returns false.
@@ -156,12 +181,33 @@ class HashValue {
   static FieldText text_of(const Packed& packed, Packed::Cursor field) {
     return {packed.text(field), packed.text(packed.next_text(field))};
   }
-  const Packed& packed() const { return form_.packed(); }
+  const PackedFields& fields() const { return form_.packed(); }
+  const Packed& packed() const { return fields().pairs(); }
   const Trees& trees() const { return form_.large(); }
-  uint64_t expiring_size() const { return is_packed() ? 0 : trees().expiring.size(); }
-  const ExpiringField* find_expiring(std::string_view field) const;
+  uint64_t text_bytes() const { return is_packed() ? packed().text_bytes() : trees().texts.bytes; }
+  int64_t deadline_at(uint64_t rank) const;  // REQUIRES: rank < expiring_size()
+  void pack_if_small();
 
-  PackedOrLarge<Packed, Trees> form_;
+  // As Trees::visit(), with a FieldText.
+  template <class Visit>
+  void visit_packed(uint64_t first, Visit&& visit) const {
+    const Packed& all = packed();
+    if (!has_deadlines())
+      return all.visit(first,
+                       [&](Packed::Cursor one) { return visit(text_of(all, one), no_deadline); });
+    const uint64_t expiring = expiring_size();
+    for (; first < expiring; ++first) {
+      const PackedFields::Expiry one = fields().expiry_at(first);
+      if (!visit(text_of(all, all.seek(one.index)), one.deadline_ms)) return;
+    }
+    if (first >= all.size()) return;
+    const Part rest = persistent_fields();
+    all.visit(rest.index_at(first - expiring), [&](Packed::Cursor one) {
+      return !rest.indexes_[PackedFields::index_of(one)] || visit(text_of(all, one), no_deadline);
+    });
+  }
+
+  PackedOrLarge<PackedFields, Trees> form_;
 };
 
 }  // namespace coterie::state

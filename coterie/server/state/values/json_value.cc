@@ -11,6 +11,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/utf8.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/node.h"
 #include "coterie/server/state/json/walk.h"
 
@@ -43,7 +44,7 @@ StoredKind stored_kind_of(const json::Node& node) {
 }
 
 struct NodeStorer {
-  bool enter(const json::Node& node, const Bytes* name, const json::Location& location) {
+  bool enter(const json::Node& node, const std::string_view* name, const json::Location& location) {
     if (!out.has_room()) return false;
     const StoredKind kind = stored_kind_of(node);
     out.put_number(static_cast<uint8_t>(location.size()));
@@ -53,7 +54,10 @@ struct NodeStorer {
     if (kind == StoredKind::integer) out.put_number(node.as_integer());
     if (kind == StoredKind::natural) out.put_number(node.as_large_natural().value_or(0));
     if (kind == StoredKind::real) out.put_number(std::bit_cast<uint64_t>(node.as_real()));
-    if (kind == StoredKind::string) out.put_last(node.as_bytes());
+    if (kind == StoredKind::string) {
+      const std::string_view text = node.as_string();
+      text.size() < json::packed_text_bytes_max ? out.put(text) : out.put_last(node.as_bytes());
+    }
     return ++written, true;
   }
   void leave(const json::Node&, size_t) {}
@@ -89,6 +93,39 @@ std::optional<json::Node> read_stored_node(StoredKind kind, snapshot::FrameReade
   return std::nullopt;
 }
 
+struct StoredNode {
+  size_t level = 0;
+  std::optional<std::string_view> name;
+  json::Node node;
+};
+
+// Reads a node, and those below it while the frame has some and `left` lasts. False: one is malformed.
+bool read_stored_subtree(snapshot::FrameReader& in, uint64_t& left, StoredNode& out) {
+  --left;
+  out.level = in.get<uint8_t>();
+  const auto flagged = in.get<uint8_t>();
+  if ((flagged & stored_member_flag) != 0) out.name = in.get_bytes();
+  auto node = read_stored_node(static_cast<StoredKind>(flagged & ~stored_member_flag), in);
+  if (!node || !in.ok() || (out.name && !is_utf8(*out.name)) ||
+      out.level + (node->is_container() ? 1 : 0) > json::depth_max)
+    return false;
+  if (!node->is_container()) return out.node = *std::move(node), true;
+  const bool is_object = node->is(json::Kind::object);
+  json::Builder children(node->kind());
+  while (left > 0 && snapshot::FrameReader(in).get<uint8_t>() == out.level + 1) {
+    StoredNode child;
+    if (!read_stored_subtree(in, left, child) || child.name.has_value() != is_object ||
+        !children.add(child.name ? &*child.name : nullptr, child.node))
+      return false;
+  }
+  out.node = children.finish();
+  if (COTERIE_MUTANT("json-snapshot-loses-order") && is_object && out.node.size() > 1) {
+    Bytes first(out.node.name_at(0));
+    out.node.set(std::move(first), out.node.erase(0));
+  }
+  return true;
+}
+
 // Adds a child to the last container `levels` below this node. False: it cannot take that child.
 bool add_stored_child(json::Node& node, size_t levels, std::optional<std::string_view> name,
                       json::Node& child) {
@@ -103,11 +140,7 @@ bool add_stored_child(json::Node& node, size_t levels, std::optional<std::string
   }
   if (!node.is(name ? json::Kind::object : json::Kind::array)) return false;
   if (!name) return node.push_back(std::move(child)), true;
-  if (!is_utf8(*name) || node.rank_of(*name)) return false;
-  if (COTERIE_MUTANT("json-snapshot-loses-order") && node.size() > 1) {
-    Bytes first = node.name_at(0);
-    node.set(std::move(first), node.erase(0));
-  }
+  if (node.rank_of(*name)) return false;
   return node.set(Bytes(*name), std::move(child)), true;
 }
 
@@ -134,6 +167,8 @@ json::Node& JsonValue::root() { return *std::launder(reinterpret_cast<json::Node
 
 uint64_t JsonValue::elements() const { return root().weight().nodes; }
 uint64_t JsonValue::content_bytes() const { return root().weight().content_bytes; }
+uint64_t JsonValue::heap_bytes() const { return root().weight().heap_bytes; }
+bool JsonValue::defragment(Mover& mover) { return root().defragment(mover); }
 uint64_t JsonValue::digest() const { return root().digest(); }
 
 uint64_t JsonValue::write_elements(uint64_t first, snapshot::ElementWriter& out) const {
@@ -144,18 +179,17 @@ uint64_t JsonValue::write_elements(uint64_t first, snapshot::ElementWriter& out)
   return storer.written;
 }
 
-bool JsonValue::read_element(snapshot::FrameReader& in) {
-  const size_t level = in.get<uint8_t>();
-  const auto flagged = in.get<uint8_t>();
-  std::optional<std::string_view> name;
-  if ((flagged & stored_member_flag) != 0) name = in.get_bytes();
-  auto node = read_stored_node(static_cast<StoredKind>(flagged & ~stored_member_flag), in);
-  if (!node || !in.ok() || level + (node->is_container() ? 1 : 0) > json::depth_max) return false;
-  if (level > 0)
-    return add_stored_child(root(), level - 1, name, *node) && content_bytes() <= content_bytes_max;
-  if (name || !root().is(json::Kind::null)) return false;
-  root() = *std::move(node);
-  return true;
+uint64_t JsonValue::read_elements(snapshot::FrameReader& in, uint64_t most) {
+  uint64_t left = most;
+  StoredNode read;
+  if (!read_stored_subtree(in, left, read)) return 0;
+  if (read.level > 0) {
+    if (!add_stored_child(root(), read.level - 1, read.name, read.node)) return 0;
+  } else {
+    if (read.name || !root().is(json::Kind::null)) return 0;
+    root() = std::move(read.node);
+  }
+  return content_bytes() <= content_bytes_max ? most - left : 0;
 }
 
 }  // namespace coterie::state

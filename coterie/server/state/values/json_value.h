@@ -30,10 +30,16 @@ class JsonValue {
   // What each type of value has; see value.h. The elements are the nodes, in the order of the text.
   uint64_t elements() const;
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   uint64_t digest() const;
   // REQUIRES: `out` has a bookmark
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
-  bool read_element(snapshot::FrameReader& in);
+  bool read_element(snapshot::FrameReader& in) { return read_elements(in, 1) == 1; }
+  bool defragment(Mover& mover);
+
+  // Reads a node and those below it that follow, up to `most` in all. That is quicker than one by one.
+  // Returns how many; 0: they are malformed. REQUIRES: most > 0
+  uint64_t read_elements(snapshot::FrameReader& in, uint64_t most);
 
  private:
   alignas(8) char root_[16];  // a json::Node, whose header most users of values do not need

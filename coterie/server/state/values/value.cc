@@ -140,6 +140,11 @@ uint64_t Value::write_elements(uint64_t first, snapshot::ElementWriter& out) con
   return 1;
 }
 
+uint64_t Value::read_elements(snapshot::FrameReader& in, uint64_t most, bool timed) {
+  if (is(ValueType::json)) return json().read_elements(in, most);
+  return (timed ? hash().read_element(in, true) : read_element(in)) ? 1 : 0;
+}
+
 bool Value::read_element(snapshot::FrameReader& in) {
   if (!embedded_)
     return with_content(*this, [&](auto& content) { return content.read_element(in); });

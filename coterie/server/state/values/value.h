@@ -105,6 +105,9 @@ class Value {
   uint64_t content_bytes() const;
   uint64_t digest() const;  // of type and content
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
+  // Reads one element or more, up to `most`, and returns how many; 0: as if read_element() fails.
+  // `timed`: they are the fields of a hash, each with a deadline.
+  uint64_t read_elements(snapshot::FrameReader& in, uint64_t most, bool timed);
   bool read_element(snapshot::FrameReader& in);
 
   static size_t class_bytes(ValueType type);  // the room that a value of the type needs at least

@@ -5,6 +5,7 @@
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/json/replies.h"
 #include "coterie/server/state/commands/json/request.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/text/errors.h"
 
 namespace coterie::state::json {
@@ -23,11 +24,12 @@ uint32_t nearest_rank(int64_t index, const Node& array, uint32_t last) {
 
 // `index`: none for the end.
 Result<void> insert_values(Request& request, std::optional<int64_t> index, size_t values_at) {
-  Node values = Node::array();
+  Builder gathered(Kind::array, Builder::Purpose::reply);
   for (size_t i = values_at; i < request.x.argc(); ++i) {
     COTERIE_TRY(value, request.value(i));
-    values.push_back(std::move(value));
+    gathered.push_back(value);
   }
+  const Node values = gathered.finish();
   const size_t depth = depth_of(values);
   const Update update{
       .accepts = is_array_node,
@@ -42,7 +44,7 @@ Result<void> insert_values(Request& request, std::optional<int64_t> index, size_
       .apply =
           [&](Node& array, const Plan&) {
             const uint32_t first = nearest_rank(index.value_or(INT64_MAX), array, array.size());
-            values.visit(0, [&](uint32_t rank, const Bytes*, const Node& value) {
+            values.visit(0, [&](uint32_t rank, const std::string_view*, const Node& value) {
               return array.insert(first + rank, value), true;
             });
           }};
@@ -95,14 +97,16 @@ RankRange kept_range(const Node& array, int64_t start, int64_t stop) {
   return first > last ? RankRange() : RankRange{first, last - first + 1};
 }
 
-// It costs what is removed or what is kept, whichever is less.
+// A tree costs what is removed or what is kept, whichever is less.
 void trim_to(Node& array, RankRange kept) {
-  if (kept.count < array.size() - kept.count) {
-    Node rest = Node::array();
-    array.visit(kept.first, [&](uint32_t, const Bytes*, const Node& element) {
-      return rest.size() < kept.count && (rest.push_back(element), true);
+  constexpr uint32_t copies_per_packed_removal = 8;  // each copies the whole block
+  const uint32_t removed = array.size() - kept.count;
+  if (kept.count < removed * (array.is_packed() ? copies_per_packed_removal : 1)) {
+    Builder rest(Kind::array);
+    array.visit(kept.first, [&](uint32_t rank, const std::string_view*, const Node& element) {
+      return rank - kept.first < kept.count && (rest.push_back(element), true);
     });
-    array = std::move(rest);
+    array = rest.finish();
     return;
   }
   while (array.size() > kept.first + kept.count) array.erase(array.size() - 1);
@@ -137,9 +141,9 @@ bool is_sought(const Node& node, const Node& sought, uint64_t& steps) {
     return node.as_string() == sought.as_string();
   }
   if (!node.is_container()) return identical(node, sought);
-  return sought.visit(0, [&](uint32_t rank, const Bytes* name, const Node& child) {
+  return sought.visit(0, [&](uint32_t rank, const std::string_view* name, const Node& child) {
     steps += name != nullptr ? 2 + name->size() / 256 : 1;
-    const Node* other = name != nullptr ? node.find(name->view()) : &node.at(rank);
+    const NodeRef other = name != nullptr ? node.find(*name) : node.child_at(rank);
     return other != nullptr && is_sought(*other, child, steps);
   });
 }
@@ -152,7 +156,7 @@ Result<int64_t> first_index(Request& request, const Node& array, const Node& sou
   int64_t found = -1;
   Result<void> spent;
   array.visit(nearest_rank(start, array, array.size() - 1),
-              [&](uint32_t rank, const Bytes*, const Node& element) {
+              [&](uint32_t rank, const std::string_view*, const Node& element) {
                 uint64_t steps = 0;
                 if (rank < end && is_sought(element, sought, steps)) found = rank;
                 spent = request.spend(steps);

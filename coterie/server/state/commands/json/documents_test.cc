@@ -158,12 +158,16 @@ TEST(DocumentsInSnapshots, NodesThatFitNowhereAreRefused) {
   using namespace std::string_literals;
   const std::string array = "\0\7"s, object = "\0\10"s, member = "\1\x80\1\0\0\0a"s;
   const auto accepts = [](const std::string& bytes) {
-    JsonValue value;
-    snapshot::FrameReader in(bytes);
-    while (!in.at_end()) {
-      if (!value.read_element(in)) return false;
-    }
-    return true;
+    const auto in_steps_of = [&](uint64_t most) {
+      JsonValue value;
+      snapshot::FrameReader in(bytes);
+      while (!in.at_end()) {
+        if (value.read_elements(in, most) == 0) return false;
+      }
+      return true;
+    };
+    EXPECT_EQ(in_steps_of(1), in_steps_of(UINT64_MAX));
+    return in_steps_of(2);
   };
   EXPECT_TRUE(accepts(object + member));
   std::string too_deep;
@@ -218,9 +222,9 @@ uint64_t nodes_copied(const json::Node& before, const json::Node& after) {
   if (before.shares_all_with(after)) return 0;
   uint64_t copied = 0;
   for (uint32_t rank = 0; rank < std::min(before.size(), after.size());) {
-    const bool is_shared = &before.at(rank) == &after.at(rank);
-    if (!is_shared) copied += 1 + nodes_copied(before.at(rank), after.at(rank));
-    rank += is_shared ? after.shared_run(rank, before, rank) : 1;
+    const uint32_t shared = after.shared_run(rank, before, rank);
+    if (shared == 0) copied += 1 + nodes_copied(before.at(rank), after.at(rank));
+    rank += std::max(shared, 1u);
   }
   return copied;
 }
@@ -249,9 +253,10 @@ TEST_F(Documents, AChangeOfTenMegabytesCopiesAFewLeaves) {
     EXPECT_TRUE(copied > 0 && copied < 200) << words[0] << " has copied " << copied;
   }
   reclaim_all();  // the earlier versions
-  const json::Node* neighbour = &root(state).at(0).at(1);
-  ask({"JSON.SET", "k", "$.array[0]", "1"});
-  EXPECT_EQ(&root(state).at(0).at(1), neighbour) << "what nobody shares is changed in place";
+  const auto neighbour = [&]() -> const void* { return root(state).at(1).name_at(1).data(); };
+  const void* const before = neighbour();
+  ask({"JSON.SET", "k", "$.object['0']", "1"});
+  EXPECT_EQ(neighbour(), before) << "what nobody shares is changed in place";
 }
 
 TEST_F(Documents, AnEmptiedOneIsDeletedIfTheSettingSaysSo) {

@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/json/replies.h"
 #include "coterie/server/state/commands/json/request.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 
@@ -18,9 +19,9 @@ Result<std::optional<Node>> selection(Request& request, const Path& path, const 
                                       bool as_array) {
   COTERIE_TRY(matches, request.find(path, root));
   if (!as_array) return matches.empty() ? std::nullopt : std::optional(*matches[0].node);
-  Node all = Node::array();
+  Builder all(Kind::array, Builder::Purpose::reply);
   for (const Match& match : matches) all.push_back(*match.node);
-  return std::optional(std::move(all));
+  return std::optional(all.finish());
 }
 
 struct GetOptions {
@@ -73,17 +74,16 @@ Result<void> json_get(Request& request) {
   COTERIE_TRY(root, request.document());
   if (root == nullptr) return request.x.reply().null(), Result<void>();
   if (options.form != ReplyForm::text) return reply_expanded(request, options, *root);
-  Node result = Node::object();
+  Builder by_path(Kind::object, Builder::Purpose::reply);
   for (const auto& [at, path] : options.paths) {
     COTERIE_TRY(selected, selection(request, path, *root, !options.are_legacy));
     if (!selected) return request.missing_path(at);
-    if (options.paths.size() == 1) {
-      result = *std::move(selected);
-    } else {
-      result.set(Bytes(request.x.arg(at)), *std::move(selected));
-    }
+    if (options.paths.size() == 1)
+      return reply_nodes(request, {.layout = options.layout, .nodes = {std::move(selected)}});
+    const std::string_view name = request.x.arg(at);
+    by_path.add(&name, *selected);
   }
-  return reply_nodes(request, {.layout = options.layout, .nodes = {std::move(result)}});
+  return reply_nodes(request, {.layout = options.layout, .nodes = {by_path.finish()}});
 }
 
 Result<void> json_mget(Request& request) {

@@ -15,10 +15,10 @@ namespace coterie::state::json {
 namespace {
 
 struct RespWriter {
-  bool enter(const Node& node, const Bytes* name, const Location&) {
+  bool enter(const Node& node, const std::string_view* name, const Location&) {
     if (left == 0) return false;
     --left;
-    if (name != nullptr) reply.bulk(name->view());
+    if (name != nullptr) reply.bulk(*name);
     if (expands && node.is_container()) {
       node.is(Kind::array) ? reply.array(node.size()) : reply.map(node.size());
     } else if (expands && node.is(Kind::boolean)) {
@@ -93,9 +93,9 @@ class NodesReply final : public LargeReply {
       return walk(node, position_.next, writer);
     }
     if (!is_begun_) reply.array(node.size()), --elements;
-    return node.visit(next_name_, [&](uint32_t, const Bytes* name, const Node&) {
+    return node.visit(next_name_, [&](uint32_t, const std::string_view* name, const Node&) {
       if (elements == 0) return false;
-      reply.bulk(name->view());
+      reply.bulk(*name);
       return --elements, ++next_name_, true;
     });
   }

@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/commands/json/replies.h"
 #include "coterie/server/state/commands/json/request.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/text/errors.h"
 
 namespace coterie::state::json {
@@ -77,9 +78,10 @@ Result<Node> calculated(Arithmetic arithmetic, const Node& a, const Node& b) {
 
 // RESP2 has the results as JSON text. RESP3 has an array of numbers, even for a legacy path.
 void reply_results(ReplyBuilder& reply, Answers answers) {
-  Node all = Node::array();
+  Builder results(Kind::array, Builder::Purpose::reply);
   for (const std::optional<Node>& answer : answers.of_matches)
-    all.push_back(answer.value_or(Node()));
+    results.push_back(answer.value_or(Node()));
+  const Node all = results.finish();
   ReplyBuilder resp2, resp3;
   resp2.bulk(print(answers.is_legacy ? all.at(static_cast<uint32_t>(answers.last_accepted)) : all));
   answers.is_legacy = false;

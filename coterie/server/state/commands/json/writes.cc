@@ -22,8 +22,8 @@ void merge_patch(Node& target, const Node& patch) {
     return;
   }
   if (!target.is(Kind::object) || COTERIE_MUTANT("json-merge-replaces")) target = Node::object();
-  patch.visit(0, [&](uint32_t, const Bytes* name, const Node& value) {
-    const std::optional<uint32_t> rank = target.rank_of(name->view());
+  patch.visit(0, [&](uint32_t, const std::string_view* name, const Node& value) {
+    const std::optional<uint32_t> rank = target.rank_of(*name);
     if (value.is(Kind::null)) {
       if (rank) target.erase(*rank);
     } else if (rank) {
@@ -31,7 +31,7 @@ void merge_patch(Node& target, const Node& patch) {
     } else {
       Node member;
       merge_patch(member, value);
-      target.set(*name, std::move(member));
+      target.set(Bytes(*name), std::move(member));
     }
     return true;
   });

@@ -4,6 +4,7 @@
 // the depth of the document times the nesting of filters.
 #include <algorithm>
 #include <bit>
+#include <deque>
 #include <limits>
 
 #include <fmt/format.h>
@@ -34,11 +35,11 @@ long double exact_number(const Node& number) {
 
 // Takes the nodes that a query selects.
 struct Selection {
-  std::vector<Match>* matches = nullptr;      // nullptr: they are only counted
-  std::vector<const Node*>* nodes = nullptr;  // the same without their locations
-  uint64_t wanted = UINT64_MAX;               // the query stops when it has so many
+  std::vector<Match>* matches = nullptr;  // nullptr: they are only counted
+  std::deque<NodeRef>* nodes = nullptr;   // the same without their locations
+  uint64_t wanted = UINT64_MAX;           // the query stops when it has so many
   uint64_t count = 0;
-  const Node* last = nullptr;
+  NodeRef last = nullptr;
   Location location = {};  // of the node that is looked at; only with `matches`
 };
 
@@ -59,9 +60,10 @@ class PathEvaluator {
     for (const Selector& selector : query.first(query[0].segment_size)) {
       if (!spend(1) || !select_children(node, selector, rest, selection)) return false;
     }
-    return !query[0].descends || node.visit(0, [&](uint32_t rank, const Bytes*, const Node& child) {
-      return enter(rank, child, query, selection);
-    });
+    return !query[0].descends ||
+           node.visit(0, [&](uint32_t rank, const std::string_view*, const Node& child) {
+             return enter(rank, child, query, selection);
+           });
   }
 
  private:
@@ -77,9 +79,12 @@ class PathEvaluator {
 
   // Holds the values of one side of a comparison.
   struct Side {
-    Node computed;
-    const Node* single = nullptr;
-    std::vector<const Node*> several;
+    NodeRef single;
+    std::optional<std::deque<NodeRef>>
+        several;  // a vector would take thrice the memory as it grows
+
+    size_t size() const { return several ? several->size() : 1; }
+    const NodeRef& at(size_t i) const { return several ? (*several)[i] : single; }
   };
 
   bool spend(uint64_t steps) {
@@ -95,10 +100,10 @@ class PathEvaluator {
   bool accept(const Node& node, Selection& selection) {
     if (selection.matches != nullptr) {
       if (!spend(8 + 2 * selection.location.size())) return false;
-      selection.matches->push_back({&node, selection.location});
+      selection.matches->push_back({NodeRef(node), selection.location});
     }
-    if (selection.nodes != nullptr) selection.nodes->push_back(&node);
-    selection.last = &node;
+    if (selection.nodes != nullptr) selection.nodes->emplace_back(node);
+    selection.last = NodeRef(node);
     return ++selection.count < selection.wanted;
   }
 
@@ -113,7 +118,8 @@ class PathEvaluator {
 
   bool enter_rank(const Node& node, int64_t place, Rest query, Selection& selection) {
     const auto rank = static_cast<uint32_t>(place);
-    return spend(steps_to_find_child(node) / 2) && enter(rank, node.at(rank), query, selection);
+    return spend(steps_to_find_child(node) / 2) &&
+           enter(rank, *node.child_at(rank), query, selection);
   }
 
   bool select_children(const Node& node, const Selector& selector, Rest rest,
@@ -131,7 +137,7 @@ class PathEvaluator {
     }
     if (selector.form == Selector::Form::slice)
       return !node.is(Kind::array) || select_slice(node, selector, rest, selection);
-    return node.visit(0, [&](uint32_t rank, const Bytes*, const Node& child) {
+    return node.visit(0, [&](uint32_t rank, const std::string_view*, const Node& child) {
       if (selector.filter && !holds(*selector.filter, child)) return !error_;
       return enter(rank, child, rest, selection);
     });
@@ -158,9 +164,9 @@ class PathEvaluator {
     return selection;
   }
 
-  // nullptr: what the RFC calls Nothing. A number that is computed is put into `computed`.
-  const Node* value_of(const Expression& expression, const Node& current, Node& computed) {
-    if (expression.form == Form::literal) return &expression.literal;
+  // nullptr: what the RFC calls Nothing. A computed number lies in the NodeRef itself.
+  NodeRef value_of(const Expression& expression, const Node& current) {
+    if (expression.form == Form::literal) return NodeRef(expression.literal);
     if (!spend(1)) return nullptr;
     if (expression.form == Form::query) return selected(expression, current, 1).last;
     const Expression& argument = expression.operands[0];
@@ -169,14 +175,14 @@ class PathEvaluator {
       return selection.count == 1 ? selection.last : nullptr;
     }
     if (expression.form == Form::count)
-      return &(computed = Node::natural(selected(argument, current, UINT64_MAX).count));
-    const Node* const node = value_of(argument, current, computed);
-    if (node != nullptr && node->is_container()) return &(computed = Node::natural(node->size()));
+      return NodeRef(Node::natural(selected(argument, current, UINT64_MAX).count));
+    const NodeRef node = value_of(argument, current);
+    if (node != nullptr && node->is_container()) return NodeRef(Node::natural(node->size()));
     if (node == nullptr || !node->is(Kind::string)) return nullptr;
     const std::string_view text = node->as_string();
     if (!spend(steps_to_read(text))) return nullptr;
     const auto begins_character = [](char letter) { return (letter & 0xc0) != 0x80; };
-    return &(computed = Node::integer(std::count_if(text.begin(), text.end(), begins_character)));
+    return NodeRef(Node::integer(std::count_if(text.begin(), text.end(), begins_character)));
   }
 
   bool holds(const Expression& test, const Node& current) {
@@ -194,35 +200,35 @@ class PathEvaluator {
   }
 
   bool finds_pair(const Expression& test, const Node& current) {
-    Side left, right;
-    const auto lefts = values_of(test.operands[0], current, left);
-    const auto rights = values_of(test.operands[1], current, right);
-    const uint64_t steps_per_pair = lefts.size() > 1 || rights.size() > 1 ? 1 : 0;
-    for (const Node* a : lefts) {
-      for (const Node* b : rights) {
+    const Side left = values_of(test.operands[0], current);
+    const Side right = values_of(test.operands[1], current);
+    const uint64_t steps_per_pair = left.size() > 1 || right.size() > 1 ? 1 : 0;
+    for (size_t a = 0; a < left.size(); ++a) {
+      for (size_t b = 0; b < right.size(); ++b) {
         if (!spend(steps_per_pair)) return false;
-        if (are_related(test, a, b)) return true;
+        if (are_related(test, left.at(a), right.at(b))) return true;
       }
     }
     return false;
   }
 
   // One at least: a query that selects no node gives Nothing.
-  std::span<const Node* const> values_of(const Expression& operand, const Node& current,
-                                         Side& side) {
+  Side values_of(const Expression& operand, const Node& current) {
+    Side side;
     if (operand.form == Form::several) {
-      Selection selection{.nodes = &side.several};
+      std::deque<NodeRef>& nodes = side.several.emplace();
+      Selection selection{.nodes = &nodes};
       if (COTERIE_MUTANT("json-filter-compares-first-only")) selection.wanted = 1;
       select(operand.from_root ? root_ : current, operand.query, selection);
-      if (!side.several.empty()) return side.several;
+      if (nodes.empty()) side.several.reset();
     } else {
-      side.single = value_of(operand, current, side.computed);
+      side.single = value_of(operand, current);
     }
-    return {&side.single, 1};
+    return side;
   }
 
   // `!=` holds if no pair is equal, so it looks for the same pairs as `==`.
-  bool are_related(const Expression& test, const Node* left, const Node* right) {
+  bool are_related(const Expression& test, const NodeRef& left, const NodeRef& right) {
     if (test.form == Form::equal || test.form == Form::unequal) return equal(left, right);
     if (test.form == Form::less) return less(left, right);
     if (test.form == Form::greater) return less(right, left);
@@ -231,7 +237,7 @@ class PathEvaluator {
     return are_strings(left, right) && is_matched(test, left->as_string(), right->as_string());
   }
 
-  static bool are_strings(const Node* a, const Node* b) {
+  static bool are_strings(const NodeRef& a, const NodeRef& b) {
     return a != nullptr && b != nullptr && a->is(Kind::string) && b->is(Kind::string);
   }
 
@@ -240,7 +246,7 @@ class PathEvaluator {
   }
 
   // The order of UTF-8 bytes is that of the characters.
-  bool less(const Node* a, const Node* b) {
+  bool less(const NodeRef& a, const NodeRef& b) {
     if (are_strings(a, b))
       return spend_to_compare(a->as_string(), b->as_string()) && a->as_string() < b->as_string();
     return a != nullptr && b != nullptr && a->is_number() && b->is_number() &&
@@ -248,17 +254,17 @@ class PathEvaluator {
   }
 
   // Whether two nodes share their memory differs between replicas, so that must save no steps.
-  bool equal(const Node* a, const Node* b) {
-    if (a == nullptr || b == nullptr) return a == b;
+  bool equal(const NodeRef& a, const NodeRef& b) {
+    if (a == nullptr || b == nullptr) return a == nullptr && b == nullptr;
     if (a->is_number() && b->is_number()) return exact_number(*a) == exact_number(*b);
     if (a->kind() != b->kind() || a->size() != b->size()) return false;
     if (a->is(Kind::string))
       return spend_to_compare(a->as_string(), b->as_string()) && a->as_string() == b->as_string();
     if (a->is(Kind::boolean)) return a->as_boolean() == b->as_boolean();
     return a->is(Kind::null) ||
-           a->visit(0, [&](uint32_t rank, const Bytes* name, const Node& child) {
-             return spend(steps_to_find_child(*b) * (name ? steps_to_read(name->view()) : 1)) &&
-                    equal(&child, name ? b->find(name->view()) : &b->at(rank));
+           a->visit(0, [&](uint32_t rank, const std::string_view* name, const Node& child) {
+             return spend(steps_to_find_child(*b) * (name ? steps_to_read(*name) : 1)) &&
+                    equal(NodeRef(child), name ? b->find(*name) : b->child_at(rank));
            });
   }
 

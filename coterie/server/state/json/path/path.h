@@ -33,7 +33,7 @@ struct Budget {
 };
 
 struct Match {
-  const Node* node = nullptr;  // valid until the document is changed
+  NodeRef node;  // valid until the document is changed
   Location location;
 };
 

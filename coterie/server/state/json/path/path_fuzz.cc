@@ -33,7 +33,8 @@ void try_as_path(std::string_view text, std::string_view document) {
   COTERIE_ASSERT(budget.used == budget_of_copy.used);
   if (!matches) return;
   COTERIE_ASSERT(!path->is_singular() || matches->size() <= 1);
-  for (const Match& match : *matches) COTERIE_ASSERT(match.node == &root->at(match.location));
+  for (const Match& match : *matches)
+    COTERIE_ASSERT(identical(*match.node, root->at(match.location)));
   if (path->is_root() || matches->empty()) return;
   Budget ample;
   const auto parents = path->parent().find(*root, ample);

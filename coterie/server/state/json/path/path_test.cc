@@ -22,7 +22,7 @@ std::string selected_by(std::string_view path_text, std::string_view document) {
   if (!matches) return matches.error().message;
   Node values = Node::array();
   for (const Match& match : *matches) {
-    EXPECT_EQ(match.node, &root.at(match.location)) << path_text;
+    EXPECT_TRUE(identical(*match.node, root.at(match.location))) << path_text;
     values.push_back(*match.node);
   }
   return print(values);

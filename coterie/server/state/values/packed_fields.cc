@@ -1,0 +1,146 @@
+// See packed_fields.h.
+#include "coterie/server/state/values/packed_fields.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
+#include "coterie/server/state/containers/heap_estimate.h"
+#include "coterie/server/state/values/deadlines.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr unsigned field_index_bits = 16;
+
+PackedFields::Expiry expiry_in(std::string_view words, uint64_t rank) {
+  const auto word = load_le<uint64_t>(words.data() + rank * sizeof(uint64_t));
+  return {static_cast<int64_t>(word >> field_index_bits), static_cast<uint16_t>(word)};
+}
+
+// By bisection. REQUIRES: those for which it holds come first
+template <class Holds>
+size_t count_expiries(std::string_view words, Holds holds) {
+  size_t low = 0, high = words.size() / sizeof(uint64_t);
+  while (low < high) {
+    const size_t middle = (low + high) / 2;
+    if (holds(expiry_in(words, middle))) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+}  // namespace
+
+auto PackedFields::expiry_at(uint64_t rank) const -> Expiry { return expiry_in(words(), rank); }
+
+auto PackedFields::earliest(uint64_t count) const -> Indexes {
+  const std::string_view all = words();
+  Indexes indexes;
+  for (uint64_t rank = 0; rank < count; ++rank) indexes[expiry_in(all, rank).index] = true;
+  return indexes;
+}
+
+size_t PackedFields::expired(int64_t now_ms) const {
+  return count_expiries(words(), [&](Expiry one) { return one.deadline_ms <= now_ms; });
+}
+
+bool PackedFields::is_expired(size_t index, int64_t now_ms) const {
+  return has_deadlines() && expiry_at(0).deadline_ms <= now_ms && rank_of(index) < expired(now_ms);
+}
+
+size_t PackedFields::rank_of(size_t index) const {
+  const std::string_view all = words();
+  size_t rank = 0;
+  while (rank < all.size() / sizeof(uint64_t) && expiry_in(all, rank).index != index) ++rank;
+  return rank;
+}
+
+size_t PackedFields::rank_for(Expiry expiry) const {
+  const auto name_of = [&](Expiry one) { return pairs().text(pairs().seek(one.index)); };
+  const ElementText name = name_of(expiry);
+  return count_expiries(words(), [&](Expiry one) {
+    return one.deadline_ms != expiry.deadline_ms ? one.deadline_ms < expiry.deadline_ms
+                                                 : name_of(one).view() < name.view();
+  });
+}
+
+int64_t PackedFields::deadline_ms(size_t index) const {
+  const size_t rank = rank_of(index);
+  return rank < expiring_size() ? expiry_at(rank).deadline_ms : no_deadline;
+}
+
+std::optional<bool> PackedFields::set(std::string_view field, std::string_view value,
+                                      int64_t deadline_ms) {
+  Pairs& own = own_pairs();
+  const auto [place, found] = own.locate(field);
+  if (!(found ? own.replace_text(own.next_text(place), value) : own.insert(place, {field, value})))
+    return std::nullopt;
+  if (!has_deadlines() && deadline_ms == no_deadline) return !found;
+  if (!found && !COTERIE_MUTANT("packed-deadline-changes-field")) shift_indexes(index_of(place), 1);
+  set_deadline(index_of(place), deadline_ms);
+  return !found;
+}
+
+void PackedFields::set_deadline(size_t index, int64_t deadline_ms) {
+  const size_t old = rank_of(index), count = expiring_size();
+  if (old == count && deadline_ms == no_deadline) return;
+  uint64_t all[Pairs::elements_max];
+  std::memcpy(all, words().data(), words().size());
+  uint64_t* end = old < count ? std::copy(all + old + 1, all + count, all + old) : all + count;
+  if (deadline_ms != no_deadline) {
+    size_t rank = rank_for({deadline_ms, index});
+    if (rank > old) --rank;
+    std::copy_backward(all + rank, end, end + 1);
+    all[rank] = static_cast<uint64_t>(deadline_ms) << field_index_bits | index;
+    ++end;
+  }
+  store({all, end});
+}
+
+void PackedFields::erase(Pairs::Cursor field) {
+  if (has_deadlines()) set_deadline(index_of(field), no_deadline);
+  shift_indexes(index_of(field), -1);
+  own_pairs().erase(field);
+}
+
+void PackedFields::shift_indexes(size_t first, int by) {
+  if (!has_deadlines()) return;
+  Bytes& own = form_.large_for_write().words;
+  for (char *at = own.mutable_data(), *end = at + own.size(); at < end; at += sizeof(uint64_t)) {
+    const auto index = load_le<uint16_t>(at);
+    store_le(at, static_cast<uint16_t>(index + by * static_cast<int>(index >= first)));
+  }
+}
+
+void PackedFields::store(std::span<const uint64_t> fresh) {
+  if (fresh.empty()) {
+    Pairs kept = pairs();
+    form_ = {};
+    form_.packed() = std::move(kept);
+    return;
+  }
+  const std::string_view bytes(reinterpret_cast<const char*>(fresh.data()), fresh.size_bytes());
+  form_.large_for_write().words = Bytes(bytes);
+}
+
+uint64_t PackedFields::heap_bytes() const {
+  constexpr uint64_t timed_bytes = 32;
+  return pairs().heap_bytes() +
+         (has_deadlines() ? timed_bytes + estimate::slab_bytes(words().size()) : 0);
+}
+
+void PackedFields::defragment(Mover& mover) {
+  if (Timed* own = form_.defragment(mover)) {
+    own->pairs.defragment(mover);
+    own->words.defragment(mover);
+  }
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,67 @@
+// The fields of a small hash, in the order of their places (packed_elements.h), and the deadlines that
+// some of them have. A field's index is its number in that order, whether it has a deadline or not.
+//
+// Each deadline is a word of eight bytes that also holds the index of its field. The words are in the
+// order of their deadlines, then of their fields' names. So a read only looks at those that have passed.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/containers/packed_elements.h"
+#include "coterie/server/state/containers/packed_or_large.h"
+
+namespace coterie::state {
+
+class PackedFields {
+ public:
+  using Pairs = PackedElements<2>;
+  using Indexes = std::bitset<Pairs::elements_max>;
+  struct Expiry {
+    int64_t deadline_ms;
+    size_t index;
+  };
+
+  const Pairs& pairs() const { return has_deadlines() ? form_.large().pairs : form_.packed(); }
+  static size_t index_of(Pairs::Cursor field) { return field.index / 2; }
+
+  bool has_deadlines() const { return !form_.is_packed(); }
+  size_t expiring_size() const { return words().size() / sizeof(uint64_t); }
+  Expiry expiry_at(uint64_t rank) const;   // by deadline. REQUIRES: rank < expiring_size()
+  Indexes earliest(uint64_t count) const;  // REQUIRES: count <= expiring_size()
+  size_t expired(int64_t now_ms) const;    // how many are
+  bool is_expired(size_t index, int64_t now_ms) const;
+  int64_t deadline_ms(size_t index) const;  // no_deadline: it has none
+
+  // Changes. REQUIRES: no views into this; a deadline is no_deadline, or positive and below 2^48.
+  // Whether the field is new. None: it would exceed a limit, and nothing is changed.
+  std::optional<bool> set(std::string_view field, std::string_view value, int64_t deadline_ms);
+  void set_deadline(size_t index, int64_t deadline_ms);
+  void erase(Pairs::Cursor field);
+
+  uint64_t heap_bytes() const;
+  void defragment(Mover& mover);
+
+ private:
+  struct Timed {
+    explicit Timed(Pairs all) : pairs(std::move(all)) {}
+
+    Pairs pairs;
+    Bytes words;  // one at least
+  };
+
+  std::string_view words() const { return has_deadlines() ? form_.large().words.view() : ""; }
+  Pairs& own_pairs() { return has_deadlines() ? form_.large_for_write().pairs : form_.packed(); }
+  size_t rank_of(size_t index) const;  // expiring_size(): it has no deadline
+  size_t rank_for(Expiry expiry) const;
+  void shift_indexes(size_t first, int by);
+  void store(std::span<const uint64_t> fresh);
+
+  PackedOrLarge<Pairs, Timed, 2> form_;  // the lowest bit is the hash's
+};
+
+}  // namespace coterie::state
