@@ -239,6 +239,7 @@ class Node {
 // The text of a short string lies in the NodeRef itself.
 class NodeRef {
  public:
+  // NOLINTNEXTLINE(google-explicit-constructor): like a pointer
   NodeRef(std::nullptr_t = nullptr) { raw_[tag_at] = static_cast<uint8_t>(Node::Tag::none); }
   explicit NodeRef(const Node& node) {
     std::memcpy(raw_, static_cast<const void*>(&node), sizeof raw_);

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/json/builder.h"
 #include "coterie/server/state/json/difference.h"
 #include "coterie/server/state/json/text.h"
 #include "coterie/server/state/testing/random_json.h"
@@ -113,30 +114,126 @@ std::string differences_text(const Node& before, const Node& after,
   return text;
 }
 
+// The same content without any packed container.
+Node as_trees(const Node& node) {
+  if (!node.is_container()) return node;
+  Builder tree(node.kind(), Builder::Purpose::reply);
+  node.visit(0, [&](uint32_t, const std::string_view* name, const Node& child) {
+    return tree.add(name, as_trees(child));
+  });
+  return tree.finish();
+}
+
+void expect_as_text(const Node& root, const std::string& text) {
+  ASSERT_EQ(print(root), text);
+  ASSERT_EQ(root.is_packed(), root.size() > 0 && text.size() <= packed_text_bytes_max);
+  const Node fresh = parse(text).value(), trees = as_trees(root);
+  ASSERT_TRUE(identical(root, fresh) && identical(root, trees));
+  ASSERT_EQ(root.digest(), fresh.digest());
+  ASSERT_EQ(root.digest(), trees.digest());
+  ASSERT_EQ(root.weight(), fresh.weight());
+  ASSERT_EQ(root.weight().text_bytes, text.size());
+  ASSERT_EQ(root.weight().content_bytes, expected_weight(text).content_bytes);
+  ASSERT_EQ(root.weight().nodes, expected_weight(text).nodes);
+}
+
+void change_and_compare(Random& random, Node& root, ModelNode& model, int changes, bool grows) {
+  const Node before = root;
+  ModelNode patched = model;
+  for (; changes > 0; --changes) change_anywhere(random, root, model, grows);
+  ASSERT_EQ(print(before), patched.text()) << "a copy has changed";
+  const std::string text = model.text();
+  expect_as_text(root, text);
+  ASSERT_EQ(root.digest() == before.digest(), text == patched.text());
+  ASSERT_EQ(differences_text(before, root), differences_text(before, as_trees(root)));
+  const auto found = differences(before, root, UINT64_MAX);
+  for (const Difference& one : found.value()) apply_difference(patched, one.pointer, one.node);
+  ASSERT_EQ(patched.text(), text);
+}
+
 TEST(JsonNode, BehavesAsItsModelWhateverItsHistory) {
   Random random(1);
   for (Node root : {Node::array(), Node::object()}) {
     ModelNode model(root);
-    for (int round = 0; round < 60; ++round) {
-      const Node before = root;
-      ModelNode patched = model;
-      for (int i = round % 3 == 0 ? 1 : 35; i > 0; --i)
-        change_anywhere(random, root, model, round < 35);
-      ASSERT_EQ(print(before), patched.text()) << "a copy has changed";
-      const std::string text = model.text();
-      ASSERT_EQ(print(root), text);
-      const Node fresh = parse(text).value();
-      ASSERT_TRUE(identical(root, fresh));
-      ASSERT_EQ(root.digest(), fresh.digest());
-      ASSERT_EQ(root.digest() == before.digest(), text == patched.text());
-      ASSERT_EQ(root.weight().text_bytes, text.size());
-      ASSERT_EQ(root.weight().content_bytes, fresh.weight().content_bytes);
-      ASSERT_EQ(root.weight().nodes, fresh.weight().nodes);
-      ASSERT_EQ(differences_text(before, root), differences_text(before, fresh));
-      const auto found = differences(before, root, UINT64_MAX);
-      for (const Difference& one : found.value()) apply_difference(patched, one.pointer, one.node);
-      ASSERT_EQ(patched.text(), text);
+    for (int round = 0; round < 60; ++round)
+      ASSERT_NO_FATAL_FAILURE(
+          change_and_compare(random, root, model, round % 3 == 0 ? 1 : 35, round < 35));
+  }
+}
+
+TEST(JsonNode, BehavesAsItsModelAroundTheLimitOfPacking) {
+  Random random(2);
+  for (Node root : {Node::array(), Node::object()}) {
+    ModelNode model(root);
+    int crossings = 0;
+    for (int round = 0; round < 600; ++round) {
+      const bool was_small = root.weight().text_bytes <= packed_text_bytes_max;
+      ASSERT_NO_FATAL_FAILURE(change_and_compare(random, root, model, 2, was_small));
+      crossings += !was_small && root.is_packed() ? 1 : 0;
     }
+    EXPECT_GT(crossings, 10);
+  }
+}
+
+std::string array_of(const std::string& element, size_t bytes_max) {
+  std::string text = '[' + element;
+  while (text.size() + element.size() + 2 <= bytes_max) text += ',' + element;
+  return text + ']';
+}
+
+TEST(JsonNode, PackingKeepsEveryValue) {
+  const std::string deepest = std::string(depth_max - 1, '[') + std::string(depth_max - 1, ']');
+  for (const char* element : {"0",
+                              "99",
+                              "100",
+                              "-1",
+                              "-9223372036854775808",
+                              "9223372036854775807",
+                              "18446744073709551615",
+                              "0.0",
+                              "-0.0",
+                              "0.1",
+                              "-0.0001",
+                              "0.00001",
+                              "999999999.9999",
+                              "5e-324",
+                              "1e16",
+                              "-1.7976931348623157e308",
+                              "false",
+                              "{}",
+                              R"("")",
+                              R"({"":"\u0000"})",
+                              deepest.c_str()}) {
+    for (const size_t bytes : {1, 255, 257, 2'047, 2'048, 2'049, 2'400}) {
+      const std::string text = array_of(element, bytes);
+      ASSERT_NO_FATAL_FAILURE(expect_as_text(parse(text).value(), text));
+    }
+  }
+}
+
+TEST(JsonNode, APackedValueIsOverwrittenOnlyIfNobodySharesIt) {
+  Node root = parse(R"({"a":[1,2]})").value();
+  const auto set = [&](int value) {
+    root.change(Location{0, 1}, [&](Node& node) { node = Node::integer(value); });
+  };
+  const void* const place = root.name_at(0).data();
+  const uint64_t digest = root.digest();
+  set(3);
+  EXPECT_EQ(root.name_at(0).data(), place);
+  EXPECT_NE(root.digest(), digest);
+  const Node inner = root.at(0);
+  set(4);
+  EXPECT_EQ(print(inner), "[1,3]");
+  expect_as_text(root, R"({"a":[1,4]})");
+}
+
+TEST(JsonNode, AKilobyteTakesLessThanTwiceItsText) {
+  constexpr uint64_t key_bytes = 100;
+  for (const char* element :
+       {"7", "0.1", "[1,2]", R"("a")", R"({"x":1,"y":2})",
+        R"({"id":100001,"name":"user-000001","score":0.5,"tags":["a","b"]})"}) {
+    const std::string text = array_of(element, 1'000);
+    EXPECT_LE(key_bytes + parse(text)->weight().heap_bytes, 2 * text.size()) << element;
   }
 }
 
@@ -149,14 +246,19 @@ TEST(JsonNode, TheDigestTellsKindsAndOrdersApart) {
 }
 
 TEST(JsonNode, TheEstimateIsPinned) {
-  EXPECT_EQ(parse(R"({"name":"Ann","tags":[1,2.5],"none":{}})")->weight().content_bytes, 359u);
+  const std::string small = R"({"name":"Ann","tags":[1,2.5],"none":{}})";
+  EXPECT_EQ(parse(small)->weight().content_bytes, 359u);
+  EXPECT_EQ(parse(small)->weight().heap_bytes, 64u);
+  EXPECT_EQ(parse(array_of(small, 2'001))->weight().heap_bytes, 2'048u);
+  EXPECT_EQ(parse(array_of(small, 2'401))->weight().heap_bytes, 48u + 1'024 + 60 * 64);
 }
 
 TEST(JsonNode, ALargeOneIsFreedInSteps) {
   reclaim_all();
   Node inner = Node::array(), outer = Node::array();
-  for (int i = 0; i < 50; ++i) inner.push_back(parse("[1,2,3,4,5,6,7,8,9]").value());
+  for (int i = 0; i < 50; ++i) inner.push_back(parse(array_of("1", 50)).value());
   for (int i = 0; i < 50; ++i) outer.push_back(parse(print(inner)).value());
+  reclaim_all();
   outer = Node();
   EXPECT_EQ(reclaim_backlog(), 1u);
   reclaim_some();
