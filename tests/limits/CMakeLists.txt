@@ -1,1 +1,7 @@
 coterie_test(limits_test SOURCES limits_test.cc USES coterie_serve coterie_cli)
+
+# It asks the server's allocator, which a sanitizer would replace.
+if(NOT COTERIE_SANITIZE)
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  coterie_test(estimate_test SOURCES estimate_test.cc USES coterie_state PkgConfig::JEMALLOC)
+endif()

@@ -10,6 +10,7 @@
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stream.h"
 
@@ -38,7 +39,7 @@ void overtake_feed_readers(state::StateData& state) {
     if (state::stream_of(state, feed) == nullptr) continue;
     state::Record& own =
         *state.keyspace.find_for_write(feed.db, state::KeyPlace(feed.name), state.now_ms);
-    const uint64_t bytes_before = own.value.content_bytes();
+    const state::Footprint bytes_before = state::Keyspace::footprint_of(own);
     state::Stream& stream = own.value.stream().change();
     stream.entries.trim({.length = 0, .below = std::nullopt});
     stream.last_id = {std::max(epoch, stream.last_id.ms), stream.last_id.sequence + 1};
@@ -104,6 +105,8 @@ Result<void> MergedGroups::end_group(uint64_t digest) {
     all.revision = std::max(all.revision, data.revision);
   int64_t& lead_ms = all.settings.time_resets.revision_lead_ms;
   lead_ms = std::max(lead_ms, data.settings.time_resets.revision_lead_ms);
+  if (!all.has(Feature::true_estimate) && data.has(Feature::true_estimate))
+    state::grant_memory_credit(all);
   all.feature_level = std::max(all.feature_level, data.feature_level);
   all.last_feed_epoch = std::max(all.last_feed_epoch, data.last_feed_epoch);
   merged_.emplace(std::move(all));

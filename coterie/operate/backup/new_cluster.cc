@@ -54,6 +54,7 @@ Result<state::State> for_new_cluster(const state::State& restored, WallTime now)
   }
   data.settings.started_with.clear();
   data.settings.memory_ceiling = 0;
+  data.settings.ceiling_is_nominal = false;
   data.settings.drains = {};
   data.settings.backups = {};
   data.current_import = nullptr;

@@ -268,7 +268,7 @@ Examination examine_key(const RdbItem& item) {
     return {.obstacle = std::string(huge_element)};
   state::SharedRecord record;
   record.assign(item.name, Value(decoded.value), item.deadline_ms);
-  return {.obstacle = "", .bytes = state::Keyspace::record_bytes(*record)};
+  return {.obstacle = "", .bytes = state::Keyspace::footprint_of(*record).heap};
 }
 
 Result<void> write_key(const RdbItem& item, const CommandSink& sink) {

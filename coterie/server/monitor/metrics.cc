@@ -174,6 +174,8 @@ void add_memory(Families& out, const Reading& reading) {
             reading.counted_bytes);
   out.gauge("memory_data_limit_bytes", "The limit of the data: maxmemory, or else the ceiling.",
             reading.data_limit_bytes);
+  out.gauge("memory_credit_bytes", "What the data take without counting, because of memory-credit.",
+            reading.credit_bytes);
   out.gauge("memory_ceiling_bytes", "The memory ceiling of the cluster.", reading.ceiling_bytes);
   out.gauge("memory_level", "0: there is room; 1: nearly full; 2: writes are refused.",
             static_cast<int>(reading.memory_level));
@@ -255,7 +257,7 @@ void add_group_metrics(Families& out, const node::GroupHealth& group) {
   out.gauge("group_copies", "The copies that the group should have.", group.record.copies, labels);
   out.gauge("group_copies_up", "Its voting copies that are reachable.", group.copies_up(), labels);
   out.gauge("group_keys", "The keys of the group.", status.keys, labels);
-  out.gauge("group_data_bytes", "The size of its data.", status.bytes, labels);
+  out.gauge("group_data_bytes", "The size of its data.", status.counted_bytes(), labels);
   out.gauge("group_data_limit_bytes", "The limit of its data.", status.limit_bytes, labels);
   out.gauge("group_transactions", "Transactions across groups that it takes part in.", status.locks,
             labels);

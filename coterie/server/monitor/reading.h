@@ -45,6 +45,7 @@ struct Reading {
   uint64_t leased_read_batches = 0;
 
   // See memory_limits.h. A limit of 0 is none.
+  uint64_t credit_bytes = 0;
   uint64_t counted_bytes = 0, data_limit_bytes = 0, ceiling_bytes = 0, process_limit_bytes = 0;
   state::MemoryLevel memory_level = state::MemoryLevel::ok;
   state::ViewFigures views;

@@ -13,12 +13,15 @@ std::string MemoryWarnings::observe(const state::State& state) {
   using state::MemoryLevel;
   const auto maxmemory = static_cast<uint64_t>(state.settings().maxmemory);
   const uint64_t ceiling = state.settings().memory_ceiling;
-  if (ceiling > 0 && maxmemory > ceiling &&
+  const uint64_t credit =
+      state.settings().ceiling_is_nominal ? 0 : state::credit_bytes(state.data());
+  if (ceiling > 0 && maxmemory + credit > ceiling &&
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(
-        "maxmemory ({} MiB) is above the {} MiB that the smallest node can safely hold: it may run "
+        "maxmemory{} ({} MiB) is above the {} MiB that the smallest node can safely hold: it may "
+        "run "
         "out of memory. Lower maxmemory, or give that node more memory",
-        maxmemory >> 20, ceiling >> 20);
+        credit > 0 ? " with its memory-credit" : "", (maxmemory + credit) >> 20, ceiling >> 20);
   }
   const MemoryLevel level = state::memory_level(state.data());
   const uint64_t counted = state::counted_bytes(state.data());

@@ -68,6 +68,7 @@ monitor::Reading NodeMonitor::read() {
   if (node_.replica() != nullptr) reading.leased_read_batches = node_.replica()->leased_rounds();
   if (const state::State* local = node_.local_state()) {
     reading.counted_bytes = state::counted_bytes(local->data());
+    reading.credit_bytes = state::credit_bytes(local->data());
     reading.data_limit_bytes = state::data_limit_bytes(local->data());
     reading.memory_level = state::memory_level(local->data());
     reading.views = state::view_figures(local->data());
@@ -75,7 +76,10 @@ monitor::Reading NodeMonitor::read() {
   if (const node::Shards* shards = services_.administration().shards())
     reading.shards = shards->health();
   if (reading.shards != nullptr) {
-    reading.counted_bytes = reading.status.data_bytes;
+    reading.credit_bytes = reading.shards->credit_bytes();
+    reading.counted_bytes = 0;
+    for (const node::GroupHealth& group : reading.shards->groups)
+      reading.counted_bytes += group.status.counted_bytes();
     reading.data_limit_bytes = reading.shards->limit_bytes();
     reading.memory_level = static_cast<state::MemoryLevel>(reading.shards->memory_level());
   }

@@ -214,8 +214,10 @@ class Application {
   void set_ceiling(const CommandView& command) {
     uint64_t bytes = 0;
     if (state_.has(Feature::memory_limits) && command.argc() == 1 &&
-        parse_unsigned(command.arg(0), bytes) && bytes <= INT64_MAX)
+        parse_unsigned(command.arg(0), bytes) && bytes <= INT64_MAX) {
       state_.settings.memory_ceiling = bytes;
+      state_.settings.ceiling_is_nominal = false;
+    }
   }
 
   void open(const CommandView& command) {
@@ -269,6 +271,10 @@ class Application {
 void raise_level(StateData& state, uint16_t level) {
   if (level <= state.feature_level) return;
   if (!state.has(Feature::creations)) state.creations.begin(state.revision);
+  if (!state.has(Feature::true_estimate) && level_has(level, Feature::true_estimate)) {
+    grant_memory_credit(state);
+    state.settings.ceiling_is_nominal = state.settings.memory_ceiling > 0;
+  }
   state.settings.raise_to(level);
   state.feature_level = level;
 }

@@ -97,7 +97,7 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
       if (!choice.records.insert(record).second) continue;
       choice.keys[db].push_back(record->key());
       choice.key_bytes += record->key().size();
-      choice.freed_bytes += Keyspace::record_bytes(*record);
+      choice.freed_bytes += counted_bytes(state, *record);
       if (choice.freed_bytes >= bytes || choice.records.size() >= keys_max ||
           choice.key_bytes >= Evictor::key_bytes_max)
         return choice;

@@ -68,7 +68,7 @@ bool may_take_too_much(const StateData& state, Execution& x) {
   const CommandDefinition& command = x.command();
   const uint64_t safe_bytes = x.reply().room() / 5;  // a reply adds framing, and prints scores
   uint64_t bytes = (command.flags & flag_needs_streams) != 0 ? streams::repeated_bytes_max(x) : 0;
-  if (bytes + state.keyspace.memory_bytes() <= safe_bytes) return false;
+  if (bytes + state.keyspace.footprint().nominal <= safe_bytes) return false;
   const auto add = [&](std::string_view key) {
     if (const Record* record = state.keyspace.find(x.db(), KeyPlace(key), state.now_ms))
       bytes += Keyspace::record_bytes(*record);  // with its name, which BLPOP answers too

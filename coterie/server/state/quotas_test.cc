@@ -40,9 +40,7 @@ class MemoryQuotas : public ::testing::Test {
       return ::testing::AssertionSuccess();
     return ::testing::AssertionFailure() << words[0] << " is answered " << reply;
   }
-  uint64_t used() const {
-    return used_bytes(log.state.data().keyspace, log.state.data().quotas->all.at(0));
-  }
+  uint64_t used() const { return used_bytes(log.state.data(), log.state.data().quotas->all.at(0)); }
 
   LogDriver log;
   SessionId session = log.open(1);
@@ -213,7 +211,7 @@ uint64_t recounted_bytes(const Keyspace& keyspace, const Quota& quota) {
   uint64_t bytes = 0;
   for (uint8_t db = 0; db < databases; ++db) {
     for (uint64_t rank = 0; const Record* record = keyspace.at_rank(db, rank); ++rank)
-      bytes += quota.covers(db, record->key()) ? Keyspace::record_bytes(*record) : 0;
+      bytes += quota.covers(db, record->key()) ? Keyspace::footprint_of(*record).heap : 0;
   }
   return bytes;
 }
@@ -252,9 +250,9 @@ TEST(MemoryQuotaCounters, EqualARecountAfterRandomEntriesAndSnapshots) {
       if (data.quotas == nullptr) continue;
       for (const Quota& quota : data.quotas->all) {
         const uint64_t bytes = recounted_bytes(data.keyspace, quota);
-        ASSERT_LE(used_bytes(data.keyspace, quota), bytes) << "seed " << seed;
+        ASSERT_LE(used_bytes(data, quota), bytes) << "seed " << seed;
         if (!is_counted(data.keyspace, quota)) continue;
-        ASSERT_EQ(used_bytes(data.keyspace, quota), bytes) << "seed " << seed;
+        ASSERT_EQ(used_bytes(data, quota), bytes) << "seed " << seed;
         compared += bytes > 0 ? 1 : 0;
       }
     }

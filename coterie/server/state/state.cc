@@ -165,7 +165,10 @@ uint64_t State::expiring_in(uint8_t db) const {
   return impl_->keyspace.expiring(db, impl_->now_ms);
 }
 uint64_t State::memory_bytes() const {
-  return impl_->keyspace.memory_bytes() + import_bytes(*impl_);
+  return (impl_->keyspace.footprint() + import_footprint(*impl_)).at(impl_->feature_level);
+}
+uint64_t State::nominal_bytes() const {
+  return (impl_->keyspace.footprint() + import_footprint(*impl_)).nominal;
 }
 
 State::SlotKeys State::keys_in_slot(uint8_t db, uint16_t slot, uint64_t most) const {

@@ -108,6 +108,7 @@ class State {
   uint64_t keys_in(uint8_t db) const;
   uint64_t expiring_in(uint8_t db) const;  // of keys_in() those that have a time to live
   uint64_t memory_bytes() const;           // estimate of what keys and values take
+  uint64_t nominal_bytes() const;          // the same unpacked, as in a snapshot (footprint.h)
 
   // With the expired that are not removed yet. The views hold until the state changes.
   struct SlotKeys {

@@ -143,7 +143,7 @@ class TimeShift {
       keyspace.set_deadline(db, place, deadline_ms, found->revision, expired_too);
     if (!has_more) return;
     Record& record = *keyspace.find_for_write(db, place, expired_too);
-    const uint64_t bytes_before = record.value.content_bytes();
+    const Footprint bytes_before = Keyspace::footprint_of(record);
     keyspace.forget_fields(db, record);
     if (record.value.is(ValueType::stream)) {
       Stream& stream = record.value.stream().change();

@@ -151,18 +151,32 @@ void add_views(Fields& out, const state::ViewFigures& views) {
   out.bytes("view_memory_limit", views.limit_bytes);
 }
 
+// Monitors compare used_memory with maxmemory, so it is never lower than what decides about writes. In
+// a sharded cluster that is the fullest group, which may not be on this node.
+uint64_t used_of_maxmemory(const Facts& facts) {
+  const int64_t maxmemory = facts.services.cluster_settings().maxmemory;
+  const state::State* local = facts.services.view().local_state();
+  if (maxmemory == 0 || local == nullptr) return 0;
+  const uint64_t counted = state::counted_bytes(local->data());
+  if (facts.shards == nullptr) return counted;
+  const double scaled = facts.shards->fullest_share() * static_cast<double>(maxmemory);
+  return std::max(counted, static_cast<uint64_t>(std::min(scaled, 0x1p62)));
+}
+
 std::string memory_section(const Facts& facts) {
   const node::MemoryUse& memory = facts.status.memory;
-  const uint64_t used = memory.allocated_bytes, peak = memory.allocated_peak_bytes;
+  const uint64_t used = memory.allocated_bytes;
+  const uint64_t shown = std::max(used, used_of_maxmemory(facts));
+  const uint64_t peak = std::max(memory.allocated_peak_bytes, shown);
   Fields out("Memory");
   const auto compare = [&](const std::string& name, uint64_t outer, uint64_t inner) {
     out.fraction(name + "_ratio", ratio(outer, inner));
     out.add(name + "_bytes", static_cast<int64_t>(outer - inner));
   };
-  out.bytes("used_memory", used);
+  out.bytes("used_memory", shown);
   if (memory.resident_bytes > 0) out.bytes("used_memory_rss", memory.resident_bytes);
   out.bytes("used_memory_peak", peak);
-  out.fraction("used_memory_peak_perc", 100 * ratio(used, peak), "%");
+  out.fraction("used_memory_peak_perc", 100 * ratio(shown, peak), "%");
   out.add("used_memory_overhead", facts.overhead_bytes());
   out.add("used_memory_startup", facts.process.startup_bytes);
   out.add("used_memory_dataset", facts.dataset_bytes());
@@ -187,7 +201,11 @@ std::string memory_section(const Facts& facts) {
   const uint64_t counted =
       facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
   if (local != nullptr) add_views(out, state::view_figures(local->data()));
-  out.add("mem_counted_for_evict", counted);
+  const uint64_t credit = facts.shards != nullptr ? facts.shards->credit_bytes()
+                          : local != nullptr      ? state::credit_bytes(local->data())
+                                                  : 0;
+  out.add("mem_counted_for_evict", excess(counted, credit));
+  out.add("memory_credit", credit);
   out.add("mem_not_counted_for_evict",
           excess(used, facts.shards != nullptr ? facts.shards->own_bytes : counted));
   out.add("mem_replication_backlog", facts.status.log_bytes);

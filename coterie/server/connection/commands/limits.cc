@@ -37,9 +37,9 @@ std::vector<const state::Quota*> quotas_by_name(const state::StateData& data) {
   return quotas;
 }
 
-std::string_view quota_status(const state::Keyspace& keyspace, const state::Quota& quota) {
-  if (used_bytes(keyspace, quota) > quota.bytes_max) return "full";
-  return is_counted(keyspace, quota) ? "ok" : "counting";
+std::string_view quota_status(const state::StateData& data, const state::Quota& quota) {
+  if (used_bytes(data, quota) > quota.bytes_max) return "full";
+  return is_counted(data.keyspace, quota) ? "ok" : "counting";
 }
 
 void reply_named_number(ReplyBuilder& reply, std::string_view name, uint64_t number) {
@@ -90,8 +90,8 @@ Outcome run_coterie_quotas(LocalCall& call) {
     call.reply.bulk("db");
     quota->db ? call.reply.integer(*quota->db) : call.reply.null();
     reply_named_number(call.reply, "limit", quota->bytes_max);
-    reply_named_number(call.reply, "used", used_bytes(data.keyspace, *quota));
-    reply_named_text(call.reply, "status", quota_status(data.keyspace, *quota));
+    reply_named_number(call.reply, "used", used_bytes(data, *quota));
+    reply_named_text(call.reply, "status", quota_status(data, *quota));
   }
   return Outcome::done;
 }
@@ -125,8 +125,11 @@ std::string limits_section(const NodeFacts& facts) {
       counters.rate_limit_waits, counters.login_waits, throttled, services.tenants().addresses());
   const state::StateData& data = data_with_limits(services);
   for (const state::Quota* quota : quotas_by_name(data)) {
-    text += fmt::format("quota_{}:limit={},used={},status={}\r\n", quota->name, quota->bytes_max,
-                        used_bytes(data.keyspace, *quota), quota_status(data.keyspace, *quota));
+    const uint64_t used = used_bytes(data, *quota);
+    const uint64_t credit = footprint_of(data.keyspace, *quota).at(data.feature_level) - used;
+    text += fmt::format("quota_{}:limit={},used={},status={}{}\r\n", quota->name, quota->bytes_max,
+                        used, quota_status(data, *quota),
+                        credit > 0 ? fmt::format(",credit={}", credit) : "");
   }
   return text;
 }

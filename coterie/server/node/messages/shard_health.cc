@@ -61,6 +61,22 @@ uint8_t ShardHealth::memory_level() const {
   return level;
 }
 
+double ShardHealth::fullest_share() const {
+  double share = 0;
+  for (const GroupHealth& group : groups) {
+    if (group.status.limit_bytes == 0) continue;
+    share = std::max(share, static_cast<double>(group.status.counted_bytes()) /
+                                static_cast<double>(group.status.limit_bytes));
+  }
+  return share;
+}
+
+uint64_t ShardHealth::credit_bytes() const {
+  uint64_t bytes = 0;
+  for (const GroupHealth& group : groups) bytes += group.status.credit_bytes;
+  return bytes;
+}
+
 uint64_t ShardHealth::limit_bytes() const {
   uint64_t bytes = 0;
   for (const GroupHealth& group : groups) {

@@ -39,8 +39,10 @@ struct ShardHealth {
   uint64_t own_bytes = 0;  // the data of this node's replicas
 
   bool settled() const { return pending.empty(); }
-  uint8_t memory_level() const;  // state::MemoryLevel of the fullest group
-  uint64_t limit_bytes() const;  // of all groups that own slots; 0: one of them has none
+  uint8_t memory_level() const;   // state::MemoryLevel of the fullest group
+  uint64_t limit_bytes() const;   // of all groups that own slots; 0: one of them has none
+  double fullest_share() const;   // the largest part of its limit that any group uses
+  uint64_t credit_bytes() const;  // of all groups
 };
 
 // One object on one line. Fields are only ever added.

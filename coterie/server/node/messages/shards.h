@@ -2,6 +2,7 @@
 // Administration::shards() returns it; server/shard/placement implements it. See docs/operate/sharding.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -50,6 +51,10 @@ struct GroupStatus {
   std::vector<LargeSlot> large_slots = {};  // in ascending order
   uint64_t log_room = 0;                    // DiskRoom::told(), of a majority
   uint64_t segment_bytes = 0;               // only with `log_room`
+  uint64_t table_bytes = 0;  // these two as in memory_limits.h, from feature level 12 on
+  uint64_t credit_bytes = 0;
+
+  uint64_t counted_bytes() const { return bytes + table_bytes - std::min(bytes, credit_bytes); }
 
   static constexpr size_t wire_fields_min = 17;
 };

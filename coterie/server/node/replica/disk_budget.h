@@ -16,7 +16,7 @@ namespace coterie::node {
 
 class DiskBudget {
  public:
-  // A snapshot's size on the disk, and State::memory_bytes() of what it holds.
+  // A snapshot's size on the disk, and State::nominal_bytes() of what it holds.
   struct Sizes {
     uint64_t snapshot_bytes = 0;
     uint64_t data_bytes = 0;

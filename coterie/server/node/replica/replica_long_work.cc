@@ -48,7 +48,7 @@ bool Replica::excuse_held_writes(Now now) {
 
 void Replica::watch_followers(Now now) {
   catch_up_.observe(
-      {core_.state.memory_bytes(), snapshotter_.files().making_at(),
+      {core_.state.nominal_bytes(), snapshotter_.files().making_at(),
        snapshotter_.files().made_bytes(),
        snapshotter_.disk_budget().is_tight() ? core_.log.space().segment_bytes : UINT64_MAX},
       now.monotonic);

@@ -130,9 +130,9 @@ void Snapshotter::snapshot_if_due(Now now) {
   if (snapshots_.making() || snapshots_.receiving() || catch_up_.snapshot_is_needed()) return;
   // The size of the last one before compression, unless the data have shrunk since.
   const auto& last = snapshots_.newest();
-  const uint64_t data_bytes = last ? std::min(last->plain_bytes, core_.state.memory_bytes()) : 0;
+  const uint64_t data_bytes = last ? std::min(last->plain_bytes, core_.state.nominal_bytes()) : 0;
   const bool asked = saves_.wanted() || (reencryption_ && reencryption_->wants_snapshot());
-  disk_budget_.observe(core_.log.space(), core_.state.memory_bytes(), now.monotonic);
+  disk_budget_.observe(core_.log.space(), core_.state.nominal_bytes(), now.monotonic);
   const bool makes_room =
       disk_budget_.wants_snapshot() && core_.state.applied() > core_.raft.snapshot().index;
   if (!makes_room && !compaction_.due(data_bytes, asked, now.monotonic)) return;
@@ -198,7 +198,7 @@ void Snapshotter::on_snapshot_received(const raft::SnapshotPoint& point,
 
 DiskRoom Snapshotter::measure_room() {
   const store::LogSpace space = core_.log.space();
-  disk_budget_.observe(space, core_.state.memory_bytes(), core_.io.now().monotonic);
+  disk_budget_.observe(space, core_.state.nominal_bytes(), core_.io.now().monotonic);
   core_.log.keep_free(disk_budget_.bytes_to_keep_free(snapshots_.written_bytes()),
                       disk_budget_.log_bytes_max());
   const uint64_t room_bytes = space.room_bytes.value_or(DiskRoom::plenty);
@@ -209,7 +209,7 @@ DiskRoom Snapshotter::measure_room() {
 // REQUIRES for the size of the data: the state is that of the newest snapshot.
 DiskBudget::Sizes Snapshotter::sizes_of_snapshot() const {
   const auto& newest = snapshots_.newest();
-  return {newest ? newest->body_bytes : 0, core_.state.memory_bytes()};
+  return {newest ? newest->body_bytes : 0, core_.state.nominal_bytes()};
 }
 
 // Those that a new snapshot has just replaced.

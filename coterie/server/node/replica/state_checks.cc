@@ -22,7 +22,7 @@ unsigned part_of(uint64_t round) {
 void StateChecks::begin_rounds(const state::State& state, uint64_t before_ms, uint64_t now_ms) {
   if (pending_.size() >= pending_max) return;
   const uint64_t round_ms =
-      shortest_round_ms * std::bit_ceil(state.memory_bytes() / data_bytes_at_fastest + 1);
+      shortest_round_ms * std::bit_ceil(state.nominal_bytes() / data_bytes_at_fastest + 1);
   const uint64_t last = now_ms / round_ms;
   const uint64_t rounds = std::min<uint64_t>(last - before_ms / round_ms, state::state_parts);
   if (rounds == 0) return;

@@ -12,14 +12,15 @@ namespace coterie::shard {
 std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
   constexpr uint64_t negligible_bytes = 64u << 10;
   const state::Keyspace& keyspace = state.data().keyspace;
-  if (keyspace.memory_bytes() <= negligible_bytes) return {};
+  const uint64_t all_bytes = keyspace.footprint().at(state.feature_level());
+  if (all_bytes <= negligible_bytes) return {};
   std::vector<uint64_t> bytes(state::slots);
   for (uint8_t db = 0; db < state::databases; ++db) {
     if (keyspace.records(db) == 0) continue;
     for (uint16_t slot = 0; slot < state::slots; slot = keyspace.next_used_slot(db, slot))
-      bytes[slot] += keyspace.slot_bytes(db, slot);
+      bytes[slot] += keyspace.footprint(db, slot).at(state.feature_level());
   }
-  const uint64_t small_bytes = std::max(negligible_bytes, keyspace.memory_bytes() / 256);
+  const uint64_t small_bytes = std::max(negligible_bytes, all_bytes / 256);
   std::vector<GroupStatus::LargeSlot> large;
   for (uint16_t slot = 0; slot < state::slots; ++slot) {
     if (bytes[slot] > small_bytes) large.push_back({slot, bytes[slot]});
@@ -30,6 +31,10 @@ std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
 void add_condition(GroupStatus& status, const state::State& state, WallTime now) {
   const state::StateData& data = state.data();
   status.limit_bytes = state::data_limit_bytes(data);
+  if (data.has(Feature::true_estimate)) {
+    status.table_bytes = state::counted_table_bytes(data);
+    status.credit_bytes = state::credit_bytes(data);
+  }
   status.out_of_memory = state::is_out_of_memory(data);
   status.memory_level = static_cast<uint8_t>(state::memory_level(data));
   if (data.shard == nullptr) return;

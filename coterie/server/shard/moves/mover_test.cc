@@ -142,7 +142,7 @@ class MoverTest : public ::testing::Test {
 
   const state::StateData& data(GroupId group) const { return groups.local_state(group)->data(); }
   bool is_paused() const { return data(source_group).shard->locks.holds_any(); }
-  uint64_t arriving_bytes() const { return state::import_bytes(data(target_group)); }
+  uint64_t arriving_bytes() const { return state::import_footprint(data(target_group)).heap; }
   std::string run_in(GroupId id, const MoveWords& words) {
     GroupsInMemory::Group& group = groups.all[id];
     return group.log.run(group.clients, {"#1800", state::encode(state::RoutedHeader{}).text(),
@@ -361,7 +361,7 @@ TEST_F(MoverTest, HandsNothingToAGroupThatLeavesTheMapAtAnyStep) {
     ASSERT_TRUE(data(source_group).shard->owned.all()) << steps;
     ASSERT_EQ(groups.local_state(source_group)->keys(), 10u);
     ASSERT_FALSE(is_paused());
-    ASSERT_EQ(state::import_bytes(data(target)), 0u);
+    ASSERT_EQ(state::import_footprint(data(target)).heap, 0u);
     ASSERT_LT(steps, 100);
   }
   run_until_moved();

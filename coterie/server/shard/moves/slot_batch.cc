@@ -32,17 +32,18 @@ BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
     if (keyspace.records(db) > 0) used.push_back(db);
   }
   BatchPlan plan{from, to};
-  uint64_t keys = 0, bytes = 0;
-  const auto fits = [&] { return keys <= limits.keys && bytes <= limits.bytes; };
+  uint64_t keys = 0;
+  state::Footprint bytes;
+  const auto fits = [&] { return keys <= limits.keys && bytes.nominal <= limits.bytes; };
   for (auto slot = state::next_slot_in(slots, 0); slot && fits();
        slot = state::next_slot_in(slots, *slot + 1u)) {
     for (const uint8_t db : used) {
       keys += keyspace.slot_size(db, *slot);
-      bytes += keyspace.slot_bytes(db, *slot);
+      bytes += keyspace.footprint(db, *slot);
     }
     if (!fits() && plan.slots.any()) break;
     plan.slots[*slot] = true;
-    plan.bytes = bytes;
+    plan.bytes = std::min(bytes.nominal, bytes.heap);  // the target may go by either
   }
   return plan;
 }

@@ -63,7 +63,7 @@ void trim_feeds(StateData& state) {
     if (stream == nullptr || !is_too_long(stream->entries, limit_bytes)) continue;
     if (state.shard != nullptr && is_locked(state, KeyPlace(feed.name))) continue;
     Record& own = *state.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state.now_ms);
-    const uint64_t bytes_before = own.value.content_bytes();
+    const Footprint bytes_before = Keyspace::footprint_of(own);
     trim_feed(own.value.stream().change().entries, limit_bytes);
     state.keyspace.update_size(feed.db, own, bytes_before);
   }
@@ -109,7 +109,7 @@ void FeedWriter::find_changes(const Feed& feed) {
 void FeedWriter::write_to(const Feed& feed) {
   Record* own = state_.keyspace.find_for_write(feed.db, KeyPlace(feed.name), state_.now_ms);
   if (own == nullptr || !own->value.is(ValueType::stream)) return;  // readers are told so
-  const uint64_t bytes_before = own->value.content_bytes();
+  const Footprint bytes_before = Keyspace::footprint_of(*own);
   const uint64_t limit_bytes = feed_limit_bytes(state_, feed);
   Stream& stream = own->value.stream().change();
   for (const Change& change : changes_) {
@@ -144,7 +144,7 @@ void FeedWriter::append_collected(const AppendStep& step) {
   const Feed* feed = find_feed(state_, step.feed.db, step.feed.name);
   if (feed == nullptr || stream_of(state_, *feed) == nullptr) return;
   Record& own = *state_.keyspace.find_for_write(feed->db, KeyPlace(feed->name), state_.now_ms);
-  const uint64_t bytes_before = own.value.content_bytes();
+  const Footprint bytes_before = Keyspace::footprint_of(own);
   const uint64_t limit_bytes = feed_limit_bytes(state_, *feed);
   Stream& stream = own.value.stream().change();
   if (step.after_loss) {
@@ -159,7 +159,7 @@ void FeedWriter::append_collected(const AppendStep& step) {
   announce_entries(*feed, own, bytes_before);
 }
 
-void FeedWriter::announce_entries(const Feed& feed, Record& stream, uint64_t bytes_before) {
+void FeedWriter::announce_entries(const Feed& feed, Record& stream, Footprint bytes_before) {
   stream.revision = state_.revision;
   state_.keyspace.update_size(feed.db, stream, bytes_before);
   announce_change(state_, effects_, EventClass::stream, "xadd", feed.db, feed.name);

@@ -50,7 +50,7 @@ class FeedWriter {
   void find_changes(const Feed& feed);
   // Without an origin, it is a transaction within the group.
   void write_to_outbox(const Feed& feed, const TransactionId* origin, uint64_t clock);
-  void announce_entries(const Feed& feed, Record& stream, uint64_t bytes_before);
+  void announce_entries(const Feed& feed, Record& stream, Footprint bytes_before);
   void describe(const Feed& feed, const Change& change, uint64_t limit_bytes, bool is_last);
   void begin_entry(const Change& change, std::string_view op, bool is_last);
 

@@ -28,8 +28,8 @@ uint64_t ViewCopies::Copy::pinned_bytes() const {
   constexpr uint64_t page_bytes = 1'100, pages = 128, bytes_of_key = 16, leaf_bytes = 6'200;
   const uint64_t records = keys.records(line.db);
   const uint64_t tables = records * bytes_of_key + std::min(records, pages) * page_bytes;
-  if (pins_all) return keys.memory_bytes() + tables;
-  return std::min(value_bytes, keys.memory_bytes()) +
+  if (pins_all) return keys.footprint().nominal + tables;
+  return std::min(value_bytes, keys.footprint().nominal) +
          std::min(changes * (page_bytes + leaf_bytes), tables);
 }
 

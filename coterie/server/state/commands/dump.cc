@@ -97,7 +97,7 @@ Result<bool> restore_key(Execution& x) {
       restore_value(x.arg(2), now_ms, x.feature_level(), &allowance, x.expiry_ms() < now_ms);
   if (!has_memory) return false;
   COTERIE_TRY(value, std::move(restored));
-  if (!x.may_grow(value.content_bytes())) return false;
+  if (!x.may_grow(value.footprint())) return false;
   const bool replaced = x.erase(key);
   if (deadline_ms <= x.expiry_ms() || value.elements() == 0) {
     if (replaced) x.notify(EventClass::generic, "del", key);

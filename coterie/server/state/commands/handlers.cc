@@ -175,9 +175,8 @@ void store_result(Execution& x, std::string_view key, Value result, std::string_
     x.delete_key(key);
   } else {
     const Record* old = x.peek(key);
-    const uint64_t bytes = result.content_bytes();
-    const uint64_t freed_bytes = old == nullptr ? 0 : old->value.content_bytes();
-    if (!x.may_grow(bytes - std::min(bytes, freed_bytes))) return;
+    if (!x.may_grow(result.footprint(), old == nullptr ? Footprint() : old->value.footprint()))
+      return;
     const EventClass event_class = event_class_of(result.type());
     x.put(key, std::move(result));
     x.notify(event_class, event.empty() ? x.command().name : event, key);

@@ -126,7 +126,7 @@ void copy(Execution& x) {
   if (options->db == x.db() && x.arg(0) == x.arg(1))
     return x.reply().error("ERR source and destination objects are the same");
   const Record* record = x.find(x.arg(0));
-  if (record != nullptr && !x.may_grow(Keyspace::record_bytes(*record))) return;
+  if (record != nullptr && !x.may_grow(Keyspace::footprint_of(*record))) return;
   x.reply().integer(record != nullptr && put_copy(x, *record, *options, x.arg(1)) ? 1 : 0);
 }
 

@@ -15,7 +15,7 @@ void ListValue::insert(uint64_t rank, std::string_view element) {
   if (is_packed() && form_.packed().insert(packed().seek(rank), {element})) return;
   Large& large = form_.large_for_write();
   large.tree.insert_at(rank, Bytes(element));
-  large.text_bytes += element.size();
+  large.texts.add(element.size());
 }
 
 void ListValue::set(uint64_t rank, std::string_view element) {
@@ -23,8 +23,10 @@ void ListValue::set(uint64_t rank, std::string_view element) {
   if (is_packed() && form_.packed().replace_text(packed().seek(rank), element)) return;
   Large& large = form_.large_for_write();
   Bytes* place = large.tree.at_for_write(rank);
-  large.text_bytes = large.text_bytes - place->size() + element.size();
+  large.texts.remove(place->size());
+  large.texts.add(element.size());
   *place = Bytes(element);
+  pack_if_small();
 }
 
 namespace {

@@ -19,7 +19,7 @@ void memory_usage(Execution& x) {
   }
   const Record* record = x.peek(x.arg(0));
   if (record == nullptr) return x.reply().null();
-  x.reply().integer(static_cast<int64_t>(Keyspace::record_bytes(*record)));
+  x.reply().integer(static_cast<int64_t>(Keyspace::footprint_of(*record).at(x.feature_level())));
 }
 
 std::span<const CommandDefinition> memory_commands() {

@@ -28,19 +28,22 @@ bool SetValue::add(std::string_view member) {
   const uint64_t place = SetTraits::place(member);
   if (large.tree.find(member, place) != nullptr) return false;
   large.tree.insert(Bytes(member), place);
-  large.text_bytes += member.size();
+  large.texts.add(member.size());
   return true;
 }
 
 bool SetValue::erase(std::string_view member) {
   if (is_packed()) {
     const auto found = packed().find(member);
-    if (found) form_.packed().erase(*found);
-    return found.has_value();
+    if (!found) return false;
+    form_.packed().erase(*found);
+    form_.packed().narrow();
+    return true;
   }
   Large& large = form_.large_for_write();
   if (!large.tree.erase(member)) return false;
-  large.text_bytes -= member.size();
+  large.texts.remove(member.size());
+  pack_if_small();
   return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/size_class.h"
 
@@ -73,7 +74,8 @@ void Bytes::write_bulk(ReplyBuilder& reply) const {
 
 void Bytes::assign(std::string_view bytes) {
   const size_t room = is_long() ? own_room() : 0;
-  if (bytes.size() <= inline_bytes_max || bytes.size() > room || bytes.size() < room - room / 8) {
+  if (bytes.size() <= inline_bytes_max || bytes.size() > room ||
+      estimate::slab_bytes(bytes.size()) != estimate::slab_bytes(room)) {
     *this = Bytes(bytes);
     return;
   }
@@ -89,10 +91,10 @@ void Bytes::append(std::string_view more) {
     return;
   }
   if (is_long() && new_size <= own_room()) return write_from(old_size, more);
-  // With spare room, so that many small appends cost little each. The memory estimate does not count
-  // that room, so a large string gets less of it.
-  const size_t spare = new_size / (new_size < (64u << 10) ? 2 : 8);
-  Bytes larger = with_room_for(new_size + (old_size > 0 ? spare : 0));
+  // With the rest of its size class as room, so that many small appends cost little each.
+  size_t room = estimate::slab_bytes(new_size) - sizeof(Slab);
+  if (room >= shared_reply_bytes_least) room -= first_line_room + line_end.size();
+  Bytes larger = with_room_for(room);
   larger.write_from(0, view());
   larger.write_from(old_size, more);  // it may lie within the old bytes
   swap(larger);

@@ -61,7 +61,7 @@ class Bytes {
   bool operator==(const Bytes& other) const { return view() == other.view(); }
   void write_bulk(ReplyBuilder& reply) const;  // as reply.bulk(view())
 
-  // In place if nobody shares the old bytes and the new ones fill most of their room.
+  // In place if nobody shares the old bytes and the new ones fit, in the same size class.
   void assign(std::string_view bytes);
   // REQUIRES: size() + more.size() <= 1 GiB
   void append(std::string_view more);

@@ -26,10 +26,16 @@ struct Tree {
     if (elements <= leaf_max) return size_class(header_bytes + elements * element_bytes);
     return root_bytes + leaf_max * element_bytes / 4 + elements * element_bytes * percent / 100;
   }
+  // Of several trees, among which the elements are taken to be spread evenly.
+  constexpr uint64_t bytes(uint64_t elements, uint64_t trees) const {
+    if (trees == 0) return 0;
+    const uint64_t each = elements / trees, larger = elements % trees;
+    return larger * bytes(each + 1) + (trees - larger) * bytes(each);
+  }
 };
 
 // Sums over the texts of a large collection. Texts above `packed_bytes_max` cannot be packed.
-template <uint64_t packed_bytes_max>
+template <uint64_t packed_bytes_max = 0>
 struct Texts {
   uint64_t bytes = 0;
   uint64_t slabs = 0;  // their slab_bytes()

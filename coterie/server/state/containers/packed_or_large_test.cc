@@ -1,5 +1,5 @@
-// The same commands on collections that begin packed and outgrow that, and on ones that are trees
-// from the start: nothing that a client or another replica sees may differ.
+// The same commands on collections that begin packed and outgrow that, and on ones that begin as trees
+// and are packed later: nothing that a client or another replica sees may differ.
 #include <span>
 #include <sstream>
 #include <string>
@@ -8,6 +8,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::state {
@@ -115,6 +116,7 @@ class Replica {
     return log_.run(session_, words);
   }
   const State& state() const { return log_.state; }
+  uint64_t heap_bytes() const { return state().data().keyspace.memory_bytes(); }
   std::string snapshot() { return snapshot_of(log_.state, pieces_); }
 
  private:
@@ -143,13 +145,16 @@ void compare_forms(const Kind& kind, Elements elements, Digest& seen) {
     ASSERT_EQ(reply, trees.run(command)) << command;
     ASSERT_EQ(packed.state().digest(), trees.state().digest()) << command;
     ASSERT_EQ(packed.state().memory_bytes(), trees.state().memory_bytes()) << command;
+    ASSERT_EQ(packed.heap_bytes(), trees.heap_bytes()) << command;
     seen.add(reply);
     seen.add(packed.state().digest());
     seen.add(packed.state().memory_bytes());
     if (step % 50 != 0) continue;
     const std::string snapshot = packed.snapshot();
     ASSERT_EQ(snapshot, trees.snapshot());
-    ASSERT_EQ(load(snapshot, pieces).value().digest(), trees.state().digest());
+    const State loaded = load(snapshot, pieces).value();
+    ASSERT_EQ(loaded.digest(), trees.state().digest());
+    ASSERT_EQ(loaded.data().keyspace.memory_bytes(), trees.heap_bytes());
     seen.add(snapshot);
   }
 }
@@ -162,6 +167,36 @@ TEST(PackedOrLarge, TheFormShowsInNoReplyDigestEstimateOrSnapshot) {
     for (const Elements elements : choices) compare_forms(kind, elements, seen);
   }
   EXPECT_EQ(seen.value(), 7396189983622929926u) << "released versions answer otherwise";
+}
+
+// On the way down a collection is a tree for longer than on the way up.
+TEST(PackedOrLarge, ACollectionThatShrinksIsAsItWasWhenItGrew) {
+  const std::vector<LogDriver::Words> changes[] = {{{"rpush", "k"}, {"lrem", "k", "1"}},
+                                                   {{"sadd", "k"}, {"srem", "k"}},
+                                                   {{"zadd", "k", "1"}, {"zrem", "k"}}};
+  for (const auto& change : changes) {
+    for (const size_t spread : {1u, 20u, 50u}) {
+      LogDriver log;
+      log.acknowledge_all = true;
+      const SessionId session = log.open(1);
+      const auto run = [&](LogDriver::Words words, size_t i) {
+        words.push_back(std::to_string(i * i) + std::string(i % spread, 'x'));
+        log.run(session, words);
+      };
+      const auto look = [&] {
+        return std::pair(log.state.memory_bytes(), log.run(session, {"dump", "k"}));
+      };
+      std::vector<std::pair<uint64_t, std::string>> seen(560);
+      for (size_t i = 0; i < seen.size(); ++i) {
+        seen[i] = look();
+        run(change[0], i);
+      }
+      for (size_t i = seen.size(); i-- > 0;) {
+        run(change[1], i);
+        ASSERT_EQ(look(), seen[i]) << change[0][0] << " " << spread << " " << i;
+      }
+    }
+  }
 }
 
 }  // namespace

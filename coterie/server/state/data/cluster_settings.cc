@@ -21,6 +21,7 @@ constexpr std::string_view policy_names[] = {"volatile-lru",   "volatile-lfu", "
 constexpr std::string_view pubsub_defaults[] = {"resetchannels", "allchannels"};
 
 constexpr uint8_t bit_out_of_memory = 1, bit_has_ceiling = 2;  // of the first encoded byte
+constexpr uint8_t bit_nominal_ceiling = 4;
 constexpr uint8_t bit_has_drains = 32;
 constexpr uint8_t bit_has_backups = 64;
 constexpr uint8_t bit_has_time_resets = 128;
@@ -50,6 +51,7 @@ constexpr ClusterSetting setting_table[] = {
     {"fence-memory", &ClusterSettings::fence_memory, fingerprint_bytes, {}, 5},
     {"view-memory", &ClusterSettings::view_memory, syntax::bytes(), {}, 8},
     {"json-delete-empty", &ClusterSettings::json_delete_empty, syntax::yes_or_no, {}, 11},
+    {"memory-credit", &ClusterSettings::memory_credit, syntax::yes_or_no, {}, 12},
     {"acl-pubsub-default",
      &ClusterSettings::acl_pubsub_default,
      syntax::one_of(pubsub_defaults),
@@ -214,7 +216,8 @@ std::string ClusterSettings::encode() const {
   out.put(static_cast<uint8_t>(
       (out_of_memory ? bit_out_of_memory : 0) | (memory_ceiling > 0 ? bit_has_ceiling : 0) |
       (drains.empty() ? 0 : bit_has_drains) | (backups.taken_ms > 0 ? bit_has_backups : 0) |
-      (has_time_resets ? bit_has_time_resets : 0)));
+      (has_time_resets ? bit_has_time_resets : 0) |
+      (ceiling_is_nominal ? bit_nominal_ceiling : 0)));
   if (memory_ceiling > 0) out.put(memory_ceiling);
   if (!drains.empty()) encode_drains(drains, out);
   if (backups.taken_ms > 0) {
@@ -238,6 +241,8 @@ Result<ClusterSettings> ClusterSettings::decode(std::string_view bytes, uint16_t
   const auto bits = in.get<uint8_t>();
   settings.out_of_memory = (bits & bit_out_of_memory) != 0;
   if ((bits & bit_has_ceiling) != 0) settings.memory_ceiling = in.get<uint64_t>();
+  settings.ceiling_is_nominal =
+      (bits & bit_nominal_ceiling) != 0 && level_has(level, Feature::true_estimate);
   bool valid = (bits & bit_has_drains) == 0 || decode_drains(in, settings.drains);
   if ((bits & bit_has_backups) != 0 && level_has(level, Feature::backup_times))
     settings.backups = {in.get<int64_t>(), in.get<int64_t>()};

@@ -70,6 +70,7 @@ struct ClusterSettings {
   int64_t acl_pubsub_default = 0;   // 1: new users and selectors may use all channels
   int64_t view_memory = 0;          // bytes that views may pin on a node; 0: see view_copies.h
   int64_t json_delete_empty = 0;    // 1: JSON.DEL deletes a key whose document it has emptied
+  int64_t memory_credit = 0;        // 1: see charged_bytes() in memory_limits.h
   std::string prefer_zone = {};     // for the leader; empty: none
 
   // The leader has found the data above maxmemory, and nothing to evict.
@@ -77,6 +78,8 @@ struct ClusterSettings {
   // What the data may take on the smallest voter, as the leader has found it; 0: not known. From
   // feature level 5 on (memory_limits.h).
   uint64_t memory_ceiling = 0;
+  bool ceiling_is_nominal =
+      false;  // it was set below feature level 12, which has been reached since
   BackupTimes backups;
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;

@@ -30,7 +30,9 @@ bool can_evict(const StateData& state) {
 }
 
 uint64_t higher_limit_bytes(const StateData& state) {
-  return std::max(data_limit_bytes(state), state.settings.memory_ceiling);
+  uint64_t ceiling = state.settings.memory_ceiling;
+  if (!state.settings.ceiling_is_nominal) ceiling -= std::min(ceiling, credit_bytes(state));
+  return std::max(data_limit_bytes(state), ceiling);
 }
 
 // For the writes between two decisions to evict.
@@ -65,8 +67,31 @@ uint64_t evictable_keys(const StateData& state) {
   return count - std::min(count, streams);
 }
 
+uint64_t charged_bytes(const StateData& state, Footprint keys) {
+  return state.settings.memory_credit != 0 ? std::min(keys.nominal, keys.heap)
+                                           : keys.at(state.feature_level);
+}
+
+void grant_memory_credit(StateData& state) {
+  if (state.settings.maxmemory > 0 || state.quotas != nullptr) state.settings.memory_credit = 1;
+}
+
+// A ceiling protects the nodes, so it has a credit only until the leader has replaced it.
+uint64_t credit_bytes(const StateData& state) {
+  const ClusterSettings& settings = state.settings;
+  if (settings.maxmemory > 0 ? settings.memory_credit == 0 : !settings.ceiling_is_nominal) return 0;
+  const Footprint keys = state.keyspace.footprint();
+  return keys.heap - std::min(keys.heap, keys.nominal);
+}
+
 uint64_t counted_bytes(const StateData& state) {
-  return empty_state_bytes + state.keyspace.memory_bytes() + counted_table_bytes(state);
+  return empty_state_bytes + state.keyspace.footprint().at(state.feature_level) -
+         credit_bytes(state) + counted_table_bytes(state);
+}
+
+uint64_t counted_bytes(const StateData& state, const Record& record) {
+  const Footprint bytes = Keyspace::footprint_of(record);
+  return credit_bytes(state) > 0 ? bytes.nominal : bytes.at(state.feature_level);
 }
 
 uint64_t counted_table_bytes(const StateData& state) {
@@ -93,7 +118,9 @@ uint64_t working_bytes(uint64_t ceiling, uint16_t feature_level) {
 }
 
 uint64_t working_bytes(const StateData& state) {
-  return working_bytes(state.settings.memory_ceiling, state.feature_level);
+  return working_bytes(state.settings.memory_ceiling, state.settings.ceiling_is_nominal
+                                                          ? first_level_of(Feature::memory_limits)
+                                                          : state.feature_level);
 }
 
 uint64_t eviction_mark_bytes(const StateData& state) {

@@ -8,13 +8,25 @@
 #include <string>
 #include <string_view>
 
+#include "coterie/server/state/values/footprint.h"
+
 namespace coterie::state {
 
+class Record;
 struct StateData;
+
+// What keys count for against maxmemory or a quota. With the setting memory-credit that is the lower
+// of both estimates, so whatever fitted before feature level 12 still fits.
+uint64_t charged_bytes(const StateData& state, Footprint keys);
+// Turns that setting on if there are limits. For a state that reaches level 12.
+void grant_memory_credit(StateData& state);
+// By how much counted_bytes() is lower for a credit.
+uint64_t credit_bytes(const StateData& state);
 
 // What is compared with the limit: the estimate of keys and values, what an empty state takes, and
 // counted_table_bytes().
 uint64_t counted_bytes(const StateData& state);
+uint64_t counted_bytes(const StateData& state, const Record& record);  // its share of that
 // The tables of ONCE and FENCE, from level 5 on. No command empties them, so they count as three
 // quarters of the limit at most: under a very low limit, deleting keys must still make room.
 uint64_t counted_table_bytes(const StateData& state);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/setting_syntax.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/text/keywords.h"
@@ -110,19 +111,27 @@ PrefixMeter::Phase phase_of_quota(const Keyspace& keyspace, const Quota& quota) 
   return keyspace.meter()->prefix(keyspace.meter()->find(quota.prefix)).phase;
 }
 
-}  // namespace
-
-uint64_t used_bytes(const Keyspace& keyspace, const Quota& quota, uint8_t db) {
-  if (quota.prefix.empty()) return keyspace.memory_bytes(db);
+Footprint footprint_in(const Keyspace& keyspace, const Quota& quota, uint8_t db) {
+  if (quota.prefix.empty()) return keyspace.footprint(db);
   return keyspace.meter()->bytes(keyspace.meter()->find(quota.prefix), db);
 }
 
-uint64_t used_bytes(const Keyspace& keyspace, const Quota& quota) {
-  if (quota.db) return used_bytes(keyspace, quota, *quota.db);
+}  // namespace
+
+Footprint footprint_of(const Keyspace& keyspace, const Quota& quota) {
+  if (quota.db) return footprint_in(keyspace, quota, *quota.db);
   const size_t number = keyspace.meter()->find(quota.prefix);
-  uint64_t bytes = 0;
+  Footprint bytes;
   for (uint8_t db = 0; db < databases; ++db) bytes += keyspace.meter()->bytes(number, db);
   return bytes;
+}
+
+uint64_t used_bytes(const StateData& state, const Quota& quota, uint8_t db) {
+  return charged_bytes(state, footprint_in(state.keyspace, quota, db));
+}
+
+uint64_t used_bytes(const StateData& state, const Quota& quota) {
+  return charged_bytes(state, footprint_of(state.keyspace, quota));
 }
 
 bool is_counted(const Keyspace& keyspace, const Quota& quota) {

@@ -61,8 +61,9 @@ class Quotas {
 
 // What the keys of a quota take, including expired keys that are not removed yet. Until
 // is_counted(), that is only a part of them. The second is the same for one database, any one.
-uint64_t used_bytes(const Keyspace& keyspace, const Quota& quota);
-uint64_t used_bytes(const Keyspace& keyspace, const Quota& quota, uint8_t db);
+uint64_t used_bytes(const StateData& state, const Quota& quota);
+uint64_t used_bytes(const StateData& state, const Quota& quota, uint8_t db);
+Footprint footprint_of(const Keyspace& keyspace, const Quota& quota);  // without any credit
 bool is_counted(const Keyspace& keyspace, const Quota& quota);
 // Whether entries are needed to count keys, even if nobody writes.
 bool is_counting(const Keyspace& keyspace);

@@ -111,7 +111,7 @@ void Undo::restore_bytes() {
     Record& record = record_of(saved);
     if (record.value.string().size() <= saved.size || COTERIE_MUTANT("undo-keeps-appended-bytes"))
       continue;
-    const uint64_t bytes_before = record.value.content_bytes();
+    const Footprint bytes_before = Keyspace::footprint_of(record);
     record.value = Value(record.value.string().substr(0, saved.size));
     state_.keyspace.update_size(saved.db, record, bytes_before);
   }
@@ -121,7 +121,7 @@ void Undo::restore_members() {
   for (auto saved = saved_members_.rbegin(); saved != saved_members_.rend(); ++saved) {
     Record& record =
         *state_.keyspace.find_for_write(saved->db, KeyPlace(saved->key.view()), state_.now_ms);
-    const uint64_t bytes_before = record.value.content_bytes();
+    const Footprint bytes_before = Keyspace::footprint_of(record);
     record.revision = saved->revision;
     if (saved->score) {
       record.value.sorted_set().set(saved->member.view(), *saved->score);

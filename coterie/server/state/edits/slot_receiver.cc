@@ -117,8 +117,9 @@ uint64_t SlotReceiver::keys() const {
   return count;
 }
 
-uint64_t SlotReceiver::memory_bytes() const {
-  return keyspace_.memory_bytes() + (open_ ? open_->value.content_bytes() : 0) + cut_.size();
+Footprint SlotReceiver::footprint() const {
+  return keyspace_.footprint() + (open_ ? open_->value.footprint() : Footprint()) +
+         Footprint{cut_.size(), cut_.size()};
 }
 
 uint64_t SlotReceiver::digest() const {

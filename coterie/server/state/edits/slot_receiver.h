@@ -30,7 +30,7 @@ class SlotReceiver {
   bool take(std::string_view bytes, int64_t now_ms);
 
   const Keyspace& keyspace() const { return keyspace_; }  // without a key that is half edited
-  uint64_t memory_bytes() const;
+  Footprint footprint() const;
   // Of all keys that have arrived. The removal of expired fields can raise that of a key that is locked.
   Revision highest_revision() const { return highest_revision_; }
   void note_revision(Revision revision) {

@@ -30,7 +30,7 @@ void try_edits(std::string_view bytes) {
   }
   copy.note_revision(receiver.highest_revision());
   COTERIE_ASSERT(whole_digest_of(copy) == whole_digest_of(receiver));
-  COTERIE_ASSERT(copy.memory_bytes() == receiver.memory_bytes());
+  COTERIE_ASSERT(copy.footprint() == receiver.footprint());
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ Edit::Edit(Execution* execution, const KeyPlace& place, Record* record, bool cre
   COTERIE_ASSERT(!execution_->editing_);
   execution_->editing_ = true;
   execution_->note_use(place_, *record_);
-  bytes_before_ = record_->value.content_bytes();
+  bytes_before_ = Keyspace::footprint_of(*record_);
 }
 
 Edit::Edit(Edit&& other) noexcept
@@ -108,6 +108,12 @@ bool Execution::may_grow(uint64_t bytes) {
   const std::string error = quota_refusal_of_growth(state(), command_, db_, args_, bytes);
   if (!error.empty()) reply_.error(error);
   return error.empty();
+}
+
+bool Execution::may_grow(Footprint added, Footprint freed) {
+  if (context_.state == nullptr) return true;
+  const uint64_t bytes = charged_bytes(state(), added);
+  return may_grow(bytes - std::min(bytes, charged_bytes(state(), freed)));
 }
 
 bool Execution::may_use(uint64_t bytes) {

@@ -66,7 +66,7 @@ class Edit {
   Execution* execution_;
   KeyPlace place_;
   Record* record_;
-  uint64_t bytes_before_ = 0;
+  Footprint bytes_before_;
   bool created_ = false;
   bool changed_ = false;
 };
@@ -162,6 +162,7 @@ class Execution {
   // For a command that can take much more memory than its arguments do, before it allocates. False:
   // the data may not grow by so many bytes, and OOM has been answered (memory_limits.h).
   bool may_grow(uint64_t bytes);
+  bool may_grow(Footprint added, Footprint freed = {});
   // The same for a temporary result that is not part of the data.
   bool may_use(uint64_t bytes);
 

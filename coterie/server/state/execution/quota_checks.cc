@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
@@ -50,7 +51,7 @@ template <class Judge>
 std::string refusal_of_key(const StateData& state, uint8_t db, std::string_view key, Judge judge) {
   std::string error;
   state.quotas->each_of_key(state.keyspace, db, key, [&](const Quota& quota) {
-    if (error.empty()) error = judge(quota, used_bytes(state.keyspace, quota));
+    if (error.empty()) error = judge(quota, used_bytes(state, quota));
   });
   return error;
 }
@@ -98,8 +99,9 @@ std::string refusal_of_move(const StateData& state, const CommandDefinition& com
   const bool same_key = command.quota == QuotaUse::moved_key;
   const std::optional<uint8_t> to_db = same_key ? database_named(args[1]) : db;
   if (record == nullptr || !to_db || COTERIE_MUTANT("quota-ignored-by-moves")) return {};
-  const uint64_t bytes =
-      command.quota == QuotaUse::moved_member ? args[2].size() : Keyspace::record_bytes(*record);
+  const uint64_t bytes = command.quota == QuotaUse::moved_member
+                             ? args[2].size()
+                             : charged_bytes(state, Keyspace::footprint_of(*record));
   return refusal_of_key(state, *to_db, args[same_key ? 0 : 1],
                         [&](const Quota& quota, uint64_t used) {
                           if (quota.covers(db, args[0])) return std::string();
@@ -114,8 +116,8 @@ std::string refusal_of_swap(const StateData& state, QuotaArgs args) {
   if (!first || !second) return {};
   for (const Quota& quota : state.quotas->all) {
     if (quota.db != first && quota.db != second) continue;
-    const uint64_t after = used_bytes(state.keyspace, quota, quota.db == first ? *second : *first);
-    if (after > std::max(quota.bytes_max, used_bytes(state.keyspace, quota)))
+    const uint64_t after = used_bytes(state, quota, quota.db == first ? *second : *first);
+    if (after > std::max(quota.bytes_max, used_bytes(state, quota)))
       return quota_outgrown_error(quota);
   }
   return {};

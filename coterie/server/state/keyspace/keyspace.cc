@@ -36,7 +36,7 @@ uint64_t RecordTraits::digest(const SharedRecord& shared) {
 Keyspace::Keyspace() = default;
 Keyspace::Keyspace(const Keyspace& other)
     : databases_(other.databases_),
-      memory_bytes_(other.memory_bytes_),
+      footprint_(other.footprint_),
       removed_streams_(other.removed_streams_),
       meter_(other.meter_) {
   for (Database& database : databases_) {
@@ -45,7 +45,7 @@ Keyspace::Keyspace(const Keyspace& other)
 }
 Keyspace::Keyspace(Keyspace&& other) noexcept
     : databases_(std::move(other.databases_)),
-      memory_bytes_(std::exchange(other.memory_bytes_, 0)),
+      footprint_(std::exchange(other.footprint_, {})),
       removed_streams_(std::move(other.removed_streams_)),
       meter_(std::move(other.meter_)) {
   for (Database& database : other.databases_) database = Database{};
@@ -56,7 +56,7 @@ Keyspace& Keyspace::operator=(const Keyspace& other) {
 }
 Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(databases_, other.databases_);
-  std::swap(memory_bytes_, other.memory_bytes_);
+  std::swap(footprint_, other.footprint_);
   std::swap(removed_streams_, other.removed_streams_);
   std::swap(meter_, other.meter_);
   return *this;
@@ -169,13 +169,13 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, shared->get());
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
-  uint64_t bytes_before = 0;
+  Footprint bytes_before;
   if (is_new) {
     ++page.records;
     ++databases_[db].records;
   } else {
     const Record& old = **shared;
-    bytes_before = record_bytes(old);
+    bytes_before = footprint_of(old);
     if (replaces_deadline(old, deadline_ms)) forget_deadline(db, old);
     forget_fields(db, old);
     end_before = old.end_ms();
@@ -185,7 +185,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   Record& record = shared->assign(place.key, std::forward<Content>(content), deadline_ms);
   record.revision = revision;
   if (deadline_before != deadline_ms) note_deadline(db, record);
-  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
+  resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
   note_fields(db, record);
   if (is_new && table.size() == crowded_keys) [[unlikely]]
     set_deadlines_apart(db, place.slot);
@@ -212,10 +212,10 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
   find_stored_for_write(db, place)->reallocate();
 }
 
-void Keyspace::update_size(uint8_t db, const Record& record, uint64_t content_bytes_before) {
-  const uint64_t content_bytes = record.value.content_bytes();
-  if (content_bytes != content_bytes_before)
-    resize(db, key_slot(record.key()), record.key(), content_bytes_before, content_bytes);
+void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
+  Footprint growth = footprint_of(record) - before;
+  if (COTERIE_MUTANT("estimate-misses-edit")) growth.heap = 0;
+  if (growth != Footprint()) resize(db, key_slot(record.key()), record.key(), growth);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -226,7 +226,7 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
   Page& page = page_for_write(db, place.slot);
-  resize(db, place.slot, record->key(), record_bytes(*record), 0);
+  resize(db, place.slot, record->key(), Footprint() - footprint_of(*record));
   if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
   forget_fields(db, *record);
   page.tables[place.slot % page_slots].take(probe_of(place));
@@ -239,14 +239,14 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
                             Revision revision, int64_t now_ms) {
   SharedRecord* shared = find_stored_for_write(db, place);
   if (shared == nullptr || (*shared)->expired(now_ms)) return false;
-  const uint64_t bytes_before = record_bytes(**shared);
+  const Footprint bytes_before = footprint_of(**shared);
   forget_deadline(db, **shared);
   forget_fields(db, **shared);
   Record& record = shared->set_deadline(deadline_ms);
   record.revision = revision;
   note_fields(db, record);
   note_deadline(db, record);
-  resize(db, place.slot, record.key(), bytes_before, record_bytes(record));
+  resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
   return true;
 }
 
@@ -262,7 +262,7 @@ void Keyspace::flush(uint8_t db) {
   if (watcher_ != nullptr && records(db) > 0) watcher_->flushing(db);
   if (records(db) > 0) removed_streams_.push_back({db, std::nullopt});
   release(databases_[db].directory);
-  memory_bytes_ -= databases_[db].memory_bytes;
+  footprint_ -= databases_[db].footprint;
   databases_[db] = Database{};
   if (meter_ != nullptr) meter_for_write().flush(db);
 }
@@ -289,15 +289,15 @@ void Keyspace::release_slot(uint8_t db, uint16_t slot) {
   table.clear();
 }
 
-auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes)
+auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footprint bytes)
     -> SlotTable {
   Page& page = page_for_write(db, slot);
   SlotTable& own = page.tables[slot % page_slots];
   page.records += table.size() - own.size();
   databases_[db].records += table.size() - own.size();
-  const uint64_t growth = bytes - std::exchange(page.bytes[slot % page_slots], bytes);
-  databases_[db].memory_bytes += growth;
-  memory_bytes_ += growth;
+  const Footprint growth = bytes - std::exchange(page.bytes[slot % page_slots], bytes);
+  databases_[db].footprint += growth;
+  footprint_ += growth;
   return std::exchange(own, std::move(table));
 }
 
@@ -307,20 +307,18 @@ Keyspace Keyspace::records_of(uint8_t db) const {
   own.directory = databases_[db].directory;
   if (own.directory != nullptr) ++own.directory->references;
   own.records = records(db);
-  own.memory_bytes = copy.memory_bytes_ = memory_bytes(db);
+  own.footprint = copy.footprint_ = footprint(db);
   return copy;
 }
 
 // REQUIRES: the slot's page was taken for writing
-void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
-                      uint64_t bytes) {
-  const uint64_t growth = bytes - bytes_before;  // modulo 2^64
-  if (growth == 0) return;
+void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth) {
+  if (growth == Footprint()) return;
   databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots] += growth;
-  databases_[db].memory_bytes += growth;
-  memory_bytes_ += growth;
+  databases_[db].footprint += growth;
+  footprint_ += growth;
   if (meter_ != nullptr) [[unlikely]]
-    meter_for_write().change(db, key, static_cast<int64_t>(growth));
+    meter_for_write().change(db, key, growth);
 }
 
 void Keyspace::forget_deadline(uint8_t db, const Record& record) {
@@ -403,7 +401,7 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
         erase(db, place, now_ms);
         --most;
       } else {
-        const uint64_t bytes_before = record->value.content_bytes();
+        const Footprint bytes_before = footprint_of(*record);
         forget_fields(db, *record);
         most -= record->value.hash().remove_expired(now_ms, most);
         record->revision = revision = revision.next();
@@ -442,8 +440,8 @@ uint64_t Keyspace::slot_size(uint8_t db, uint16_t slot) const {
   return table == nullptr ? 0 : table->size();
 }
 
-uint64_t Keyspace::slot_bytes(uint8_t db, uint16_t slot) const {
-  if (page_empty(db, slot)) return 0;
+Footprint Keyspace::footprint(uint8_t db, uint16_t slot) const {
+  if (page_empty(db, slot)) return {};
   return databases_[db].directory->entries[slot / page_slots]->bytes[slot % page_slots];
 }
 
@@ -477,11 +475,27 @@ std::pair<uint16_t, uint64_t> Keyspace::slot_of_rank(uint8_t db, uint64_t rank) 
   return {static_cast<uint16_t>(page * page_slots + table), rank};
 }
 
-uint64_t Keyspace::record_bytes(const Record& record) {
-  constexpr uint64_t bytes_of_any_key = 64, bytes_of_deadline = 32;
-  return bytes_of_any_key + StringValue::content_bytes_of(record.key()) +
-         record.value.content_bytes() +
-         (record.deadline_ms() == no_deadline ? 0 : bytes_of_deadline);
+Footprint Keyspace::footprint_of(const Record& record) {
+  constexpr Footprint of_any_key{64, 13}, of_deadline{32, 18};
+  constexpr uint64_t header_bytes = 24, room_bytes_least = 16, embedded_bytes_max = 1'000;
+  const Value& value = record.value;
+  const bool has_deadline = record.deadline_ms() != no_deadline;
+  Footprint sum = of_any_key + (has_deadline ? of_deadline : Footprint());
+  uint64_t room_bytes = room_bytes_least;
+  if (value.is(ValueType::string) && value.string().size() <= embedded_bytes_max) {
+    room_bytes = std::max<uint64_t>(room_bytes, value.string().size());
+    sum.nominal += StringValue::content_bytes_of(value.string());
+  } else {
+    sum += value.footprint();
+    if (value.type() >= ValueType::list && value.type() <= ValueType::sorted_set) room_bytes = 8;
+    if (record.has_field_deadlines()) {
+      const bool all_expire = value.hash().last_deadline_ms() != no_deadline;
+      sum.heap += of_deadline.heap * (!all_expire ? 1 : has_deadline ? 3 : 2);
+    }
+  }
+  return sum + Footprint{StringValue::content_bytes_of(record.key()),
+                         size_class(header_bytes + room_bytes + record.key().size() +
+                                    (has_deadline ? 8 : 0))};
 }
 
 uint64_t Keyspace::page_digest(const Page& page) {

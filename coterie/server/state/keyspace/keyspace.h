@@ -103,10 +103,10 @@ class Keyspace {
   int64_t put(uint8_t db, const KeyPlace& place, std::string_view string, Revision revision,
               int64_t deadline_ms, const Record** stored = nullptr);
   // The record for changing its value or revision, not its key or deadline. After the change,
-  // update_size() with the value's content_bytes() of before. nullptr: absent or expired. Valid
+  // update_size() with its footprint_of() of before. nullptr: absent or expired. Valid
   // until the next change.
   Record* find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms);
-  void update_size(uint8_t db, const Record& record, uint64_t content_bytes_before);
+  void update_size(uint8_t db, const Record& record, Footprint before);
   // Moves a record into an allocation that fits its value. REQUIRES: it is there
   void reallocate(uint8_t db, const KeyPlace& place);
   // Before and after a change of the value: the deadlines of its fields leave and enter the index.
@@ -162,13 +162,16 @@ class Keyspace {
 
   uint64_t size(uint8_t db, int64_t now_ms) const;      // without the expired
   uint64_t expiring(uint8_t db, int64_t now_ms) const;  // of them those that have a deadline
-  // An estimate that depends on keys and values alone. Eviction goes by it, so it is the same in
-  // every version, however that lays out its memory.
-  uint64_t memory_bytes() const { return memory_bytes_; }
-  static uint64_t record_bytes(const Record& record);  // its share of that
-  uint64_t memory_bytes(uint8_t db) const { return databases_[db].memory_bytes; }
-  uint64_t slot_bytes(uint8_t db, uint16_t slot) const;
-  // The same for the keys with certain prefixes. nullptr: no prefix is measured.
+  // Estimates that depend on keys and values alone: of all, of a database, and of one of its slots.
+  Footprint footprint() const { return footprint_; }
+  Footprint footprint(uint8_t db) const { return databases_[db].footprint; }
+  Footprint footprint(uint8_t db, uint16_t slot) const;
+  static Footprint footprint_of(const Record& record);  // with its entries in tables and indexes
+  uint64_t memory_bytes() const { return footprint_.heap; }  // for a node's own decisions
+  // The nominal sizes, which bound what a read can answer.
+  static uint64_t record_bytes(const Record& record) { return footprint_of(record).nominal; }
+  uint64_t slot_bytes(uint8_t db, uint16_t slot) const { return footprint(db, slot).nominal; }
+  // The footprints of the keys with certain prefixes. nullptr: no prefix is measured.
   const PrefixMeter* meter() const { return meter_.get(); }
   void set_meter(std::shared_ptr<PrefixMeter> meter) { meter_ = std::move(meter); }
   // Counts some more of the keys that are older than their prefix. REQUIRES: meter()->counting()
@@ -231,7 +234,7 @@ class Keyspace {
     DeadlineIndex deadlines;
     ExpiringHashes hashes;
     uint64_t records = 0;
-    uint64_t memory_bytes = 0;
+    Footprint footprint;
 
     std::array<DeadlineIndex*, 4> indexes() {
       return {&deadlines, &hashes.by_first_field, &hashes.by_last_field,
@@ -240,7 +243,7 @@ class Keyspace {
   };
 
   // Keeps the counts of records and bytes right, but neither deadlines nor the meter. Returns the old table.
-  SlotTable exchange_table(uint8_t db, uint16_t slot, SlotTable table, uint64_t bytes);
+  SlotTable exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footprint bytes);
   void set_deadlines_apart(uint8_t db, uint16_t slot);
   bool page_empty(uint8_t db, uint16_t slot) const;
   Page& page_for_write(uint8_t db, uint16_t slot);
@@ -251,14 +254,13 @@ class Keyspace {
                       int64_t deadline_ms, const Record** stored);
   static void release(Directory* directory);
   PrefixMeter& meter_for_write();
-  void resize(uint8_t db, uint16_t slot, std::string_view key, uint64_t bytes_before,
-              uint64_t bytes);
+  void resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth);
   void forget_deadline(uint8_t db, const Record& record);
   void note_deadline(uint8_t db, const Record& record);
   static uint64_t page_digest(const Page& page);
 
   std::array<Database, databases> databases_;
-  uint64_t memory_bytes_ = 0;  // of all databases
+  Footprint footprint_;  // of all databases
   std::vector<RemovedStream> removed_streams_;
   std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
   KeyspaceWatcher* watcher_ = nullptr;

@@ -14,7 +14,7 @@ struct Keyspace::Page {
   uint64_t digest = 0;
   uint64_t records = 0;
   SlotTable tables[page_slots];
-  uint64_t bytes[page_slots] = {};  // the share of each table in memory_bytes()
+  Footprint bytes[page_slots] = {};  // the share of each table in footprint()
   unsigned tables_freed = 0;
 
   static bool free_next_table(void* garbage) {

@@ -18,7 +18,8 @@ using DroppedTables = std::vector<Keyspace::SlotTable>;
 // `sign`: 1 for a table that arrives, and -1 for one that leaves.
 void measure_table(PrefixMeter& meter, uint8_t db, const Keyspace::SlotTable& table, int64_t sign) {
   table.visit(0, [&](const SharedRecord& record) {
-    meter.change(db, record->key(), sign * static_cast<int64_t>(Keyspace::record_bytes(*record)));
+    const Footprint bytes = Keyspace::footprint_of(*record);
+    meter.change(db, record->key(), sign > 0 ? bytes : Footprint() - bytes);
     return true;
   });
 }
@@ -39,7 +40,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
     for (uint16_t slot = 0; slot < slots; slot = arrived.next_used_slot(db, slot)) {
       const SlotTable* table = arrived.slot_table(db, slot);
       if (table == nullptr) continue;
-      const SlotTable old = exchange_table(db, slot, *table, arrived.slot_bytes(db, slot));
+      const SlotTable old = exchange_table(db, slot, *table, arrived.footprint(db, slot));
       COTERIE_ASSERT(old.empty());
       if (meter_ != nullptr) measure_table(meter_for_write(), db, *table, 1);
     }
@@ -68,7 +69,7 @@ void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
         });
       }
       if (slot_table(db, slot) == nullptr) continue;
-      tables.push_back(exchange_table(db, slot, {}, 0));
+      tables.push_back(exchange_table(db, slot, {}, {}));
       if (meter_ != nullptr) measure_table(meter_for_write(), db, tables.back(), -1);
     }
   }

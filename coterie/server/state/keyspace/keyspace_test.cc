@@ -100,7 +100,7 @@ class ChangingKeyspace {
     Record* record = keyspace.find_for_write(db_, at(key_), now_ms);
     ASSERT_EQ(record != nullptr, expected != nullptr);
     if (record == nullptr) return;
-    const uint64_t before = record->value.content_bytes();
+    const Footprint before = Keyspace::footprint_of(*record);
     record->value.append_to_string("+");
     keyspace.update_size(db_, *record, before);
     expected->value += "+";
@@ -369,9 +369,9 @@ TEST(Keyspace, FreesAFullPageInSeveralSteps) {
 TEST(Keyspace, TheEstimateOfMemoryIsFixed) {
   Keyspace keyspace;
   keyspace.put(0, at(std::string(15, 'k')), std::string(15, 'v'), Revision(1), no_deadline);
-  EXPECT_EQ(keyspace.memory_bytes(), 64u);
+  EXPECT_EQ(keyspace.footprint(), (Footprint{64, 77}));
   keyspace.put(0, at(std::string(16, 'k')), std::string(64, 'v'), Revision(2), 1'000);
-  EXPECT_EQ(keyspace.memory_bytes(), 64u + 192u);
+  EXPECT_EQ(keyspace.footprint(), (Footprint{64 + 192, 77 + 143}));
 }
 
 // A write to a large value that a copy shares must copy a path and not the value. Copying it all
@@ -386,7 +386,7 @@ TEST(Keyspace, WritesToASharedLargeValueCopyAPath) {
   for (int i = 0; i < 100; ++i) {
     copies.push_back(keyspace);
     Record* record = keyspace.find_for_write(0, at("list"), 0);
-    const uint64_t before = record->value.content_bytes();
+    const Footprint before = Keyspace::footprint_of(*record);
     record->value.list().set(static_cast<uint64_t>(i) * 2'500, "changed");
     keyspace.update_size(0, *record, before);
   }

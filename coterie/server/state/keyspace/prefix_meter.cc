@@ -25,7 +25,7 @@ PrefixMeter::PrefixMeter(std::vector<Prefix> prefixes, Pass pass, const PrefixMe
   for (size_t i = 0; before != nullptr && i < table_->prefixes.size(); ++i) {
     const size_t old = before->find(prefix(i).text);
     for (uint8_t db = 0; old != none && db < databases; ++db) {
-      if (before->bytes(old, db) > 0) counter(i, db) = before->bytes(old, db);
+      if (before->bytes(old, db) != Footprint()) counter(i, db) = before->bytes(old, db);
     }
   }
 }
@@ -60,18 +60,17 @@ size_t PrefixMeter::find(std::string_view text) const {
   return number != none && prefix(number).text == text ? number : none;
 }
 
-uint64_t& PrefixMeter::counter(size_t number, uint8_t db) {
+Footprint& PrefixMeter::counter(size_t number, uint8_t db) {
   bytes_[db].resize(table_->prefixes.size());
   return bytes_[db][number];
 }
 
-void PrefixMeter::change(uint8_t db, std::string_view key, int64_t bytes) {
+void PrefixMeter::change(uint8_t db, std::string_view key, Footprint growth) {
   const bool passed = counting_ && (position_of_key(key) < pass_.position ||
                                     COTERIE_MUTANT("quota-counts-key-twice"));
   each_prefix_of(key, [&](size_t i) {
     const Phase phase = prefix(i).phase;
-    if (phase == Phase::counted || (phase == Phase::counting && passed))
-      counter(i, db) += static_cast<uint64_t>(bytes);
+    if (phase == Phase::counted || (phase == Phase::counting && passed)) counter(i, db) += growth;
   });
 }
 
@@ -79,7 +78,7 @@ void PrefixMeter::swap(uint8_t db, uint8_t other) {
   if (!COTERIE_MUTANT("quota-misses-swap")) bytes_[db].swap(bytes_[other]);
 }
 
-void PrefixMeter::count(uint8_t db, std::string_view key, uint64_t bytes) {
+void PrefixMeter::count(uint8_t db, std::string_view key, Footprint bytes) {
   each_prefix_of(key, [&](size_t i) {
     if (prefix(i).phase == Phase::counting) counter(i, db) += bytes;
   });
@@ -100,7 +99,7 @@ void PrefixMeter::add_to(Digest& digest) const {
   digest.add(pass_.step_keys);
   for (size_t i = 0; i < table_->prefixes.size(); ++i) {
     digest.add(static_cast<uint64_t>(prefix(i).phase));
-    for (uint8_t db = 0; db < databases; ++db) digest.add(bytes(i, db));
+    for (uint8_t db = 0; db < databases; ++db) digest.add(bytes(i, db).nominal);
   }
 }
 
@@ -131,7 +130,7 @@ void Keyspace::count_for_meter() {
       if (table == nullptr) continue;
       table->visit(table->rank_of_place(from), [&](const SharedRecord& record) {
         if (until < places_in_slot && RecordTraits::place({record->key()}) >= until) return false;
-        own.count(db, record->key(), record_bytes(*record));
+        own.count(db, record->key(), footprint_of(*record));
         return true;
       });
     }

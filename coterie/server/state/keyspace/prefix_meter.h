@@ -18,6 +18,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/slot.h"
+#include "coterie/server/state/values/footprint.h"
 
 namespace coterie::state {
 
@@ -51,17 +52,17 @@ class PrefixMeter {
   static constexpr size_t none = SIZE_MAX;
   size_t find(std::string_view text) const;  // its number, or `none`
   const Prefix& prefix(size_t number) const { return table_->prefixes[number]; }
-  uint64_t bytes(size_t number, uint8_t db) const {
-    return bytes_[db].empty() ? 0 : bytes_[db][number];
+  Footprint bytes(size_t number, uint8_t db) const {
+    return bytes_[db].empty() ? Footprint() : bytes_[db][number];
   }
 
-  void change(uint8_t db, std::string_view key, int64_t bytes);
+  void change(uint8_t db, std::string_view key, Footprint growth);
   void swap(uint8_t db, uint8_t other);
   void flush(uint8_t db) { bytes_[db].clear(); }
 
   bool counting() const { return counting_; }
   const Pass& pass() const { return pass_; }
-  void count(uint8_t db, std::string_view key, uint64_t bytes);  // the pass has come to this key
+  void count(uint8_t db, std::string_view key, Footprint bytes);  // the pass has come to this key
   void advance_to(uint64_t position);
 
   void add_to(Digest& digest) const;
@@ -73,10 +74,10 @@ class PrefixMeter {
   };
   void set_prefixes(std::vector<Prefix> prefixes);
   size_t last_up_to(std::string_view key) const;
-  uint64_t& counter(size_t number, uint8_t db);
+  Footprint& counter(size_t number, uint8_t db);
 
   std::shared_ptr<const Table> table_;
-  std::array<std::vector<uint64_t>, databases> bytes_;  // by prefix; empty: all are zero
+  std::array<std::vector<Footprint>, databases> bytes_;  // by prefix; empty: all are zero
   Pass pass_;
   bool counting_ = false;
 };

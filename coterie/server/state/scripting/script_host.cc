@@ -242,13 +242,13 @@ class StateHost final : public script::Host {
     context.undo = changes ? &*undo_ : nullptr;
     // As in Redis, a script that has begun to write is not stopped half way.
     may_grow_ = may_grow_ || (command.flags & flag_write) != 0;
-    const uint64_t bytes_before = changes ? state_.keyspace.memory_bytes() : 0;
+    const uint64_t bytes_before = changes ? state_.keyspace.footprint().nominal : 0;
     Execution execution(context, command, db_, args, reply);
     memory_.before(context, command, db_, words);
     run_function(execution);
     memory_.after(context, command, words);
     accesses_.after_command();
-    const uint64_t bytes = changes ? state_.keyspace.memory_bytes() : 0;
+    const uint64_t bytes = changes ? state_.keyspace.footprint().nominal : 0;
     return execution.work() + (bytes - std::min(bytes, bytes_before)) / 4;
   }
 

@@ -17,12 +17,16 @@ constexpr uint64_t notice_allowance = 96;  // beside the name of its key
 constexpr uint64_t record_allowance = 64;
 constexpr uint64_t copied_per_word = 2'048;  // a change copies the nodes on its path in a tree
 
+uint64_t bytes_of_keys(const StateData& state) {
+  return state.keyspace.footprint().at(state.feature_level);
+}
+
 }  // namespace
 
 ScriptMemory::ScriptMemory(const StateData& state)
     : state_(state),
       bytes_max_(script_bytes_max(state)),
-      start_bytes_(state.settings.memory_ceiling > 0 ? state.keyspace.memory_bytes() : 0),
+      start_bytes_(state.settings.memory_ceiling > 0 ? bytes_of_keys(state) : 0),
       counts_old_versions_(start_bytes_ > bytes_max_),
       start_revision_(state.revision) {}
 
@@ -30,7 +34,7 @@ void ScriptMemory::before(const Execution::Context& context, const CommandDefini
                           uint8_t db, script::Words words) {
   pushed_before_ = context.pushed == nullptr ? 0 : context.pushed->size();
   if (!counts_old_versions_ || context.undo == nullptr) return;
-  bytes_before_ = state_.keyspace.memory_bytes();
+  bytes_before_ = bytes_of_keys(state_);
   new_keys_bytes_ = 0;
   for (const KeySpecification& keys : command.keys) {
     if ((keys.flags & (key_ro | key_not_key)) != 0) continue;
@@ -39,7 +43,7 @@ void ScriptMemory::before(const Execution::Context& context, const CommandDefini
     for (const size_t place : *places) {
       const Record* record = state_.keyspace.find(db, KeyPlace(words[place]), state_.now_ms);
       if (record == nullptr || record->revision > start_revision_) continue;
-      const uint64_t bytes = record->value.content_bytes();
+      const uint64_t bytes = record->value.footprint().at(state_.feature_level);
       new_keys_bytes_ += record_allowance + bytes;
       if (record->value.is(ValueType::string) || (keys.flags & key_ow) != 0) copies_bytes_ += bytes;
     }
@@ -50,7 +54,7 @@ void ScriptMemory::after(const Execution::Context& context, const CommandDefinit
                          script::Words words) {
   if (state_.has(Feature::memory_limits)) count_notices(context, words);
   if (!counts_old_versions_ || context.undo == nullptr) return;
-  const uint64_t removed = bytes_before_ - std::min(bytes_before_, state_.keyspace.memory_bytes());
+  const uint64_t removed = bytes_before_ - std::min(bytes_before_, bytes_of_keys(state_));
   // A key that was deleted counts with all that it took, its name and deadline included.
   if (command.keys.empty() || new_keys_bytes_ > 0)
     keys_bytes_ += std::max(removed, new_keys_bytes_);
@@ -77,7 +81,7 @@ bool ScriptMemory::exceeded() const {
   // delete keys, since what it keeps of them is what the data lose.
   const uint64_t old_bytes = std::min({start_bytes_, keys_bytes_, copies_bytes_});
   const uint64_t ceiling = std::max(state_.settings.memory_ceiling, start_bytes_);
-  return old_bytes > bytes_max_ + ceiling - std::min(ceiling, state_.keyspace.memory_bytes());
+  return old_bytes > bytes_max_ + ceiling - std::min(ceiling, bytes_of_keys(state_));
 }
 
 ScriptAccesses::ScriptAccesses(const StateData& state)

@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -108,8 +109,13 @@ bool install_catalog(StateData& state, const Payload& contents) {
   share_maxmemory(state);
   if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
     state.scripts = {};
-  return install_users(state, catalog->users) && install_libraries(state, catalog->libraries) &&
-         adopt_quotas(state, catalog->quotas);
+  if (!install_users(state, catalog->users) || !install_libraries(state, catalog->libraries) ||
+      !adopt_quotas(state, catalog->quotas))
+    return false;
+  // The control group has yet to reach this group's level, and will then grant it too.
+  if (state.has(Feature::true_estimate) && std::ranges::count(words, "memory-credit") == 0)
+    grant_memory_credit(state);
+  return true;
 }
 
 }  // namespace coterie::state

@@ -75,7 +75,10 @@ Reply refusal_of_import(const StateData& state, uint64_t more_bytes) {
   const bool by_maxmemory = maxmemory > 0 && (ceiling == 0 || maxmemory < ceiling) &&
                             state.settings.policy() == EvictionPolicy::noeviction;
   const uint64_t limit = by_maxmemory ? maxmemory : ceiling;
-  const uint64_t used = counted_bytes(state) + import_bytes(state);
+  const Footprint arriving = import_footprint(state);
+  const uint64_t used = counted_bytes(state) +
+                        (by_maxmemory ? charged_bytes(state, arriving)
+                                      : credit_bytes(state) + arriving.at(state.feature_level));
   if (limit == 0 || more_bytes <= limit - std::min(limit, used)) return {};
   return reply_error("OOM the target has no room for the slots: it holds " + std::to_string(used) +
                      " bytes, " + std::to_string(more_bytes) + " more are coming, and " +
@@ -164,11 +167,11 @@ void give_up_slots(StateData& state, const SlotSet& given) {
   shard_for_write(state).owned &= ~given;
 }
 
-uint64_t import_bytes(const StateData& state) {
-  uint64_t bytes = 0;
+Footprint import_footprint(const StateData& state) {
+  Footprint bytes;
   if (const SlotImports* imports = imports_of(state)) {
     for (const auto& [id, source] : imports->sources)
-      bytes += source.current == nullptr ? 0 : source.current->receiver.memory_bytes();
+      bytes += source.current == nullptr ? Footprint() : source.current->receiver.footprint();
   }
   return bytes;
 }

@@ -51,7 +51,7 @@ const SlotRanges* slots_of_import(const StateData& state, uint64_t import);
 void adopt_slots(StateData& state, uint64_t import);
 void give_up_slots(StateData& state, const SlotSet& given);
 
-uint64_t import_bytes(const StateData& state);
+Footprint import_footprint(const StateData& state);
 void add_imports_to(Digest& digest, const StateData& state);
 
 // Writes the frames of kind slot_import, which must come after that of kind shard.

@@ -55,7 +55,7 @@ struct Transfer {
     Result<State> loaded = load(snapshot_of(before, random), random);
     ASSERT_TRUE(loaded) << loaded.error().message;
     ASSERT_EQ(loaded->digest(), before.digest());
-    ASSERT_EQ(import_bytes(loaded->data()), import_bytes(target));
+    ASSERT_EQ(import_footprint(loaded->data()).heap, import_footprint(target).heap);
     target = loaded->data();
   }
   const Keyspace& arrived() const {
@@ -132,7 +132,7 @@ TEST(SlotImport, CarriesWhatRandomCommandsLeave) {
     transfer.target.keyspace = keys_in_slots(all, ~moving);
     adopt_slots(transfer.target, transfer.import);
     EXPECT_EQ(transfer.target.shard->owned, moving);
-    EXPECT_EQ(import_bytes(transfer.target), 0u);
+    EXPECT_EQ(import_footprint(transfer.target).heap, 0u);
     expect_same_keyspaces(transfer.target.keyspace, all);
 
     StateData giver = group_without_slots();
@@ -331,7 +331,7 @@ TEST(SlotImport, RefusesWhatADeposedLeaderSends) {
   EXPECT_TRUE(is_error(import_records(target, {first, transfer.sequence + 2})));
 
   EXPECT_EQ(begin_import(target, {second, import_source, {{0, 9}}}), reply_ok());
-  EXPECT_EQ(import_bytes(target), 0u);
+  EXPECT_EQ(import_footprint(target).heap, 0u);
   EXPECT_EQ(slots_of_import(target, first), nullptr);
   const uint64_t digest = State(target).digest();
   EXPECT_TRUE(is_error(import_records(target, {first, 1})));
@@ -384,7 +384,7 @@ TEST(SlotImport, IsRefusedWithTheReasonWhereThereIsNoRoom) {
   Transfer transfer(SlotSet().set());
   transfer.target.settings.memory_ceiling = 80'000;
   transfer.round(source.keyspace());
-  EXPECT_GT(import_bytes(transfer.target), 50'000u);
+  EXPECT_GT(import_footprint(transfer.target).heap, 50'000u);
   const Payload more = Payload::copy_of(std::string(40'000, 'x'));
   const std::string error =
       import_records(transfer.target, {transfer.import, transfer.sequence + 1, more}).text();
@@ -395,7 +395,7 @@ TEST(SlotImport, IsRefusedWithTheReasonWhereThereIsNoRoom) {
   const Reply refusal =
       begin_import(transfer.target, {transfer.import + 1, import_source, {{0, 9}}, 70'000});
   EXPECT_NE(refusal.text().find("maxmemory is 60000"), std::string::npos) << refusal.text();
-  EXPECT_EQ(import_bytes(transfer.target), 0u);
+  EXPECT_EQ(import_footprint(transfer.target).heap, 0u);
 }
 
 TEST(SlotImport, RaisesTheRevisionToThoseOfItsKeysAndCountsThemForQuotas) {
@@ -409,7 +409,7 @@ TEST(SlotImport, RaisesTheRevisionToThoseOfItsKeysAndCountsThemForQuotas) {
   transfer.round(source);
   adopt_slots(transfer.target, transfer.import);
   EXPECT_EQ(transfer.target.revision, Revision(900));
-  EXPECT_EQ(own.meter()->bytes(0, 0), source.memory_bytes());
+  EXPECT_EQ(own.meter()->bytes(0, 0), source.footprint());
   reclaim_all();
   give_up_slots(transfer.target, transfer.slots);
   EXPECT_EQ(own.meter()->bytes(0, 0), 0u);
@@ -424,7 +424,7 @@ TEST(SlotImport, KnowsTheSizeOfASlotThatAHashTagHasCrowded) {
     keys.put(0, KeyPlace(other), std::string(100, 'v'), Revision(1), 7'000);
     keys.set_deadline(0, KeyPlace("{t}9"), 8'000, Revision(2), 0);
     Record& record = *keys.find_for_write(0, KeyPlace("{t}8"), 0);
-    const uint64_t before = record.value.content_bytes();
+    const Footprint before = Keyspace::footprint_of(record);
     record.value.append_to_string(std::string(50, 'v'));
     keys.update_size(0, record, before);
     return frozen;
@@ -458,7 +458,7 @@ TEST(SlotImport, ACrowdedSlotTakesItsDeadlinesWithIt) {
   ASSERT_TRUE(all.deadlines(0).is_apart(key_slot("t")));
   const SlotSet tag = SlotSet().set(key_slot("t"));
   const Keyspace crowded = keys_in_slots(all, tag);
-  EXPECT_EQ(all.slot_bytes(0, key_slot("t")), crowded.memory_bytes());
+  EXPECT_EQ(all.footprint(0, key_slot("t")), crowded.footprint());
   StateData group = group_without_slots();
   group.keyspace = all;
   give_up_slots(group, tag);

@@ -38,6 +38,7 @@ class PagedString {
   // What each type of value has; see value.h. The elements are the pages.
   uint64_t elements() const { return pages_.size(); }
   uint64_t content_bytes() const { return content_bytes_of(size_); }
+  uint64_t heap_bytes() const { return content_bytes(); }
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);

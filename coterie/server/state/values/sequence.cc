@@ -7,9 +7,10 @@
 namespace coterie::state {
 
 template <class Traits>
-SequenceValue<Traits>::Large::Large(const Packed& packed) : text_bytes(packed.text_bytes()) {
+SequenceValue<Traits>::Large::Large(const Packed& packed) {
   packed.visit(0, [&](Packed::Cursor one) {
     Bytes element(packed.text(one).view());
+    texts.add(element.size());
     if constexpr (Traits::ordered) {
       tree.insert(std::move(element));
     } else {
@@ -26,12 +27,39 @@ Bytes SequenceValue<Traits>::erase_at(uint64_t rank) {
     const Packed::Cursor one = packed().seek(rank);
     Bytes gone(packed().text(one).view());
     form_.packed().erase(one);
+    if constexpr (Traits::ordered) form_.packed().narrow();
     return gone;
   }
   Large& large = form_.large_for_write();
   Bytes gone = large.tree.erase_at(rank);
-  large.text_bytes -= gone.size();
+  large.texts.remove(gone.size());
+  pack_if_small();
   return gone;
+}
+
+template <class Traits>
+void SequenceValue<Traits>::pack_if_small() {
+  const auto& texts = form_.large().texts;
+  if (texts.too_long > 0 || !Packed::is_small(size(), texts.bytes)) return;
+  Packed small(Traits::ordered && size() > 0 ? PackedItems::with_one_width() : PackedItems());
+  tree().visit(0, [&](const Bytes& element) {
+    return small.insert(small.seek(small.size()), {element.view()});
+  });
+  COTERIE_ASSERT(small.size() == size());
+  form_ = {};
+  form_.packed() = std::move(small);
+}
+
+template <class Traits>
+uint64_t SequenceValue<Traits>::heap_bytes() const {
+  constexpr uint64_t large_bytes = 48;
+  const uint64_t count = size();
+  const uint64_t bytes = is_packed() ? packed().text_bytes() : form_.large().texts.bytes;
+  if (is_packed() && Packed::is_small(count, bytes)) return packed().heap_bytes();
+  const bool fits =
+      is_packed() || (form_.large().texts.too_long == 0 && Packed::fits(count, bytes));
+  return large_bytes + Traits::nodes.bytes(count) +
+         (fits ? estimate::average_slab_bytes(count, bytes) : form_.large().texts.slabs);
 }
 
 template <class Traits>

@@ -8,7 +8,8 @@
 //
 //   struct Traits {
 //     ...                                            // as cow_tree.h says; the elements are Bytes
-//     static constexpr uint64_t allowance = ...;     // bytes of an element in the estimate of memory
+//     static constexpr uint64_t allowance = ...;     // bytes of an element in content_bytes()
+//     static constexpr estimate::Tree nodes = ...;   // for heap_bytes()
 //     static uint64_t digest(std::string_view);
 //   };
 #pragma once
@@ -17,6 +18,7 @@
 #include <utility>
 
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/containers/packed_elements.h"
 #include "coterie/server/state/containers/packed_or_large.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -56,9 +58,10 @@ class SequenceValue {
   // What each type of value has; see value.h.
   uint64_t elements() const { return size(); }
   uint64_t content_bytes() const {
-    return (is_packed() ? packed().text_bytes() : form_.large().text_bytes) +
+    return (is_packed() ? packed().text_bytes() : form_.large().texts.bytes) +
            size() * Traits::allowance;
   }
+  uint64_t heap_bytes() const;
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
 
@@ -67,10 +70,11 @@ class SequenceValue {
     explicit Large(const Packed& packed);
 
     CowTree<Traits> tree;
-    uint64_t text_bytes;
+    estimate::Texts<PackedItem::bytes_max> texts;
   };
 
   const Packed& packed() const { return form_.packed(); }
+  void pack_if_small();  // REQUIRES: !is_packed()
 
   PackedOrLarge<Packed, Large> form_;
 };

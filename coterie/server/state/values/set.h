@@ -16,6 +16,7 @@ struct SetTraits {
   static constexpr bool ordered = true;
   static constexpr unsigned leaf_max = 127;  // a leaf takes 3 KiB, one of the allocator's sizes
   static constexpr uint64_t allowance = 24;
+  static constexpr estimate::Tree nodes = {24, 127};
   using Probe = std::string_view;
   static Probe probe(const Bytes& element) { return element.view(); }
   static uint64_t place(Probe member) { return hash_of(member); }

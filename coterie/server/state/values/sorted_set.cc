@@ -13,7 +13,7 @@ void SortedSetValue::Trees::insert(ScoredView element) {
   ScoredMember fresh{Bytes(element.member), element.score};
   by_member.insert(fresh);
   by_score.insert(std::move(fresh));
-  member_bytes += element.member.size();
+  texts.add(element.member.size());
 }
 
 std::optional<double> SortedSetValue::score(std::string_view member) const {
@@ -97,7 +97,8 @@ bool SortedSetValue::erase(std::string_view member) {
   Trees& own = form_.large_for_write();
   const ScoredMember gone = own.by_member.take(member);
   own.by_score.take(ScoredByScore::probe(gone));
-  own.member_bytes -= gone.member.size();
+  own.texts.remove(gone.member.size());
+  pack_if_small();
   return true;
 }
 
@@ -110,7 +111,8 @@ ScoredMember SortedSetValue::erase_at(uint64_t rank) {
   Trees& own = form_.large_for_write();
   ScoredMember gone = own.by_score.erase_at(rank);
   own.by_member.take(gone.member.view());
-  own.member_bytes -= gone.member.size();
+  own.texts.remove(gone.member.size());
+  pack_if_small();
   return gone;
 }
 
@@ -124,12 +126,32 @@ void SortedSetValue::erase_range(uint64_t first, uint64_t count) {
   }
 }
 
+void SortedSetValue::pack_if_small() {
+  if (trees().texts.too_long > 0 || size() > PackedMembers::small_members_max) return;
+  PackedMembers small;
+  visit(0, [&](ScoredView element) { return small.insert(element), true; });
+  form_ = {};
+  form_.packed() = std::move(small);
+}
+
+uint64_t SortedSetValue::heap_bytes() const {
+  constexpr uint64_t trees_bytes = 48;
+  constexpr estimate::Tree nodes{32, 63};
+  const uint64_t count = size();
+  if (is_packed() && count <= PackedMembers::small_members_max) return form_.packed().heap_bytes();
+  const uint64_t bytes = is_packed() ? form_.packed().member_bytes() : trees().texts.bytes;
+  const bool fits =
+      is_packed() || (trees().texts.too_long == 0 && count <= PackedMembers::members_max);
+  return trees_bytes + 2 * nodes.bytes(count) +
+         (fits ? estimate::average_slab_bytes(count, bytes) : trees().texts.slabs);
+}
+
 // By the form that a set of these sizes would have, since the real one depends on its history.
 uint64_t SortedSetValue::content_bytes() const {
   constexpr uint64_t small_allowance = 8;
   constexpr uint64_t small_members_max = 128, small_member_bytes_max = 64;
   constexpr uint64_t tree_allowance = 64;
-  const uint64_t bytes = is_packed() ? form_.packed().member_bytes() : trees().member_bytes;
+  const uint64_t bytes = is_packed() ? form_.packed().member_bytes() : trees().texts.bytes;
   const bool small = size() <= small_members_max && bytes <= size() * small_member_bytes_max;
   return bytes + size() * (small ? small_allowance : tree_allowance);
 }

@@ -1,5 +1,5 @@
 // A sorted set: members with scores, in the order of score and member (commands/sorted_set.cc). A
-// small one is packed (packed_members.h). Once it has outgrown that, two counted trees hold it: one
+// small one is packed (packed_members.h). Otherwise two counted trees hold it: one
 // finds a member, the other a rank or a range of scores.
 #pragma once
 
@@ -14,6 +14,7 @@
 #include "coterie/base/digest.h"
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/containers/packed_members.h"
 #include "coterie/server/state/containers/packed_or_large.h"
 #include "coterie/server/state/format/snapshot_format.h"
@@ -102,6 +103,7 @@ class SortedSetValue {
   // What each type of value has; see value.h.
   uint64_t elements() const { return size(); }
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);
@@ -112,13 +114,14 @@ class SortedSetValue {
 
     MemberTree by_member;
     CowTree<ScoredByScore> by_score;
-    uint64_t member_bytes = 0;
+    estimate::Texts<PackedMembers::member_bytes_max> texts;
 
     void insert(ScoredView element);
   };
   template <class Visit>
   void visit_owned(uint64_t first, Visit&& visit) const;  // as visit(), with a ScoredMember
   const Trees& trees() const { return form_.large(); }
+  void pack_if_small();  // REQUIRES: !is_packed()
 
   PackedOrLarge<PackedMembers, Trees> form_;
 };

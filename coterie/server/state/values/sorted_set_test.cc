@@ -33,7 +33,7 @@ std::string snapshot_bytes(const SortedSetValue& set) {
   return std::string(out.view());
 }
 
-SortedSetValue in_trees(const Model& model) {
+SortedSetValue once_in_trees(const Model& model) {
   const std::string too_long(PackedMembers::member_bytes_max + 1, '!');
   SortedSetValue set;
   set.insert(too_long, 0);
@@ -57,10 +57,11 @@ void expect_same(const SortedSetValue& set, const Model& model) {
     ASSERT_EQ(set.rank_of_score(score, false), static_cast<uint64_t>(first - all.begin()));
     ASSERT_EQ(set.rank_of_score(score, true), static_cast<uint64_t>(end - all.begin()));
   }
-  const SortedSetValue trees = in_trees(model);
+  const SortedSetValue trees = once_in_trees(model);
   EXPECT_EQ(set.digest(), trees.digest());
   EXPECT_EQ(set.by_member().digest(), trees.digest());
   EXPECT_EQ(set.content_bytes(), trees.content_bytes());
+  EXPECT_EQ(set.heap_bytes(), trees.heap_bytes());
   EXPECT_EQ(snapshot_bytes(set), snapshot_bytes(trees));
 }
 

@@ -227,6 +227,13 @@ uint64_t StreamValue::content_bytes() const {
          stream.producers.content_bytes();
 }
 
+uint64_t StreamValue::heap_bytes() const {
+  const Stream& stream = get();
+  constexpr uint64_t stream_bytes = 192;
+  return stream_bytes + stream.entries.heap_bytes() + stream.groups.heap_bytes() +
+         stream.producers.heap_bytes();
+}
+
 uint64_t StreamValue::digest() const {
   const Stream& stream = get();
   Digest digest;

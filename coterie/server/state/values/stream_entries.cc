@@ -90,13 +90,12 @@ void StreamEntries::append(StreamId id, StreamFields fields, const StreamBlockSi
   if (!blocks_.empty()) {
     StreamBlock& last = *blocks_.at_for_write(blocks_.size() - 1);
     if (has_room(last, fields, full)) {
-      packed_bytes_ -= last.packed.size();
+      packed_.remove(last.packed.size());
       last.append(id, fields);
-      packed_bytes_ += last.packed.size();
+      packed_.add(last.packed.size());
       ++size_;
       return;
     }
-    if (last.added > 1) last.packed = Bytes(last.packed.view());  // without the room to grow
   }
   StreamBlock block;
   block.append(id, fields);
@@ -124,21 +123,21 @@ uint64_t StreamEntries::trim(const StreamTrim& trim) {
 
 void StreamEntries::add_block(StreamBlock block) {
   size_ += block.entries;
-  packed_bytes_ += block.packed.size();
+  packed_.add(block.packed.size());
   blocks_.insert(std::move(block));
 }
 
 void StreamEntries::erase_block(uint64_t rank) {
   const StreamBlock gone = blocks_.erase_at(rank);
   size_ -= gone.entries;
-  packed_bytes_ -= gone.packed.size();
+  packed_.remove(gone.packed.size());
 }
 
 uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, uint64_t most) {
   StreamBlock& block = *blocks_.at_for_write(rank);
-  packed_bytes_ -= block.packed.size();
+  packed_.remove(block.packed.size());
   const uint64_t erased = block.erase(range, most);
-  packed_bytes_ += block.packed.size();
+  packed_.add(block.packed.size());
   size_ -= erased;
   if (block.entries == 0) erase_block(rank);
   return erased;
@@ -146,7 +145,12 @@ uint64_t StreamEntries::erase_in_block(uint64_t rank, const StreamRange& range, 
 
 uint64_t StreamEntries::content_bytes() const {
   constexpr uint64_t block_allowance = 80;
-  return packed_bytes_ + blocks_.size() * block_allowance;
+  return packed_.bytes + blocks_.size() * block_allowance;
+}
+
+uint64_t StreamEntries::heap_bytes() const {
+  constexpr estimate::Tree nodes{72, 63};
+  return packed_.slabs + nodes.bytes(blocks_.size());
 }
 
 bool StreamEntries::restore(StreamBlock block) {

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/stream_block.h"
 
 namespace coterie::state {
@@ -57,6 +58,7 @@ class StreamEntries {
   uint64_t trim(const StreamTrim& trim);  // how many were removed
 
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   const CowTree<BlockTraits>& blocks() const { return blocks_; }
   // Appends a block of a snapshot. False: it is malformed, or not behind all entries.
   bool restore(StreamBlock block);
@@ -73,7 +75,7 @@ class StreamEntries {
 
   CowTree<BlockTraits> blocks_;  // none is empty
   uint64_t size_ = 0;
-  uint64_t packed_bytes_ = 0;
+  estimate::Texts<> packed_;
 };
 
 }  // namespace coterie::state

@@ -25,7 +25,7 @@ uint64_t StreamGroup::PendingTraits::digest(const PendingEntry& entry) {
 
 StreamConsumer& StreamGroup::consumer(std::string_view consumer_name) {
   if (StreamConsumer* found = consumers_.find_for_write(consumer_name)) return *found;
-  consumer_names_bytes_ += consumer_name.size();
+  consumer_names_.add(consumer_name.size());
   StreamConsumer made;
   made.name = Bytes(consumer_name);
   return *consumers_.insert(std::move(made)).first;
@@ -36,7 +36,7 @@ void StreamGroup::erase_consumer(std::string_view consumer_name) {
     if (indexes_all_) by_delivery_.erase(Delivery{pending_.find(id)->delivered_ms, id});
     return pending_.erase(id);
   });
-  consumer_names_bytes_ -= consumer_name.size();
+  consumer_names_.remove(consumer_name.size());
   consumers_.erase(consumer_name);
 }
 
@@ -84,8 +84,16 @@ void StreamGroup::index_deliveries() {
 }
 
 uint64_t StreamGroup::content_bytes() const {
-  return group_bytes + name.size() + consumer_names_bytes_ + consumers_.size() * consumer_bytes +
+  return group_bytes + name.size() + consumer_names_.bytes + consumers_.size() * consumer_bytes +
          pending_.size() * pending_entry_bytes;
+}
+
+// Whether deliveries are indexed may differ between replicas, so the estimate lies between both cases.
+uint64_t StreamGroup::heap_bytes() const {
+  constexpr estimate::Tree of_consumers{48, 32}, of_pending{56, 63, 126}, of_ids{24, 63, 126};
+  return estimate::slab_bytes(name.size()) + consumer_names_.slabs +
+         of_consumers.bytes(consumers_.size()) + of_pending.bytes(pending_.size()) +
+         of_ids.bytes(pending_.size(), std::max<uint64_t>(consumers_.size(), 1));
 }
 
 uint64_t StreamGroup::growth_by(std::string_view consumer_name, uint64_t entries) const {
@@ -120,14 +128,21 @@ void StreamGroups::erase(std::string_view name) {
   groups_.erase(name);
 }
 
+uint64_t StreamGroups::heap_bytes() const {
+  constexpr estimate::Tree nodes{112, 32};
+  return heap_bytes_ + nodes.bytes(groups_.size());
+}
+
 void StreamGroups::count_in(const StreamGroup& group) {
   elements_ += group.elements();
   content_bytes_ += group.content_bytes();
+  heap_bytes_ += group.heap_bytes();
 }
 
 void StreamGroups::count_out(const StreamGroup& group) {
   elements_ -= group.elements();
   content_bytes_ -= group.content_bytes();
+  heap_bytes_ -= group.heap_bytes();
 }
 
 }  // namespace coterie::state

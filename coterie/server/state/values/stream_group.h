@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/stream_id.h"
 
 namespace coterie::state {
@@ -82,7 +83,8 @@ class StreamGroup {
   struct DeliveryTraits {
     using Element = Delivery;
     static constexpr bool ordered = true;
-    static constexpr unsigned leaf_max = 64;
+    static constexpr unsigned leaf_max =
+        63;  // with 64, the header would spill into the next size class
     using Probe = Delivery;
     static Probe probe(const Delivery& delivery) { return delivery; }
     static uint64_t place(const Probe& of) { return static_cast<uint64_t>(of.ms) ^ 1ULL << 63; }
@@ -117,6 +119,7 @@ class StreamGroup {
 
   uint64_t elements() const { return 1 + consumers_.size() + pending_.size(); }
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   // What is added to that when a consumer gets so many entries that were not pending.
   uint64_t growth_by(std::string_view consumer_name, uint64_t entries) const;
   uint64_t digest() const;
@@ -130,7 +133,7 @@ class StreamGroup {
   CowTree<PendingTraits> pending_;
   CowTree<DeliveryTraits> by_delivery_;
   bool indexes_all_ = false;
-  uint64_t consumer_names_bytes_ = 0;
+  estimate::Texts<> consumer_names_;
 };
 
 class StreamGroups {
@@ -163,6 +166,7 @@ class StreamGroups {
   // Sums over the groups.
   uint64_t elements() const { return elements_; }
   uint64_t content_bytes() const { return content_bytes_; }
+  uint64_t heap_bytes() const;
 
  private:
   void count_in(const StreamGroup& group);
@@ -171,6 +175,7 @@ class StreamGroups {
   CowTree<OrderedByName<StreamGroup>> groups_;
   uint64_t elements_ = 0;
   uint64_t content_bytes_ = 0;
+  uint64_t heap_bytes_ = 0;
 };
 
 }  // namespace coterie::state

@@ -20,7 +20,7 @@ void StreamProducers::set_retention(const Retention& retention) {
   if (std::exchange(retention_, retention) == retention) return;
   messages_.clear();
   producers_.clear();
-  names_bytes_ = 0;
+  names_ = {};
 }
 
 int64_t StreamProducers::kept_from_ms(int64_t now_ms) const {
@@ -100,7 +100,8 @@ void StreamProducers::insert(Message message) {
   producer->sent.insert({message.name, message.arrival});
   producer->arrivals.insert_at(rank_in(*producer, message.arrival), message.arrival);
   message.producer = producer->name;  // one copy for all of its messages
-  names_bytes_ += message.name.size() + (is_new ? producer->name.size() : 0);
+  names_.add(message.name.size());
+  if (is_new) names_.add(producer->name.size());
   messages_.insert(std::move(message));
 }
 
@@ -108,9 +109,9 @@ void StreamProducers::forget(std::string_view producer, uint64_t rank) {
   Producer& of = *producers_.find_for_write(producer);
   const Message gone = messages_.erase_at(messages_.rank_of(of.arrivals.erase_at(rank)));
   of.sent.erase(gone.name.view());
-  names_bytes_ -= gone.name.size();
+  names_.remove(gone.name.size());
   if (!of.arrivals.empty()) return;
-  names_bytes_ -= gone.producer.size();
+  names_.remove(gone.producer.size());
   producers_.erase(gone.producer.view());
 }
 
@@ -138,8 +139,15 @@ uint64_t StreamProducers::count_producers(int64_t now_ms) const {
 
 uint64_t StreamProducers::content_bytes() const {
   constexpr uint64_t producer_allowance = 40, message_allowance = 128;
-  return names_bytes_ + producers_.size() * producer_allowance +
+  return names_.bytes + producers_.size() * producer_allowance +
          messages_.size() * message_allowance;
+}
+
+uint64_t StreamProducers::heap_bytes() const {
+  constexpr estimate::Tree of_messages{72, 64}, of_names{40, 32}, of_arrivals{16, 32};
+  const uint64_t count = messages_.size(), producers = producers_.size();
+  return names_.slabs + of_messages.bytes(count) + of_names.bytes(producers) +
+         of_names.bytes(count, producers) + of_arrivals.bytes(count, producers);
 }
 
 void StreamProducers::add_to(Digest& digest) const {

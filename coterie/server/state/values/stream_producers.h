@@ -10,6 +10,7 @@
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/stream_id.h"
 
 namespace coterie::state {
@@ -63,6 +64,7 @@ class StreamProducers {
   uint64_t count_producers(int64_t now_ms) const;
 
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   void add_to(Digest& digest) const;
   const CowTree<MessageTraits>& messages() const { return messages_; }
   // Of a snapshot. False: it is not the newest, is there already, or one too many.
@@ -106,7 +108,7 @@ class StreamProducers {
   Retention retention_;
   CowTree<MessageTraits> messages_;
   CowTree<ByHashOfName<Producer>> producers_;  // an index of them
-  uint64_t names_bytes_ = 0;
+  estimate::Texts<> names_;
 };
 
 }  // namespace coterie::state

@@ -24,6 +24,7 @@ class StreamValue {
   // blocks of entries, groups, consumers and so on. There is always one.
   uint64_t elements() const;
   uint64_t content_bytes() const;
+  uint64_t heap_bytes() const;
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);

@@ -8,6 +8,7 @@
 
 #include "coterie/base/digest.h"
 #include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
 namespace coterie::state {
@@ -29,6 +30,7 @@ class StringValue : public Bytes {
 
   uint64_t elements() const { return 1; }
   uint64_t content_bytes() const { return content_bytes_of(view()); }
+  uint64_t heap_bytes() const { return estimate::slab_bytes(size()); }
   uint64_t digest() const { return digest_of(view()); }
   uint64_t write_elements(uint64_t, snapshot::ElementWriter& out) const {
     if (!out.has_room()) return 0;

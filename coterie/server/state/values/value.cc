@@ -126,6 +126,13 @@ uint64_t Value::content_bytes() const {
   return with_content(*this, [](const auto& content) { return content.content_bytes(); });
 }
 
+Footprint Value::footprint() const {
+  if (embedded_) return {content_bytes(), estimate::slab_bytes(embedded_bytes_)};
+  return with_content(*this, [](const auto& content) {
+    return Footprint{content.content_bytes(), content.heap_bytes()};
+  });
+}
+
 uint64_t Value::digest() const {
   if (embedded_) return StringValue::digest_of(string());
   return with_content(*this, [](const auto& content) { return content.digest(); }) + type_ - 1;

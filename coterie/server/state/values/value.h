@@ -5,7 +5,8 @@
 // A type of value is a class in a header of its own, and a row below. The class takes 16 bytes at most, and has
 //   type_name                        as TYPE answers it
 //   elements()                       0: the key that holds it does not exist; 1 for a string
-//   content_bytes()                  with an allowance for each element, for the estimate of memory
+//   content_bytes()                  with an allowance for each element, as Footprint::nominal
+//   heap_bytes()                     what it takes outside its record, as Footprint::heap
 //   digest()                         of the content, the same on every replica
 //   write_elements(first, writer)    into a snapshot, while there is room; returns how many
 //   read_element(reader)             out of one; false: it contradicts those before
@@ -21,6 +22,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/server/state/containers/bytes.h"
+#include "coterie/server/state/values/footprint.h"
 #include "coterie/server/state/values/hash.h"
 #include "coterie/server/state/values/json_value.h"
 #include "coterie/server/state/values/list.h"
@@ -103,7 +105,8 @@ class Value {
   // What the types have in common, above.
   uint64_t elements() const;
   uint64_t content_bytes() const;
-  uint64_t digest() const;  // of type and content
+  Footprint footprint() const;  // of a string: as if it were not embedded
+  uint64_t digest() const;      // of type and content
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   // Reads one element or more, up to `most`, and returns how many; 0: as if read_element() fails.
   // `timed`: they are the fields of a hash, each with a deadline.

@@ -159,6 +159,8 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
     fail("a step's reply differs from the rehearsal's");
   over_limit_ = over_limit_ || state::exceeds_maxmemory(state_);
   fail(miscounted_quota(state_, false));
+  constexpr uint64_t recount_period = 16;  // a wrong sum stays wrong
+  if (state_.applied().value % recount_period == 0) fail(miscounted_memory(state_));
   std::vector<model::Message> messages;
   messages.reserve(effects_.published.size());
   for (const state::Published& one : effects_.published)

@@ -16,7 +16,9 @@ namespace {
 
 constexpr uint64_t mebibyte = 1u << 20;
 
-uint64_t used_bytes(const state::State& state) { return 1'024 + state.memory_bytes(); }
+uint64_t used_bytes(const state::State& state) {
+  return 1'024 + state.memory_bytes() - state::credit_bytes(state.data());
+}
 
 uint64_t limit_bytes(const state::State& state) {
   const state::ClusterSettings& settings = state.settings();
@@ -39,6 +41,29 @@ std::optional<std::string> wrong_ceiling(const Plan& plan, const std::vector<Nod
   if (state.settings().memory_ceiling == smallest) return {};
   return fmt::format("the cluster's memory ceiling is {} bytes, but its smallest voter's is {}",
                      state.settings().memory_ceiling, smallest);
+}
+
+std::optional<std::string> miscounted_memory(const state::State& state) {
+  const state::Keyspace& keys = state.data().keyspace;
+  state::Footprint all;
+  for (uint8_t db = 0; db < state::databases; ++db) {
+    state::Footprint of_database;
+    for (uint16_t slot = 0; slot < state::slots && keys.records(db) > 0;
+         slot = keys.next_used_slot(db, slot)) {
+      state::Footprint of_slot;
+      keys.visit_slot(db, slot, 0, [&](const state::Record& record) {
+        return of_slot += state::Keyspace::footprint_of(record), true;
+      });
+      if (of_slot != keys.footprint(db, slot))
+        return fmt::format("the estimate of slot {} is not the sum of its keys", slot);
+      of_database += of_slot;
+    }
+    if (of_database != keys.footprint(db))
+      return fmt::format("the estimate of database {} is not the sum of its slots", db);
+    all += of_database;
+  }
+  if (all != keys.footprint()) return "the estimate of memory is not the sum of the databases";
+  return {};
 }
 
 std::optional<std::string> eviction_stands_still(const state::State& state) {

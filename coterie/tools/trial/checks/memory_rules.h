@@ -28,4 +28,7 @@ std::optional<std::string> wrongly_admitted(const state::State& state,
 // A request has got this reply, and nothing has been executed since.
 std::optional<std::string> wrongly_refused(const state::State& state, std::string_view reply);
 
+// Compares the running sums of both estimates with a count of all keys.
+std::optional<std::string> miscounted_memory(const state::State& state);
+
 }  // namespace coterie::trial

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 
 namespace coterie::trial {
@@ -17,16 +18,19 @@ bool is_under_quota(const state::Quota& quota, size_t db, std::string_view key) 
 
 std::vector<uint64_t> recount_quotas(const state::StateData& data) {
   const std::vector<state::Quota>& quotas = data.quotas->all;
-  std::vector<uint64_t> sums(quotas.size());
+  std::vector<state::Footprint> sums(quotas.size());
   for (uint8_t db = 0; db < state::databases; ++db) {
     for (uint64_t rank = 0; const state::Record* record = data.keyspace.at_rank(db, rank); ++rank) {
       for (size_t i = 0; i < quotas.size(); ++i) {
         if (is_under_quota(quotas[i], db, record->key()))
-          sums[i] += state::Keyspace::record_bytes(*record);
+          sums[i] += state::Keyspace::footprint_of(*record);
       }
     }
   }
-  return sums;
+  std::vector<uint64_t> charged;
+  charged.reserve(sums.size());
+  for (const state::Footprint sum : sums) charged.push_back(state::charged_bytes(data, sum));
+  return charged;
 }
 
 // Others add only a deadline, a consumer or a longer name.
@@ -61,7 +65,7 @@ std::vector<uint64_t> quota_use(const state::State& state) {
   if (state.data().quotas == nullptr) return use;
   use.reserve(state.data().quotas->all.size());
   for (const state::Quota& quota : state.data().quotas->all)
-    use.push_back(state::used_bytes(state.data().keyspace, quota));
+    use.push_back(state::used_bytes(state.data(), quota));
   return use;
 }
 

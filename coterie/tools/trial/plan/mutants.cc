@@ -104,6 +104,8 @@ constexpr MutantDescription descriptions[] = {
      "RENAME and MOVE bring keys under a quota that is full"},
     {"quota-counts-key-twice", "server/state",
      "a new quota counts a key when it changes, and again when the count reaches it"},
+    {"estimate-misses-edit", "server/state",
+     "a change within a value is left out of the estimate of memory"},
     {"quota-misses-swap", "server/state", "SWAPDB leaves the counters of prefixes behind"},
     {"quota-ignored-by-scripts", "server/state",
      "the commands of a script are not checked against quotas"},

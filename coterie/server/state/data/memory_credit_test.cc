@@ -1,0 +1,92 @@
+// What fitted below feature level 12 fits afterwards.
+#include <gmock/gmock.h>
+
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/eviction.h"
+#include "coterie/server/state/sharding/catalog.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/testing/log_driver.h"
+
+namespace coterie::state {
+namespace {
+
+class MemoryCredit : public ::testing::Test {
+ protected:
+  // How many strings of 16 KiB fit into a million bytes, with the one that crosses the limit.
+  static constexpr int by_old_estimate = 61, by_true_estimate = 49;
+
+  MemoryCredit() {
+    log.feature_level = 11;
+    session = log.open(1);
+  }
+  void expect_ok(const LogDriver::Words& words) { EXPECT_EQ(log.run(session, words), "+OK\r\n"); }
+  void set_ceiling() { log.apply(block_of({}, {encoded({"#12", "1000000"})})); }
+  int refill() {
+    expect_ok({"FLUSHALL"});
+    int keys = 0;
+    while (keys < 100 && log.run(session, {"SET", "t:" + std::to_string(keys),
+                                           std::string(16'384, 'v')}) == "+OK\r\n")
+      ++keys;
+    return keys;
+  }
+  void reload() {
+    Random pieces(1);
+    log.state = load(snapshot_of(log.state, pieces), pieces).value();
+  }
+  void upgrade_when_nearly_full() {
+    EXPECT_EQ(refill(), by_old_estimate);
+    log.run(session, {"DEL", "t:0"});
+    reload();  // as from an old backup
+    log.feature_level = 12;
+    expect_ok({"SET", "t:small", "1"});
+    EXPECT_GT(log.state.memory_bytes(), 1'200'000u);
+    EXPECT_FALSE(exceeds_maxmemory(log.state));
+    reload();
+    EXPECT_EQ(refill(), by_old_estimate);
+  }
+
+  LogDriver log;
+  SessionId session;
+};
+
+TEST_F(MemoryCredit, CoversMaxmemoryUntilItIsTurnedOff) {
+  expect_ok({"#8", "maxmemory", "1000000"});
+  upgrade_when_nearly_full();
+  expect_ok({"#8", "memory-credit", "no"});
+  EXPECT_EQ(refill(), by_true_estimate);
+}
+
+TEST_F(MemoryCredit, CoversQuotas) {
+  expect_ok({"#15", "setquota", "t", "1000000", "PREFIX", "t:"});
+  upgrade_when_nearly_full();
+  expect_ok({"#8", "memory-credit", "no"});
+  EXPECT_EQ(refill(), by_true_estimate);
+}
+
+TEST_F(MemoryCredit, CoversTheOldCeilingButNoNewOne) {
+  set_ceiling();
+  upgrade_when_nearly_full();
+  expect_ok({"#8", "memory-credit", "yes"});
+  set_ceiling();
+  EXPECT_EQ(refill(), by_true_estimate);
+}
+
+TEST_F(MemoryCredit, IsNotGivenToAClusterWithoutLimits) {
+  log.feature_level = 12;
+  expect_ok({"#8", "maxmemory", "1000000"});
+  EXPECT_EQ(refill(), by_true_estimate);
+}
+
+TEST_F(MemoryCredit, ReachesANewGroupThatIsAheadOfTheControlGroup) {
+  expect_ok({"#8", "maxmemory", "1000000"});
+  StateData control = log.state.data(), group;
+  control.shard = std::make_shared<ShardState>();
+  group.shard = std::make_shared<ShardState>();
+  group.feature_level = 12;
+  ASSERT_TRUE(install_catalog(group, encode_catalog(control)));
+  EXPECT_EQ(group.settings.memory_credit, 1);
+}
+
+}  // namespace
+}  // namespace coterie::state

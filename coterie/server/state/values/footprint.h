@@ -1,0 +1,33 @@
+// The two estimates of what data take. Both depend on the content alone, and both are format
+// (docs/formats/estimate.md). Sums keep both, so nothing is counted anew when the feature level rises.
+#pragma once
+
+#include <cstdint>
+
+#include "coterie/base/features.h"
+
+namespace coterie::state {
+
+// Differences are modulo 2^64.
+struct Footprint {
+  // The text, with an allowance for each element. It measures work, replies and snapshots.
+  uint64_t nominal = 0;
+  uint64_t heap = 0;  // what the allocator hands out
+
+  // What the limits of memory go by.
+  uint64_t at(uint16_t feature_level) const {
+    return level_has(feature_level, Feature::true_estimate) ? heap : nominal;
+  }
+
+  Footprint operator+(Footprint other) const {
+    return {nominal + other.nominal, heap + other.heap};
+  }
+  Footprint operator-(Footprint other) const {
+    return {nominal - other.nominal, heap - other.heap};
+  }
+  Footprint& operator+=(Footprint other) { return *this = *this + other; }
+  Footprint& operator-=(Footprint other) { return *this = *this - other; }
+  bool operator==(const Footprint&) const = default;
+};
+
+}  // namespace coterie::state

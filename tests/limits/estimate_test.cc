@@ -1,0 +1,170 @@
+// Compares the estimate of memory with what jemalloc has really handed out, for a table of shapes.
+#include <fmt/format.h>
+#include <jemalloc/jemalloc.h>
+
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/testing/log_driver.h"
+
+namespace coterie::state {
+namespace {
+
+// In a command, K stands for the key, and % for the number of the repetition. A word that ends in
+// ~40 is filled up to 40 bytes.
+struct Step {
+  const char* command;
+  int times = 1;
+};
+
+struct Shape {
+  const char* name;
+  std::vector<Step> steps;  // for each key
+};
+
+constexpr const char* order =
+    R"(json.arrappend K $ {"id":%,"name":"item-number-%","tags":["a","b"],"price":1.5})";
+constexpr const char* new_group = "xgroup create K workers 0";
+
+std::vector<Shape> shapes() {
+  return {
+      {"counter", {{"incr K"}}},
+      {"counter_with_deadline", {{"set K 12345 ex 1000"}}},
+      {"string_64", {{"set K ~64"}}},
+      {"string_1000", {{"set K ~1000"}}},
+      {"string_1024", {{"set K ~1024"}}},
+      {"string_16k", {{"set K ~16384"}}},
+      {"string_appended", {{"append K ~100", 38}}},
+      {"string_shortened", {{"set K ~2100"}, {"set K ~2000"}}},
+      {"string_in_pages", {{"append K ~12000000", 3}}},
+      {"long_key_with_deadline", {{"set K~300 1 ex 1000"}}},
+      {"under_eviction", {{"#8 maxmemory 1gb maxmemory-policy allkeys-lfu"}, {"set K ~64"}}},
+      {"hyperloglog", {{"pfadd K a% b% c% d%", 200}}},
+      {"list_of_numbers", {{"rpush K 10%", 100}}},
+      {"list_of_jobs", {{"rpush K %~300", 5}}},
+      {"list_600", {{"rpush K %", 600}}},
+      {"list_long", {{"lpush K %~25", 20'000}}},
+      {"list_capped", {{"lpush K %", 600}, {"ltrim K 0 511"}}},
+      {"list_thinned", {{"rpush K % x x", 3'000}, {"lrem K 0 x"}}},
+      {"set_of_words", {{"sadd K word%", 20}}},
+      {"set_of_numbers", {{"sadd K 1000%", 100}}},
+      {"set_once_wide", {{"sadd K % word 5000000000", 100}, {"srem K word 5000000000"}}},
+      {"set_600", {{"sadd K %", 600}}},
+      {"set_large", {{"sadd K %~36", 20'000}}},
+      {"set_halved", {{"sadd K a% b%", 10'000}, {"srem K a%", 10'000}}},
+      {"set_thinned", {{"sadd K a% b% c% d% e%", 4'000}, {"srem K a% b% c% d%", 4'000}}},
+      {"set_once_large", {{"sadd K %", 600}, {"srem K %", 300}}},
+      {"sorted_set_50", {{"zadd K % user%", 50}}},
+      {"sorted_set_200", {{"zadd K % user%", 200}}},
+      {"sorted_set_with_a_long_member", {{"zadd K % user%", 50}, {"zadd K 0 ~70"}}},
+      {"sorted_set_large", {{"zadd K 0.% %~20", 20'000}}},
+      {"sorted_set_thinned", {{"zadd K % a% % b% % c%", 4'000}, {"zrem K a% b%", 4'000}}},
+      {"sorted_set_once_large", {{"zadd K % user%", 200}, {"zpopmin K 100"}}},
+      {"hash_10", {{"hset K field% value%", 10}}},
+      {"hash_of_numbers", {{"hset K % 10%", 100}}},
+      {"hash_with_a_long_value", {{"hset K field% value%", 10}, {"hset K text ~500"}}},
+      {"hash_large", {{"hset K field% ~30", 20'000}}},
+      {"hash_thinned", {{"hset K a% 1 b% 1 c% 1", 4'000}, {"hdel K a% b%", 4'000}}},
+      {"hash_once_large", {{"hset K % value", 600}, {"hdel K %", 400}}},
+      {"hash_with_one_deadline", {{"hset K a 1 b 2"}, {"hexpire K 1000 fields 1 a"}}},
+      {"hash_with_all_deadlines", {{"hsetex K ex 1000 fields 1 a 1"}, {"expire K 2000"}}},
+      {"hash_large_with_deadlines", {{"hsetex K ex 1000% fields 1 field% value", 5'000}}},
+      {"document_tiny", {{R"(json.set K $ {"a":1})"}}},
+      {"document_1k", {{"json.set K $ []"}, {order, 16}}},
+      {"document_large", {{"json.set K $ []"}, {order, 5'000}}},
+      {"document_once_large", {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
+      {"stream_of_one", {{"xadd K * field value"}}},
+      {"stream_50", {{"xadd K * field ~30", 50}}},
+      {"stream_long", {{"xadd K * field ~30", 20'000}}},
+      {"stream_capped", {{"xadd K maxlen 150 * field ~100", 420}}},
+      {"stream_with_groups", {{"xadd K * a 1"}, {"xgroup create K group% 0", 5}}},
+      {"stream_with_consumers",
+       {{"xadd K * a 1", 200},
+        {new_group},
+        {"xreadgroup group workers %~20 count 4 streams K >", 50}}},
+      {"stream_pending",
+       {{"xadd K * a 1", 5'000}, {new_group}, {"xreadgroup group workers w streams K >"}}},
+      {"stream_pending_for_claims",
+       {{"xadd K * a 1", 5'000},
+        {new_group},
+        {"xreadgroup group workers w claim 1000 count 2500 streams K >", 2}}},
+      {"stream_with_producers", {{"xadd K idmp producer %~36 * a 1", 100}}},
+      {"feed", {{"feed create K prefix watched"}, {"set watched %~100", 5'000}}},
+  };
+}
+
+std::string filled(std::string word, const std::string& key, int repetition) {
+  if (word.starts_with('K')) word.replace(0, 1, key);
+  for (size_t at = word.find('%'); at != word.npos; at = word.find('%'))
+    word.replace(at, 1, std::to_string(repetition));
+  if (const size_t at = word.find('~'); at != word.npos)
+    word.resize(std::stoul(word.substr(at + 1)), 'x');
+  return word;
+}
+
+// All keys have one slot, so the tables of the slots, which a database has only once, stay small.
+State state_of(const Shape& shape) {
+  LogDriver log;
+  log.acknowledge_all = true;
+  const SessionId session = log.open(1);
+  for (int key = 0; log.state.memory_bytes() < 300'000; ++key) {
+    for (const Step& step : shape.steps) {
+      for (int i = 0; i < step.times; ++i) {
+        LogDriver::Words words;
+        std::istringstream in(step.command);
+        for (std::string word; in >> word;)
+          words.push_back(filled(word, fmt::format("{{k}}:{:08}", key), i));
+        if (const std::string reply = log.run(session, words); reply.starts_with('-')) {
+          ADD_FAILURE() << step.command << ": " << reply;
+          return log.state;
+        }
+      }
+    }
+  }
+  return log.state;
+}
+
+uint64_t counter(const char* name) {
+  uint64_t value = 0;
+  size_t size = sizeof value;
+  EXPECT_EQ(mallctl(name, &value, &size, nullptr, 0), 0);
+  return value;
+}
+
+// Small slabs reach the allocator only when their free lists are full (payload.cc).
+uint64_t bytes_in_use() {
+  reclaim_all();
+  for (size_t size = 8; size < 256; size += 16) {
+    std::vector<Payload> slabs(1'024);
+    for (Payload& slab : slabs) slab = Payload::copy_of(std::string(size, 'x'));
+  }
+  return counter("thread.allocated") - counter("thread.deallocated");
+}
+
+double real_by_estimated(State& state) {
+  std::optional<Keyspace> keys = state.data().keyspace;
+  state = State();
+  const uint64_t estimated = keys->memory_bytes(), with_keys = bytes_in_use();
+  keys.reset();
+  return static_cast<double>(with_keys - bytes_in_use()) / static_cast<double>(estimated);
+}
+
+class TrueEstimate : public ::testing::TestWithParam<Shape> {};
+
+TEST_P(TrueEstimate, IsCloseToTheRealSize) {
+  State written = state_of(GetParam());
+  Random pieces(1);
+  State loaded = load(snapshot_of(written, pieces), pieces).value();
+  EXPECT_EQ(loaded.memory_bytes(), written.memory_bytes());
+  const double ratios[] = {real_by_estimated(written), real_by_estimated(loaded)};
+  fmt::print("{}: {:.2f} as written, {:.2f} as loaded\n", GetParam().name, ratios[0], ratios[1]);
+  for (const double ratio : ratios) {
+    EXPECT_GE(ratio, 0.8);
+    EXPECT_LE(ratio, 1.15);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Shapes, TrueEstimate, ::testing::ValuesIn(shapes()),
+                         [](const auto& one) { return std::string(one.param.name); });
+
+}  // namespace
+}  // namespace coterie::state
