@@ -408,6 +408,7 @@ TEST_F(MemoryLimits, AScriptPaysOnlyForThePendingEntriesThatItLooksAt) {
 // Entries are refused by these numbers, and scripts pay by them and can store them.
 TEST(MemoryEstimate, OfEachTypeNeverChanges) {
   LogDriver log;
+  log.feature_level = 11;  // tests/limits/estimate_test.cc has the numbers of later levels
   const SessionId session = log.open(1);
   const auto add = [&](const Words& words) {
     const auto before = static_cast<int64_t>(log.state.memory_bytes());
