@@ -11,14 +11,14 @@ namespace {
 
 // In a command, K stands for the key, and % for the number of the repetition. A word that ends in
 // ~40 is filled up to 40 bytes.
-struct Step {
+struct Repeated {
   const char* command;
   int times = 1;
 };
 
 struct Shape {
   const char* name;
-  std::vector<Step> steps;  // for each key
+  std::vector<Repeated> steps;  // for each key
 };
 
 constexpr const char* order =
@@ -107,7 +107,7 @@ State state_of(const Shape& shape) {
   log.acknowledge_all = true;
   const SessionId session = log.open(1);
   for (int key = 0; log.state.memory_bytes() < 300'000; ++key) {
-    for (const Step& step : shape.steps) {
+    for (const Repeated& step : shape.steps) {
       for (int i = 0; i < step.times; ++i) {
         LogDriver::Words words;
         std::istringstream in(step.command);
