@@ -77,6 +77,7 @@ class Payload {
   // Bytes of the slab this slice keeps alive; to decide whether a small slice of a large slab is
   // worth a copy.
   size_t slab_bytes() const { return slab_ == nullptr ? 0 : slab_->capacity_bytes; }
+  Slab* slab() const { return slab_; }  // nullptr: it has none
 
   bool operator==(const Payload& other) const { return view() == other.view(); }
   auto operator<=>(const Payload& other) const { return view() <=> other.view(); }

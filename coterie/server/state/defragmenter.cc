@@ -7,8 +7,14 @@
 
 namespace coterie::state {
 
-bool Defragmenter::step(State&, Heap& heap, size_t pieces) {
-  return !Mover(heap, pieces, bookmark_).is_resuming();
+bool Defragmenter::step(State& state, Heap& heap, size_t pieces) {
+  StateData& data = *state.impl_;
+  Mover mover(heap, pieces, bookmark_);
+  const auto walk = [&](auto&... part) {
+    return mover.in_turn([&mover, &part] { return part.defragment(mover); }...);
+  };
+  return walk(data.keyspace, data.creations, data.once, data.fences, data.scripts,
+              data.subscribers);
 }
 
 }  // namespace coterie::state

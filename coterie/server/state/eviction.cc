@@ -54,11 +54,8 @@ Candidate candidate_at(const StateData& state, uint64_t rank, Random& random) {
   uint8_t db = 0;
   for (; rank >= evictable_in(state, db); ++db) rank -= evictable_in(state, db);
   const Keyspace& keyspace = state.keyspace;
-  const Record* record =
-      only_volatile(state.settings.policy())
-          ? keyspace.find(db, KeyPlace(keyspace.deadlines(db).at(rank).key.view()),
-                          before_all_deadlines)
-          : keyspace.at_rank(db, rank);
+  const Record* record = only_volatile(state.settings.policy()) ? &keyspace.deadlines(db).at(rank)
+                                                                : keyspace.at_rank(db, rank);
   return {worth_of(state, *record, random), db, record};
 }
 

@@ -1,5 +1,4 @@
 // Commands on strings: SET and its kin, reading, appending. Counters are in commands/counter.cc.
-#include <map>
 #include <vector>
 
 #include <fmt/format.h>
@@ -146,11 +145,10 @@ class StringsReply final : public LargeReply {
  public:
   explicit StringsReply(Execution& x) {
     records_.reserve(x.argc());
-    Copies copies;
     for (std::string_view key : x.args()) {
       const Record* record = x.find(key);
       const bool is_string = record != nullptr && holds_string(record->value);
-      records_.push_back(is_string ? share(record, copies) : SharedRecord());
+      records_.emplace_back(is_string ? record : nullptr);
       if (is_string) bytes_ += StringText(record).size();
     }
   }
@@ -174,16 +172,6 @@ class StringsReply final : public LargeReply {
   }
 
  private:
-  using Copies = std::map<const Record*, const Record*>;  // the latest of each record
-
-  // A record that is named more often than it can count is copied, and then the copy is shared.
-  static SharedRecord share(const Record* record, Copies& copies) {
-    const auto copy = copies.find(record);
-    SharedRecord shared(copy == copies.end() ? record : copy->second);
-    if (shared.get() != record) copies[record] = shared.get();
-    return shared;
-  }
-
   std::vector<SharedRecord> records_;
   uint64_t bytes_ = 0;
   size_t written_ = 0;

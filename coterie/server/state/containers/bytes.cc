@@ -128,4 +128,18 @@ void Bytes::defragment_with(Mover& mover, Bytes* twin) {
   *twin = *this;
 }
 
+void Bytes::defragment_original(Mover& mover) {
+  if (!is_long() || slab()->references == 1) return defragment(mover);
+  auto* copy = static_cast<Slab*>(mover.better_copy(slab(), slab()->allocated_bytes()));
+  if (copy == nullptr) return;
+  copy->references = 1;
+  slab()->release();
+  std::memcpy(raw_, &copy, sizeof(void*));
+}
+
+void Bytes::follow(Mover& mover, const Bytes& original) {
+  mover.count(2);  // for the search
+  *this = original;
+}
+
 }  // namespace coterie::state

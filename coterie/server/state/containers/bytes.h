@@ -74,6 +74,13 @@ class Bytes {
   // other holder, and both move together. nullptr, or one that holds other memory: nothing moves.
   bool has_one_twin() const { return is_long() && slab()->references == 2; }
   void defragment_with(Mover& mover, Bytes* twin);
+  // For a short name that any number of entries repeat. The original goes ahead as a copy, and the
+  // others follow when the walk comes to them. find() -> Bytes looks the original up.
+  void defragment_original(Mover& mover);
+  template <class Find>
+  void follow_original(Mover& mover, Find&& find) {
+    if (is_long()) follow(mover, find());
+  }
 
  private:
   static constexpr size_t offset_at = 12, tag_at = 15;
@@ -96,6 +103,7 @@ class Bytes {
   bool is_framed() const { return raw_[offset_at] != 0; }
   size_t own_room() const;  // 0 if the slab is shared
   void write_from(size_t first, std::string_view bytes);
+  void follow(Mover& mover, const Bytes& original);
 
   // Up to 15 bytes and their number; or the slab, u32 size, u8 offset in the slab, and tag_long.
   alignas(8) char raw_[16];

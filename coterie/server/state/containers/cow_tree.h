@@ -27,6 +27,9 @@
 // (Gonnet & Rogers 1977, "The Interpolation-Sequential Search Algorithm"), mostly in one cache line.
 // If they do not spread evenly after all, a search takes at most as many steps as its nodes have places.
 //
+// If comparing probes reads memory outside the leaf, a probe may have `bool is_of(const Element&)`,
+// which recognizes its element without doing so. That is tried first.
+//
 // Pointers to elements are valid until the next change of this tree or of one that shares with it.
 #pragma once
 
@@ -205,6 +208,11 @@ class CowTree {
       const auto same_place = [&](unsigned j) { return j < leaf->count && places[j] == sought; };
       const Element* all = N::elements(leaf);
       if (same_place(i + 1)) {  // rare among hashes, common among scores and deadlines
+        if constexpr (tree::KnowsItsElement<Probe, Element>) {
+          for (unsigned j = i; same_place(j); ++j) {
+            if (probe.is_of(all[j])) return found = true, j;
+          }
+        }
         i = first_not(i, leaf->count,
                       [&](unsigned j) { return same_place(j) && Traits::probe(all[j]) < probe; });
       }

@@ -231,7 +231,7 @@ auto CowTree<Traits>::take(const Probe& probe) -> Element {
 template <class Traits>
 template <class Locator>
 auto CowTree<Traits>::erase_with(Locator& where) -> Element {
-  Element out;
+  Element out = Element();
   erase_from(root_, where, out);
   while (root_->height > 0 && root_->count == 1) {
     Node* child = N::inner(root_).children[0];

@@ -63,6 +63,10 @@ template <class Element>
 concept CanPrefetch = requires(const Element& element) {
   element.prefetch();
 };
+template <class Probe, class Element>
+concept KnowsItsElement = requires(const Probe& probe, const Element& element) {
+  probe.is_of(element);
+};
 
 // Nodes of trees of one kind of element.
 template <class Traits>

@@ -5,15 +5,32 @@
 
 namespace coterie::state {
 
-void* Mover::place_for(void* piece, size_t bytes) {
-  if (is_resuming()) return piece;  // an earlier step has offered it
+void* Mover::better_copy(const void* piece, size_t bytes) {
+  if (is_resuming()) return nullptr;  // an earlier step has offered it
   count(1);
   void* better = heap_.better_place(piece, bytes);
-  if (better == nullptr) return piece;
-  std::memcpy(better, piece, bytes);
-  heap_.vacate(piece);
+  if (better == nullptr) return nullptr;
   count_copy(bytes);
+  return std::memcpy(better, piece, bytes);
+}
+
+void* Mover::place_for(void* piece, size_t bytes) {
+  void* better = better_copy(piece, bytes);
+  if (better == nullptr) return piece;
+  heap_.vacate(piece);
   return better;
+}
+
+void Mover::offer(Payload& payload) {
+  Slab* slab = payload.slab();
+  if (slab == nullptr || slab->references > 1) return count(1);
+  const ptrdiff_t offset = payload.data() - slab->bytes();
+  const size_t size = payload.size();
+  ++slab->references;
+  payload = {};
+  offer(slab, slab->allocated_bytes());
+  payload = Payload(*slab, {slab->bytes() + offset, size});
+  --slab->references;
 }
 
 uint64_t Mover::resume() {

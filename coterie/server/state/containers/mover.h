@@ -10,9 +10,11 @@
 #pragma once
 
 #include <cstdint>
+#include <iterator>
 #include <vector>
 
 #include "coterie/base/heap.h"
+#include "coterie/base/payload.h"
 
 namespace coterie::state {
 
@@ -28,6 +30,9 @@ class Mover {
   void offer(Piece*& piece, size_t bytes = sizeof(Piece)) {
     piece = static_cast<Piece*>(place_for(piece, bytes));
   }
+  void offer(Payload& payload);  // its slab, unless that is shared
+  // A copy in a better place, for a piece that others still point to. nullptr: there is none.
+  void* better_copy(const void* piece, size_t bytes);
   // For other work, which takes about as long as offering so many pieces.
   void count(size_t pieces) { pieces_ += pieces; }
   void count_copy(size_t bytes) { count(1 + bytes / copied_bytes_per_piece); }
@@ -41,6 +46,14 @@ class Mover {
       if (++index < parts && is_used_up()) return stop_at(index);
     }
     return true;
+  }
+  // The same for the values of a small std::map.
+  template <class Map, class Part>
+  bool each_value(Map& map, Part&& part) {
+    return each(map.size(), [&](uint64_t index) {
+      count(1 + index / 16);
+      return part(std::next(map.begin(), static_cast<ptrdiff_t>(index))->second);
+    });
   }
   // The same for parts of different kinds, each a function () -> bool.
   template <class... Part>

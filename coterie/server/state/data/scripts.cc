@@ -6,6 +6,7 @@
 #include "coterie/server/script/characters.h"
 #include "coterie/server/script/sha1.h"
 #include "coterie/server/script/shebang.h"
+#include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
 
@@ -151,6 +152,19 @@ bool Libraries::read(snapshot::FrameReader& in) {
   uint64_t steps_left = script::Limits::load_steps_max;
   const auto library = Library::load(in.get_bytes(), steps_left);
   return library && add(*library);
+}
+
+bool ScriptCache::defragment(Mover& mover) {
+  const auto move_script = [&](Script& one) {
+    one.name.defragment_original(mover);
+    one.source.defragment(mover);
+  };
+  const auto move_queued = [&](Queued& one) {
+    one.name.follow_original(mover, [&] { return find(one.name.view())->name; });
+  };
+  return mover.in_turn([&] { return scripts_.defragment(mover, move_script); },
+                       [&] { return loaded_.queue.defragment(mover, move_queued); },
+                       [&] { return evaluated_.queue.defragment(mover, move_queued); });
 }
 
 }  // namespace coterie::state

@@ -70,6 +70,7 @@ class ScriptCache {
   uint64_t size() const { return scripts_.size(); }
   uint64_t bytes() const { return loaded_.bytes + evaluated_.bytes; }
   uint64_t digest() const { return scripts_.digest(); }
+  bool defragment(Mover& mover);
 
   // For a snapshot: a frame for each.
   void write(uint64_t rank, snapshot::FrameWriter& frame) const;

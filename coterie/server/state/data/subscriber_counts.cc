@@ -1,6 +1,7 @@
 // See subscriber_counts.h.
 #include "coterie/server/state/data/subscriber_counts.h"
 
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/text/glob.h"
 
@@ -123,6 +124,15 @@ bool SubscriberCounts::read(SessionId session, snapshot::FrameReader& in) {
       return false;
   }
   return in.ok();
+}
+
+bool SessionSubscribers::defragment(Mover& mover) {
+  return counts_.defragment(mover, [&](Count& one) { one.name.defragment(mover); });
+}
+
+bool SubscriberCounts::defragment(Mover& mover) {
+  return mover.each_value(by_session_,
+                          [&](SessionSubscribers& one) { return one.defragment(mover); });
 }
 
 }  // namespace coterie::state

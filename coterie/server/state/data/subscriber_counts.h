@@ -73,6 +73,8 @@ class SessionSubscribers {
     }
   }
 
+  bool defragment(Mover& mover);
+
  private:
   static std::string_view prefix_of(std::string_view pattern);
 
@@ -127,6 +129,7 @@ class SubscriberCounts {
 
   uint64_t memory_bytes() const { return bytes_; }  // the same on every replica
   void add_to(Digest& digest) const;                // nothing, if no session has counts
+  bool defragment(Mover& mover);
 
   // For a snapshot. Writes the next frame and moves the position (`session`, `rank`), which begins
   // as (0, 0). `tail` gets the bytes that are still to follow the frame. False: all is written.

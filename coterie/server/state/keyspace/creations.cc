@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
 
@@ -89,5 +90,7 @@ bool Creations::restore(const CreationBucket& bucket) {
   }
   return buckets_.insert(bucket).second;
 }
+
+bool Creations::defragment(Mover& mover) { return buckets_.defragment(mover); }
 
 }  // namespace coterie::state

@@ -62,6 +62,7 @@ class Creations {
   Revision last_swap() const { return last_swap_; }            // of any database
 
   void add_to(Digest& digest) const;
+  bool defragment(Mover& mover);
 
   // For a snapshot.
   Revision begun() const { return begun_; }

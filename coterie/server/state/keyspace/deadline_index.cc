@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/slot.h"
 
 namespace coterie::state {
@@ -27,60 +28,86 @@ auto DeadlineIndex::own_tree_of(std::string_view key) -> Tree* {
   return is_apart(slot) ? &apart_for_write()[slot] : nullptr;
 }
 
-void DeadlineIndex::insert(int64_t deadline_ms, std::string_view key) {
-  if (Tree* own = own_tree_of(key)) {
-    own->insert({deadline_ms, Bytes(key)});
-    if (DeadlineTraits::probe(*own->at(0)) != DeadlineTraits::Probe{deadline_ms, key}) return;
-    if (own->size() > 1) common_.erase(DeadlineTraits::probe(*own->at(1)));
-  }
-  common_.insert({deadline_ms, Bytes(key)});
+auto DeadlineIndex::entry_at(const Tree& tree, uint64_t rank) -> Probe {
+  return {Traits::deadline_of(tree.place_at(rank)), *tree.at(rank)};
 }
 
-void DeadlineIndex::erase(int64_t deadline_ms, std::string_view key) {
-  const DeadlineTraits::Probe probe{deadline_ms, key};
-  if (Tree* own = own_tree_of(key)) {
-    const bool is_first = !own->empty() && DeadlineTraits::probe(*own->at(0)) == probe;
-    own->erase(probe);
-    if (!is_first) return;
+void DeadlineIndex::insert(int64_t deadline_ms, const Record& record) {
+  if (Tree* own = own_tree_of(record.key())) {
+    own->insert(&record, Traits::place_of(deadline_ms));
+    if (*own->at(0) != &record) return;
+    if (own->size() > 1) common_.erase(entry_at(*own, 1));
+  }
+  common_.insert(&record, Traits::place_of(deadline_ms));
+}
+
+void DeadlineIndex::erase(int64_t deadline_ms, const Record& record) {
+  const Probe probe{deadline_ms, &record};
+  if (Tree* own = own_tree_of(record.key())) {
+    const bool is_first = !own->empty() && *own->at(0) == &record;
+    if (!own->erase(probe) || !is_first) return;
     if (!own->empty() && !COTERIE_MUTANT("shard-crowded-slot-never-expires"))
-      common_.insert(*own->at(0));
+      common_.insert(*own->at(0), own->place_at(0));
   }
   common_.erase(probe);
 }
 
+void DeadlineIndex::follow(int64_t deadline_ms, const Record& record, Address before) {
+  const auto follow_in = [&](Tree& tree) {
+    if (const Record** entry = tree.find_for_write(Probe{deadline_ms, &record, before}))
+      *entry = &record;
+  };
+  if (Tree* own = own_tree_of(record.key())) {
+    follow_in(*own);
+    if (own->empty() || *own->at(0) != &record) return;
+  }
+  follow_in(common_);
+}
+
 uint64_t DeadlineIndex::passed(int64_t now_ms) const {
-  uint64_t count = count_passed(common_, now_ms);
+  const auto passed_in = [&](const Tree& tree) {
+    return now_ms == INT64_MAX ? tree.size() : tree.rank_of_place(Traits::place_of(now_ms + 1));
+  };
+  uint64_t count = passed_in(common_);
   if (apart_ == nullptr || count == 0) return count;
-  for (const auto& [slot, own] : *apart_) count += without_the_first(count_passed(own, now_ms));
+  for (const auto& [slot, own] : *apart_) count += without_the_first(passed_in(own));
   return count;
 }
 
-const Deadline& DeadlineIndex::at(uint64_t rank) const {
-  if (rank < common_.size()) return *common_.at(rank);
+const Record& DeadlineIndex::at(uint64_t rank) const {
+  if (rank < common_.size()) return **common_.at(rank);
   rank -= common_.size();
   auto own = apart_->begin();
   for (; rank >= without_the_first(own->second.size()); ++own)
     rank -= without_the_first(own->second.size());
-  return *own->second.at(rank + 1);
+  return **own->second.at(rank + 1);
 }
 
 void DeadlineIndex::set_apart(uint16_t slot) { apart_for_write().try_emplace(slot); }
 
-void DeadlineIndex::move_apart(int64_t deadline_ms, std::string_view key) {
-  if (common_.erase(DeadlineTraits::Probe{deadline_ms, key})) insert(deadline_ms, key);
+void DeadlineIndex::move_apart(int64_t deadline_ms, const Record& record) {
+  if (common_.erase(Probe{deadline_ms, &record})) insert(deadline_ms, record);
 }
 
 void DeadlineIndex::drop(uint16_t slot) {
   const auto own = apart_for_write().extract(slot);
-  if (!own.mapped().empty()) common_.erase(DeadlineTraits::probe(*own.mapped().at(0)));
+  if (!own.mapped().empty()) common_.erase(entry_at(own.mapped(), 0));
   if (apart_->empty()) apart_.reset();
 }
 
 void DeadlineIndex::merge(const DeadlineIndex& other) {
-  other.common_.visit(
-      0, [&](const Deadline& one) { return insert(one.deadline_ms, one.key.view()), true; });
+  for (uint64_t rank = 0; rank < other.common_.size(); ++rank) {
+    const Probe one = entry_at(other.common_, rank);
+    insert(one.deadline_ms, *one.record);
+  }
   if (other.apart_ == nullptr) return;
   for (const auto& [slot, own] : *other.apart_) apart_for_write()[slot] = own;
+}
+
+bool DeadlineIndex::defragment(Mover& mover) {
+  const auto move = [&](Tree& tree) { return tree.defragment(mover); };
+  return mover.in_turn([&] { return move(common_); },
+                       [&] { return apart_.use_count() != 1 || mover.each_value(*apart_, move); });
 }
 
 }  // namespace coterie::state

@@ -2,6 +2,7 @@
 #include "coterie/server/state/keyspace/deadline_index.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -19,19 +20,24 @@ struct ModelledIndex {
   using Model = std::set<std::pair<int64_t, std::string>>;
   DeadlineIndex index;
   Model model;
+  std::map<std::string, SharedRecord> records;
 
-  void toggle_a_key(const std::string& tag, Random& random) {
+  void change_a_key(const std::string& tag, Random& random) {
     const auto ms = static_cast<int64_t>(random.below(8));
     const std::string key = fmt::format("{}{}-{}", tag, random.below(2), ms);
-    if (model.erase({ms, key}) > 0) return index.erase(ms, key);
-    model.emplace(ms, key);
-    index.insert(ms, key);
+    SharedRecord& record = records[key];
+    if (model.emplace(ms, key).second) return index.insert(ms, record.assign(key, "", ms));
+    const auto address = DeadlineIndex::address_of(record.get());
+    if (random.chance(0.5)) return index.follow(ms, record.reallocate(), address);
+    model.erase({ms, key});
+    index.erase(ms, *record);
+    records.erase(key);
   }
   void set_apart(const std::string& tag) {
     if (index.is_apart(key_slot(tag))) return;
     index.set_apart(key_slot(tag));
     for (const auto& [ms, key] : model) {
-      if (key.starts_with(tag)) index.move_apart(ms, key);
+      if (key.starts_with(tag)) index.move_apart(ms, *records[key]);
     }
   }
   void replace_slot(const std::string& tag, Random& random) {
@@ -40,21 +46,23 @@ struct ModelledIndex {
     std::erase_if(model, [&](const auto& one) { return one.second.starts_with(tag); });
     if (random.chance(0.3)) set_apart(tag);
     ModelledIndex arrived;
-    for (uint64_t i = random.below(6); i > 0; --i) arrived.toggle_a_key(tag, random);
+    for (uint64_t i = random.below(6); i > 0; --i) arrived.change_a_key(tag, random);
     if (random.chance(0.5)) arrived.set_apart(tag);
     index.merge(arrived.index);
     model.merge(arrived.model);
+    for (const auto& [key, record] : arrived.records) records[key] = record;
   }
   void check() const {
     ASSERT_EQ(index.size(), model.size());
     ASSERT_EQ(index.empty(), model.empty());
     if (model.empty()) return;
-    EXPECT_EQ(index.first().key.view(), model.begin()->second);
+    EXPECT_EQ(&index.first(), records.at(model.begin()->second).get());
+    EXPECT_EQ(index.first_ms(), model.begin()->first);
     EXPECT_EQ(index.passed(3),
               std::ranges::count_if(model, [](const auto& one) { return one.first <= 3; }));
     Model by_rank;
     for (uint64_t rank = 0; rank < index.size(); ++rank)
-      by_rank.emplace(index.at(rank).deadline_ms, index.at(rank).key.view());
+      by_rank.emplace(index.at(rank).deadline_ms(), index.at(rank).key());
     EXPECT_EQ(by_rank, model);
   }
 };
@@ -68,7 +76,7 @@ TEST(DeadlineIndex, AgreesWithAnOrderedSetAndLeavesItsCopiesAlone) {
     if (what == 0) own.set_apart(tag);
     if (what == 1) own.replace_slot(tag, random);
     if (what == 2) copy = own;
-    if (what > 2) own.toggle_a_key(tag, random);
+    if (what > 2) own.change_a_key(tag, random);
     own.check();
     copy.check();
   }

@@ -17,8 +17,17 @@ namespace {
 RecordTraits::Probe probe_of(const KeyPlace& place) { return {place.key}; }
 uint64_t place_in_table(const KeyPlace& place) { return RecordTraits::place_of_hash(place.hash); }
 
+// A planted bug that leaves an entry in the index must keep its record alive, or it would only crash.
+bool leaves_entry(bool is_planted, const Record& record) {
+  if (!is_planted || record.deadline_ms() == no_deadline) return false;
+  thread_local auto* const kept = new std::vector<SharedRecord>;
+  kept->emplace_back(&record);
+  return true;
+}
+
 bool replaces_deadline(const Record& old, int64_t deadline_ms) {
-  return old.deadline_ms() != deadline_ms && !COTERIE_MUTANT("old-deadline-stays");
+  return old.deadline_ms() != deadline_ms &&
+         !leaves_entry(COTERIE_MUTANT("old-deadline-stays"), old);
 }
 
 }  // namespace
@@ -182,9 +191,14 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
     deadline_before = old.deadline_ms();
     if (old.value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   }
+  const auto address = DeadlineIndex::address_of(shared->get());
   Record& record = shared->assign(place.key, std::forward<Content>(content), deadline_ms);
   record.revision = revision;
-  if (deadline_before != deadline_ms) note_deadline(db, record);
+  if (deadline_before != deadline_ms) {
+    note_deadline(db, record);
+  } else if (deadline_ms != no_deadline) {
+    follow(db, record, address);
+  }
   resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
   note_fields(db, record);
   if (is_new && table.size() == crowded_keys) [[unlikely]]
@@ -205,11 +219,17 @@ int64_t Keyspace::put(uint8_t db, const KeyPlace& place, std::string_view string
 
 Record* Keyspace::find_for_write(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   SharedRecord* record = find_stored_for_write(db, place);
-  return record == nullptr || (*record)->expired(now_ms) ? nullptr : &record->for_write();
+  if (record == nullptr || (*record)->expired(now_ms)) return nullptr;
+  const auto address = DeadlineIndex::address_of(record->get());
+  Record& own = record->for_write();
+  follow(db, own, address);
+  return &own;
 }
 
 void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
-  find_stored_for_write(db, place)->reallocate();
+  SharedRecord& record = *find_stored_for_write(db, place);
+  const auto address = DeadlineIndex::address_of(record.get());
+  follow(db, record.reallocate(), address);
 }
 
 void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
@@ -227,7 +247,8 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
   const bool live = !record->expired(now_ms);
   Page& page = page_for_write(db, place.slot);
   resize(db, place.slot, record->key(), Footprint() - footprint_of(*record));
-  if (!COTERIE_MUTANT("deleted-key-leaves-deadline")) forget_deadline(db, *record);
+  if (!leaves_entry(COTERIE_MUTANT("deleted-key-leaves-deadline"), *record))
+    forget_deadline(db, *record);
   forget_fields(db, *record);
   page.tables[place.slot % page_slots].take(probe_of(place));
   --page.records;
@@ -283,6 +304,7 @@ void Keyspace::release_records() {
 
 void Keyspace::release_slot(uint8_t db, uint16_t slot) {
   if (slot_table(db, slot) == nullptr) return;
+  for (DeadlineIndex* index : databases_[db].indexes()) *index = {};
   Page& page = page_for_write(db, slot);
   SlotTable& table = page.tables[slot % page_slots];
   page.records -= table.size();
@@ -323,12 +345,12 @@ void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, Footprint
 
 void Keyspace::forget_deadline(uint8_t db, const Record& record) {
   if (record.deadline_ms() == no_deadline) return;
-  databases_[db].deadlines.erase(record.deadline_ms(), record.key());
+  databases_[db].deadlines.erase(record.deadline_ms(), record);
 }
 
 void Keyspace::note_deadline(uint8_t db, const Record& record) {
   if (record.deadline_ms() == no_deadline) return;
-  databases_[db].deadlines.insert(record.deadline_ms(), record.key());
+  databases_[db].deadlines.insert(record.deadline_ms(), record);
 }
 
 uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& on_removed) {
@@ -338,12 +360,12 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& 
     int64_t deadline_ms = now_ms;
     for (unsigned db = databases; db-- > 0;) {  // of equal deadlines the lowest database goes first
       const auto& deadlines = databases_[db].deadlines;
-      if (deadlines.empty() || deadlines.first().deadline_ms > deadline_ms) continue;
-      deadline_ms = deadlines.first().deadline_ms;
+      if (deadlines.empty() || deadlines.first_ms() > deadline_ms) continue;
+      deadline_ms = deadlines.first_ms();
       earliest = db;
     }
     if (earliest == databases) return removed;
-    const Bytes key = databases_[earliest].deadlines.first().key;
+    const Bytes key(databases_[earliest].deadlines.first().key());
     erase(static_cast<uint8_t>(earliest), KeyPlace(key.view()), now_ms);
     if (on_removed) on_removed(static_cast<uint8_t>(earliest), key.view());
   }
@@ -362,11 +384,20 @@ void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
 }
 
 void Keyspace::ExpiringHashes::insert(const Record& record) {
-  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert(ms, record.key()); });
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.insert(ms, record); });
 }
 
 void Keyspace::ExpiringHashes::erase(const Record& record) {
-  each_entry(record, [&](auto& tree, int64_t ms) { tree.erase(ms, record.key()); });
+  each_entry(record, [&](auto& tree, int64_t ms) { tree.erase(ms, record); });
+}
+
+void Keyspace::follow_in_indexes(uint8_t db, const Record& record, DeadlineIndex::Address before) {
+  Database& own = databases_[db];
+  const auto follow_in = [&](DeadlineIndex& index, int64_t ms) {
+    index.follow(ms, record, before);
+  };
+  if (record.deadline_ms() != no_deadline) follow_in(own.deadlines, record.deadline_ms());
+  if (record.has_field_deadlines()) own.hashes.each_entry(record, follow_in);
 }
 
 void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
@@ -374,7 +405,7 @@ void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
   if (own.deadlines.is_apart(slot)) return;
   for (DeadlineIndex* index : own.indexes()) index->set_apart(slot);
   visit_slot(db, slot, 0, [&](const Record& record) {
-    const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record.key()); };
+    const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record); };
     if (record.deadline_ms() != no_deadline) move(own.deadlines, record.deadline_ms());
     if (record.has_field_deadlines()) own.hashes.each_entry(record, move);
     return true;
@@ -389,8 +420,8 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
                                      const Lost& on_loss, const Removed& before_loss) {
   for (uint8_t db = 0; db < databases; ++db) {
     const auto& due = databases_[db].hashes.by_first_field;
-    while (most > 0 && !due.empty() && due.first().deadline_ms <= now_ms) {
-      const Bytes key = due.first().key;
+    while (most > 0 && !due.empty() && due.first_ms() <= now_ms) {
+      const Bytes key(due.first().key());
       const KeyPlace place(key.view());
       if (before_loss) before_loss(db, key.view());
       Record* record = find_for_write(db, place, INT64_MIN);
@@ -416,9 +447,9 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
 int64_t Keyspace::next_deadline_ms() const {
   int64_t next = no_deadline;
   for (const Database& database : databases_) {
-    if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first().deadline_ms);
+    if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first_ms());
     const auto& hashes = database.hashes.by_first_field;
-    if (!hashes.empty()) next = std::min(next, hashes.first().deadline_ms);
+    if (!hashes.empty()) next = std::min(next, hashes.first_ms());
   }
   return next;
 }

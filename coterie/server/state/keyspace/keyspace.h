@@ -8,6 +8,9 @@
 // still there: it counts as absent everywhere, its revision as 0, and its removal is no change: it
 // takes no revision. A hash is also expired when all its fields are (values/hash.h).
 //
+// The indexes of deadlines point only to records that the tables of the same keyspace hold. That keeps
+// their pointers valid in every copy (docs/decisions/0081-defragmentation.md).
+//
 // Order of keys: slot, hash, key. It is the same on every node and is not disturbed by changes of
 // other keys, so a SCAN cursor is a place in it (scan_cursor.h).
 #pragma once
@@ -123,7 +126,7 @@ class Keyspace {
   void swap(uint8_t db, uint8_t other);  // exchanges all keys, in constant time
   void flush(uint8_t db);                // removes all keys
   // For a frozen copy that is read once: lets go of a slot's records, so that their old versions can
-  // be freed. Counts and deadlines stay, so the copy is fit only for reading the other slots.
+  // be freed. Counts stay and deadlines go, so the copy is fit only for reading the other slots.
   void release_slot(uint8_t db, uint16_t slot);
   // Likewise for the indexes of deadlines, and for all slots together with those indexes.
   void release_deadlines();
@@ -210,6 +213,8 @@ class Keyspace {
   uint64_t digest() const;
   uint64_t slot_digest(uint16_t slot) const;
 
+  bool defragment(Mover& mover);  // containers/mover.h; the watcher is not told
+
  private:
   static constexpr unsigned page_slots = 128;
   static constexpr unsigned pages = slots / page_slots;
@@ -257,6 +262,13 @@ class Keyspace {
   void resize(uint8_t db, uint16_t slot, std::string_view key, Footprint growth);
   void forget_deadline(uint8_t db, const Record& record);
   void note_deadline(uint8_t db, const Record& record);
+  // Due at once after anything that may have given a record another address.
+  void follow(uint8_t db, const Record& record, DeadlineIndex::Address before) {
+    if (DeadlineIndex::address_of(&record) != before) follow_in_indexes(db, record, before);
+  }
+  void follow_in_indexes(uint8_t db, const Record& record, DeadlineIndex::Address before);
+  bool defragment_records(Mover& mover, uint8_t db);
+  bool defragment_record(Mover& mover, uint8_t db, SharedRecord& record);
   static uint64_t page_digest(const Page& page);
 
   std::array<Database, databases> databases_;

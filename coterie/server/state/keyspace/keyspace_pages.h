@@ -3,12 +3,13 @@
 
 #include <cstdint>
 
+#include "coterie/server/state/containers/from_malloc.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 
 namespace coterie::state {
 
 // The tables of 128 neighbouring slots; shared between copies.
-struct Keyspace::Page {
+struct Keyspace::Page : FromMalloc {
   uint32_t references = 1;
   bool digest_known = false;
   uint64_t digest = 0;
@@ -28,7 +29,7 @@ struct Keyspace::Page {
   }
 };
 
-struct Keyspace::Directory {
+struct Keyspace::Directory : FromMalloc {
   uint32_t references = 1;
   Page* entries[pages] = {};
 };

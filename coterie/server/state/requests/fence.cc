@@ -7,6 +7,7 @@
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
@@ -169,6 +170,13 @@ bool FenceTable::read_family(snapshot::FrameReader& in) {
     if (dropped.token < family.floor) return false;
   }
   return families_.size() <= families_max && families_.insert(family).second;
+}
+
+bool FenceTable::defragment(Mover& mover) {
+  const auto move_name = [&](Fence& fence) { fence.resource.defragment(mover); };
+  return mover.in_turn([&] { return named_.defragment(mover, move_name); },
+                       [&] { return recent_.defragment(mover); },
+                       [&] { return families_.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -90,6 +90,7 @@ class FenceTable {
   uint64_t size() const { return named_.size() + recent_.size(); }  // resources that are kept
   uint64_t memory_bytes() const;  // an estimate that is the same on every replica
   void add_to(Digest& digest) const;
+  bool defragment(Mover& mover);
 
   // For a snapshot: whole frames, by rank.
   uint64_t frames() const { return named_.size() + recent_.buckets() + families_.size(); }

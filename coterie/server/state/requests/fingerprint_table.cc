@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/random.h"
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
 namespace coterie::state {
@@ -161,6 +162,10 @@ bool FingerprintTable::read(snapshot::FrameReader& in) {
   record_bytes_ += records.size();
   buckets_.insert({number, Bytes(records)});
   return true;
+}
+
+bool FingerprintTable::defragment(Mover& mover) {
+  return buckets_.defragment(mover, [&](Bucket& bucket) { bucket.records.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -60,6 +60,7 @@ class FingerprintTable {
   bool empty() const { return records_ == 0; }
   uint64_t memory_bytes() const;  // an estimate that is the same on every replica
   uint64_t digest() const { return digest_; }
+  bool defragment(Mover& mover);
 
   // For a snapshot: the fields of one frame for each bucket in use.
   uint64_t buckets() const { return buckets_.size(); }

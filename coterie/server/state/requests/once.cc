@@ -9,6 +9,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/log_time.h"
 
@@ -302,6 +303,24 @@ bool OnceTable::restore(OnceClient client) {
   }
   clients_.insert(std::move(client));
   return true;
+}
+
+bool OnceTable::defragment(Mover& mover) {
+  const auto move_client = [&](OnceClient& client) {
+    client.name.defragment_original(mover);
+    return client.kept.defragment(mover, [&](OnceReply& one) { mover.offer(one.reply); });
+  };
+  const auto move_line = [&](CowTree<OnceUseTraits>& line) {
+    return line.defragment(mover, [&](OnceUse& one) {
+      one.client.follow_original(mover, [&] { return clients_.find(one.client.view())->name; });
+    });
+  };
+  const auto move_share = [&](OnceShare& share) { return move_line(share.clients); };
+  return mover.in_turn([&] { return clients_.defragment(mover, move_client); },
+                       [&] { return move_line(with_replies_); },
+                       [&] { return move_line(without_replies_); },
+                       [&] { return shares_.defragment(mover, move_share); },
+                       [&] { return retired_.defragment(mover); });
 }
 
 }  // namespace coterie::state

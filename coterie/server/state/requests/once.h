@@ -131,6 +131,7 @@ class OnceTable {
   uint64_t clients() const { return clients_.size(); }
   uint64_t kept_bytes() const { return bytes_; }
   void add_to(Digest& digest) const;
+  bool defragment(Mover& mover);
 
   // For a snapshot.
   template <class Visit>

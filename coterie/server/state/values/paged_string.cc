@@ -8,6 +8,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/digest.h"
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/defragment.h"
 
 namespace coterie::state {
 
@@ -77,6 +78,10 @@ bool PagedString::read_element(snapshot::FrameReader& in) {
   overwrite(first + length, {});
   overwrite(first, bytes);
   return true;
+}
+
+bool PagedString::defragment(Mover& mover) {
+  return pages_.defragment(mover, [&](Bytes& page) { page.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -42,6 +42,7 @@ class PagedString {
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);
+  bool defragment(Mover& mover);
 
  private:
   struct PageTraits {

@@ -2,11 +2,13 @@
 #include "coterie/server/state/values/record.h"
 
 #include <cstdlib>
+#include <map>
 #include <new>
 
 #include "coterie/base/assert.h"
 #include "coterie/base/mutant.h"
 #include "coterie/base/out_of_memory.h"
+#include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/containers/size_class.h"
 
 namespace coterie::state {
@@ -27,8 +29,8 @@ size_t room_for(size_t needed, size_t others) {
 }
 
 size_t room_for(std::string_view string, size_t others) {
-  const size_t embedded = string.size() <= Record::embedded_bytes_max ? string.size() : 0;
-  return room_for(std::max(embedded, sizeof(StringValue)), others);
+  if (string.size() > Record::embedded_bytes_max) return room_for(sizeof(StringValue), others);
+  return room_for(std::max(string.size(), Value::room_bytes_least), others);
 }
 
 size_t room_for(const Value& value, size_t others) {
@@ -39,6 +41,9 @@ size_t room_for(const Value& value, size_t others) {
 bool is_shared(uint32_t references) {
   return references > 1 && !COTERIE_MUTANT("shared-record-overwritten");
 }
+
+// Null while it is empty. It has no destructor, since records are still released when a thread ends.
+thread_local std::map<const Record*, uint64_t>* excess_references = nullptr;
 
 }  // namespace
 
@@ -76,6 +81,20 @@ Record* SharedRecord::copy_of(const Record& record, int64_t deadline_ms) {
   Record* copy = allocate(record.key(), room_bytes, deadline_ms, &record);
   copy->value = record.value;
   return copy;
+}
+
+void SharedRecord::add_excess_reference(const Record* record) {
+  if (excess_references == nullptr) excess_references = new std::map<const Record*, uint64_t>;
+  ++(*excess_references)[record];
+}
+
+bool SharedRecord::drop_excess_reference(const Record* record) {
+  if (excess_references == nullptr) return false;
+  const auto found = excess_references->find(record);
+  if (found == excess_references->end()) return false;
+  if (--found->second == 0) excess_references->erase(found);
+  if (excess_references->empty()) delete std::exchange(excess_references, nullptr);
+  return true;
 }
 
 void SharedRecord::destroy(Record* record) {
@@ -116,6 +135,14 @@ Record& SharedRecord::assign(std::string_view key, std::string_view string, int6
 
 Record& SharedRecord::assign(std::string_view key, Value&& value, int64_t deadline_ms) {
   return assign_content(key, std::move(value), deadline_ms);
+}
+
+bool SharedRecord::defragment(Mover& mover) {
+  if (record_->references_ > 1 && !COTERIE_MUTANT("memory-shared-record-moved"))
+    return mover.count(1), true;
+  mover.offer(record_,
+              bytes_besides_room(record_->key(), record_->deadline_ms()) + record_->room_bytes());
+  return record_->value.defragment(mover);
 }
 
 }  // namespace coterie::state

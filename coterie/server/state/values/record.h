@@ -68,17 +68,17 @@ class Record {
   Value value;
 };
 
-// A counted reference to a record, or to none. Not atomic; may be moved by memmove.
+// A counted reference to a record, or to none. Not atomic; may be moved by memmove. A copy always
+// refers to the same address, which the indexes of deadlines rely on.
 class SharedRecord {
  public:
   SharedRecord() = default;
-  // Shares the record, or copies one whose count is at its limit.
   explicit SharedRecord(const Record* record) : record_(const_cast<Record*>(record)) {
     if (record_ == nullptr) return;
     if (record_->references_ < UINT8_MAX) {
       ++record_->references_;
     } else {
-      record_ = copy_of(*record, record->deadline_ms());
+      add_excess_reference(record_);
     }
   }
   SharedRecord(const SharedRecord& other) : SharedRecord(other.record_) {}
@@ -109,6 +109,8 @@ class SharedRecord {
   Record& assign(std::string_view key, std::string_view string, int64_t deadline_ms = no_deadline);
   Record& assign(std::string_view key, Value&& value, int64_t deadline_ms = no_deadline);
 
+  bool defragment(Mover& mover);  // REQUIRES: there is a record
+
  private:
   template <class Content>
   Record& assign_content(std::string_view key, Content&& content, int64_t deadline_ms);
@@ -116,8 +118,13 @@ class SharedRecord {
                           const Record* old);
   static Record* copy_of(const Record& record, int64_t deadline_ms);
   static void release(Record* record) {
-    if (record != nullptr && --record->references_ == 0) destroy(record);
+    if (record == nullptr) return;
+    if (record->references_ == UINT8_MAX && drop_excess_reference(record)) return;
+    if (--record->references_ == 0) destroy(record);
   }
+  // Those that the record's own byte cannot count are in a table of the thread.
+  static void add_excess_reference(const Record* record);
+  static bool drop_excess_reference(const Record* record);  // false: it has none
   static void destroy(Record* record);
 
   Record* record_ = nullptr;

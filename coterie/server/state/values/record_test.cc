@@ -51,14 +51,29 @@ TEST(Record, IsOverwrittenInPlaceUnlessItIsShared) {
   }
 }
 
-TEST(Record, IsCopiedWhenItsCountIsAtTheLimit) {
+TEST(Record, IsSharedByMoreHoldersThanItsByteCounts) {
   SharedRecord record;
-  record.assign("k", "v").revision = Revision(7);
-  const std::vector<SharedRecord> copies(UINT8_MAX, record);
-  EXPECT_EQ(copies.front().get(), record.get());
-  EXPECT_NE(copies.back().get(), record.get());
-  EXPECT_EQ(copies.back()->revision, Revision(7));
-  EXPECT_EQ(copies.back()->value.string(), "v");
+  const Record* original = &record.assign("k", "v");
+  std::vector<SharedRecord> copies(1'000, record);
+  for (; !copies.empty(); copies.pop_back()) {
+    ASSERT_EQ(copies.back().get(), original);
+    ASSERT_NE(&copies.back().for_write(), original);
+  }
+  EXPECT_EQ(&record.for_write(), original);
+}
+
+TEST(Record, OfACounterIsSmallAndCanGrowIntoAnyString) {
+  const std::string key(24, 'k'), more(100, 'x');
+  SharedRecord record;
+  EXPECT_EQ(bytes_to_end_of_key(record.assign(key, "12345678", 5)), 64 - 8);
+  Value& value = record.for_write().value;
+  value.append_to_string(more);
+  EXPECT_EQ(value.string(), "12345678" + more);
+  value = Value(ValueType::paged_string);
+  value.as<PagedString>().overwrite(0, more);
+  EXPECT_FALSE(record->fits_value());
+  EXPECT_EQ(record.reallocate().value.as<PagedString>().piece_at(0), more);
+  EXPECT_EQ(record->key(), key);
 }
 
 void change(Random& random, const std::string& key, SharedRecord& record, std::string& model,

@@ -1,6 +1,7 @@
 // See values/sequence.h.
 #include "coterie/server/state/values/sequence.h"
 
+#include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/values/list.h"
 #include "coterie/server/state/values/set.h"
 
@@ -89,6 +90,12 @@ uint64_t SequenceValue<Traits>::write_elements(uint64_t first, snapshot::Element
     });
   }
   return written;
+}
+
+template <class Traits>
+bool SequenceValue<Traits>::defragment(Mover& mover) {
+  Large* own = form_.defragment(mover);
+  return own == nullptr || own->tree.defragment(mover, [&](Bytes& one) { one.defragment(mover); });
 }
 
 template class SequenceValue<ListTraits>;

@@ -64,6 +64,7 @@ class SequenceValue {
   uint64_t heap_bytes() const;
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
+  bool defragment(Mover& mover);
 
  protected:
   struct Large {

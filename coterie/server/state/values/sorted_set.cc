@@ -3,6 +3,8 @@
 
 #include <cmath>
 
+#include "coterie/server/state/containers/defragment.h"
+
 namespace coterie::state {
 
 SortedSetValue::Trees::Trees(const PackedMembers& packed) {
@@ -178,6 +180,18 @@ bool SortedSetValue::read_element(snapshot::FrameReader& in) {
   const auto score = std::bit_cast<double>(in.get<uint64_t>());
   const std::string_view member = in.get_bytes();
   return !std::isnan(score) && set(member, score);
+}
+
+bool SortedSetValue::defragment(Mover& mover) {
+  Trees* own = form_.defragment(mover);
+  if (own == nullptr) return true;
+  const auto move_member = [&](ScoredMember& one) {
+    if (!one.member.has_one_twin()) return one.member.defragment(mover);
+    ScoredMember* twin = own->by_member.find_unshared(one.member.view());
+    one.member.defragment_with(mover, twin == nullptr ? nullptr : &twin->member);
+  };
+  return mover.in_turn([&] { return own->by_member.defragment(mover); },
+                       [&] { return own->by_score.defragment(mover, move_member); });
 }
 
 }  // namespace coterie::state

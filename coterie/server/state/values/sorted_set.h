@@ -107,6 +107,7 @@ class SortedSetValue {
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);
+  bool defragment(Mover& mover);
 
  private:
   struct Trees {

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/containers/from_malloc.h"
+#include "coterie/server/state/containers/mover.h"
 #include "coterie/server/state/values/stream_value.h"
 
 namespace coterie::state {
@@ -204,13 +206,31 @@ bool read_into_last_group(FrameReader& in, StreamGroups& groups,
 
 }  // namespace
 
+struct StreamValue::Shared : FromMalloc, Stream {
+  explicit Shared(const Stream& original) : Stream(original) {}
+
+  uint64_t references = 1;
+};
+
+StreamValue::StreamValue(const StreamValue& other) : stream_(other.stream_) {
+  if (stream_ != nullptr) ++stream_->references;
+}
+
+StreamValue::~StreamValue() {
+  if (stream_ != nullptr && --stream_->references == 0) delete stream_;
+}
+
 const Stream& StreamValue::get() const {
   static const Stream empty;
-  return stream_ == nullptr ? empty : *stream_;
+  if (stream_ == nullptr) return empty;
+  return *stream_;
 }
 
 Stream& StreamValue::change() {
-  if (stream_.use_count() != 1) stream_ = std::make_shared<Stream>(get());
+  if (stream_ == nullptr || stream_->references > 1) {
+    const StreamValue old = std::exchange(*this, {});
+    stream_ = new Shared(old.get());
+  }
   return *stream_;
 }
 
@@ -269,6 +289,14 @@ bool StreamValue::read_element(FrameReader& in) {
       return read_into_last_group(in, stream.groups, read_pending);
   }
   return false;
+}
+
+bool StreamValue::defragment(Mover& mover) {
+  if (stream_ == nullptr || stream_->references > 1) return true;
+  mover.offer(stream_);
+  return mover.in_turn([&] { return stream_->entries.defragment(mover); },
+                       [&] { return stream_->groups.defragment(mover); },
+                       [&] { return stream_->producers.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "coterie/server/state/containers/defragment.h"
+
 namespace coterie::state {
 
 namespace {
@@ -170,6 +172,10 @@ bool StreamEntries::remove_block(StreamId base) {
   if (blocks_.find(base) == nullptr) return false;
   erase_block(blocks_.rank_of(base));
   return true;
+}
+
+bool StreamEntries::defragment(Mover& mover) {
+  return blocks_.defragment(mover, [&](StreamBlock& block) { block.packed.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -66,6 +66,8 @@ class StreamEntries {
   bool put_block(StreamBlock block);  // replaces the one with its base. False: it is malformed
   bool remove_block(StreamId base);   // false: there is none
 
+  bool defragment(Mover& mover);
+
  private:
   // The rank of the only block that can hold the id; 0 if none can.
   uint64_t block_of(StreamId id) const;

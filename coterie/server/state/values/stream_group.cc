@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/state/containers/defragment.h"
+
 namespace coterie::state {
 
 uint64_t StreamConsumer::digest() const {
@@ -111,6 +113,20 @@ uint64_t StreamGroup::digest() const {
   return digest.value();
 }
 
+bool StreamGroup::defragment(Mover& mover) {
+  const auto move_consumer = [&](StreamConsumer& one) {
+    one.name.defragment_original(mover);
+    return one.pending.defragment(mover);
+  };
+  const auto move_entry = [&](PendingEntry& one) {
+    one.consumer.follow_original(mover, [&] { return consumers_.find(one.consumer.view())->name; });
+  };
+  name.defragment(mover);
+  return mover.in_turn([&] { return consumers_.defragment(mover, move_consumer); },
+                       [&] { return pending_.defragment(mover, move_entry); },
+                       [&] { return by_delivery_.defragment(mover); });
+}
+
 StreamGroups::Change::Change(StreamGroups& groups, std::string_view name)
     : groups_(groups), group_(*groups.groups_.find_for_write(name)) {
   groups_.count_out(group_);
@@ -131,6 +147,10 @@ void StreamGroups::erase(std::string_view name) {
 uint64_t StreamGroups::heap_bytes() const {
   constexpr estimate::Tree nodes{112, 32};
   return heap_bytes_ + nodes.bytes(groups_.size());
+}
+
+bool StreamGroups::defragment(Mover& mover) {
+  return groups_.defragment(mover, [&](StreamGroup& group) { return group.defragment(mover); });
 }
 
 void StreamGroups::count_in(const StreamGroup& group) {

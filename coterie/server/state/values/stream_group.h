@@ -123,6 +123,7 @@ class StreamGroup {
   // What is added to that when a consumer gets so many entries that were not pending.
   uint64_t growth_by(std::string_view consumer_name, uint64_t entries) const;
   uint64_t digest() const;
+  bool defragment(Mover& mover);
 
  private:
   void put(const PendingEntry& entry);
@@ -162,6 +163,8 @@ class StreamGroups {
   // REQUIRES of both: it exists
   Change change(std::string_view name) { return {*this, name}; }
   void erase(std::string_view name);
+
+  bool defragment(Mover& mover);
 
   // Sums over the groups.
   uint64_t elements() const { return elements_; }

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/state/containers/defragment.h"
+
 namespace coterie::state {
 
 uint64_t StreamProducers::MessageTraits::digest(const Message& message) {
@@ -155,6 +157,24 @@ void StreamProducers::add_to(Digest& digest) const {
   digest.add(added);
   digest.add(duplicates);
   digest.add(messages_.digest());
+}
+
+bool StreamProducers::defragment(Mover& mover) {
+  const auto move_sent = [&](Sent& one) {
+    if (!one.name.has_one_twin()) return one.name.defragment(mover);
+    Message* twin = messages_.find_unshared(one.arrival);
+    one.name.defragment_with(mover, twin == nullptr ? nullptr : &twin->name);
+  };
+  const auto move_producer = [&](Producer& one) {
+    one.name.defragment_original(mover);
+    return mover.in_turn([&] { return one.sent.defragment(mover, move_sent); },
+                         [&] { return one.arrivals.defragment(mover); });
+  };
+  const auto move_message = [&](Message& one) {
+    one.producer.follow_original(mover, [&] { return producers_.find(one.producer.view())->name; });
+  };
+  return mover.in_turn([&] { return producers_.defragment(mover, move_producer); },
+                       [&] { return messages_.defragment(mover, move_message); });
 }
 
 }  // namespace coterie::state

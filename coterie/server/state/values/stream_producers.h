@@ -73,6 +73,8 @@ class StreamProducers {
   bool put(Message message);     // false: its arrival or its name is taken
   bool remove(Arrival arrival);  // false: there is none
 
+  bool defragment(Mover& mover);
+
  private:
   template <class Named>
   struct ByHashOfName {

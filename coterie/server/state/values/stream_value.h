@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "coterie/server/state/format/snapshot_format.h"
 
@@ -16,6 +16,15 @@ struct Stream;
 class StreamValue {
  public:
   static constexpr std::string_view type_name = "stream";
+
+  StreamValue() = default;
+  StreamValue(const StreamValue& other);
+  StreamValue(StreamValue&& other) noexcept : stream_(std::exchange(other.stream_, nullptr)) {}
+  StreamValue& operator=(StreamValue other) noexcept {
+    std::swap(stream_, other.stream_);
+    return *this;
+  }
+  ~StreamValue();
 
   const Stream& get() const;
   Stream& change();  // copied first, in constant time, if another value shares it
@@ -28,9 +37,12 @@ class StreamValue {
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);
+  bool defragment(Mover& mover);
 
  private:
-  std::shared_ptr<Stream> stream_;  // nullptr: never changed
+  struct Shared;
+
+  Shared* stream_ = nullptr;  // nullptr: never changed
 };
 
 }  // namespace coterie::state

@@ -41,6 +41,7 @@ class StringValue : public Bytes {
     Bytes::operator=(Bytes(in.get_bytes()));
     return true;
   }
+  bool defragment(Mover& mover) { return Bytes::defragment(mover), true; }
 };
 
 }  // namespace coterie::state

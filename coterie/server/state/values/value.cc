@@ -53,7 +53,11 @@ size_t Value::class_bytes(ValueType type) {
 }
 
 void Value::clear() {
-  if (!embedded_) with_content(*this, [](auto& content) { std::destroy_at(&content); });
+  if (!embedded_) {
+    with_content(*this, [this]<class Content>(Content& content) {
+      this->is_boxed<Content>() ? delete &content : std::destroy_at(&content);
+    });
+  }
   type_ = number_of<StringValue>();
   embedded_ = true;
   embedded_bytes_ = 0;
@@ -157,6 +161,10 @@ bool Value::read_element(snapshot::FrameReader& in) {
     return with_content(*this, [&](auto& content) { return content.read_element(in); });
   *this = in.get_bytes();
   return true;
+}
+
+bool Value::defragment(Mover& mover) {
+  return embedded_ || with_content(*this, [&](auto& content) { return content.defragment(mover); });
 }
 
 }  // namespace coterie::state

@@ -10,6 +10,7 @@
 //   digest()                         of the content, the same on every replica
 //   write_elements(first, writer)    into a snapshot, while there is room; returns how many
 //   read_element(reader)             out of one; false: it contradicts those before
+//   defragment(mover)                see containers/mover.h; the class itself may be moved by memcpy
 #pragma once
 
 #include <cstddef>
@@ -55,6 +56,7 @@ std::string_view type_name(ValueType type);  // as TYPE answers
 class Value {
  public:
   static constexpr size_t own_room_bytes = 16;  // outside a record
+  static constexpr size_t room_bytes_least = sizeof(void*);
 
   Value() = default;  // an empty string
   explicit Value(std::string_view string) { *this = string; }
@@ -95,6 +97,8 @@ class Value {
   template <class Content>
   const Content& as() const {
     if (embedded_ || type_ != number_of<Content>()) wrong_type();
+    if (is_boxed<Content>()) [[unlikely]]
+      return **std::launder(reinterpret_cast<Content* const*>(room_));
     return *std::launder(reinterpret_cast<const Content*>(room_));
   }
   template <class Content>
@@ -112,6 +116,7 @@ class Value {
   // `timed`: they are the fields of a hash, each with a deadline.
   uint64_t read_elements(snapshot::FrameReader& in, uint64_t most, bool timed);
   bool read_element(snapshot::FrameReader& in);
+  bool defragment(Mover& mover);
 
   static size_t class_bytes(ValueType type);  // the room that a value of the type needs at least
 
@@ -127,12 +132,21 @@ class Value {
       return number_of<Content, index + 1>();
     }
   }
+  // A counter's record has too little room for the class of a long string. If it grows into one, the
+  // room holds a pointer to that until the record is reallocated.
+  template <class Content>
+  bool is_boxed() const {
+    return sizeof(Content) > room_bytes_least && sizeof(Content) > room_bytes_;
+  }
   // REQUIRES: embedded_, so that there is nothing to destroy
   template <class Content>
   void emplace(Content content) {
     static_assert(sizeof(Content) <= own_room_bytes && alignof(Content) <= alignof(Value));
-    COTERIE_ASSERT(sizeof(Content) <= room_bytes_);
-    new (room_) Content(std::move(content));
+    if (is_boxed<Content>()) {
+      new (room_) Content*(new Content(std::move(content)));
+    } else {
+      new (room_) Content(std::move(content));
+    }
     type_ = number_of<Content>();
     embedded_ = false;
   }
