@@ -34,7 +34,7 @@ bool Keyspace::defragment_record(Mover& mover, uint8_t db, SharedRecord& record)
   const auto address = DeadlineIndex::address_of(record.get());
   const bool is_done = record.defragment(mover);
   if (DeadlineIndex::address_of(record.get()) == address) return is_done;
-  if (!COTERIE_MUTANT("memory-index-misses-moved-record")) follow_in_indexes(db, *record, address);
+  if (!COTERIE_MUTANT("defragmenter-forgets-deadline")) follow_in_indexes(db, *record, address);
   if (record->deadline_ms() != no_deadline) mover.count(pieces_of_search);
   if (record->has_field_deadlines()) mover.count(2 * pieces_of_search);
   return is_done;
