@@ -67,6 +67,15 @@ TEST(ProductionRaft, WrongChangesOfMembersMakeTheSimulatorFail) {
     EXPECT_TRUE(hunt(name, seeds, chosen_plan())) << name;
 }
 
+TEST(Defragmenter, WrongMovesMakeTheSimulatorFail) {
+  std::vector<uint64_t> seeds(60);
+  std::iota(seeds.begin(), seeds.end(), 1);
+  PlanOptions options = chosen_plan();
+  options.governor = true;
+  for (const char* name : {"defragmenter-forgets-deadline", "defragmenter-moves-shared-record"})
+    EXPECT_TRUE(hunt(name, seeds, options)) << name;
+}
+
 // No drawn plan restores a directory or changes the data of a replica: restore_mutants_test.cc and
 // divergence_mutants_test.cc find those bugs.
 std::vector<std::string> within_reach() {
@@ -92,6 +101,8 @@ std::vector<std::string> within_reach() {
   std::erase_if(names, [](const std::string& name) { return name.starts_with("shard-"); });
   // Nor does it reset log time: time_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("time-reset-"); });
+  // Nor does it defragment: above.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("defragmenter-"); });
   // Nor does it run a pipe: pipe_mutants_test.cc.
   std::erase_if(names, [](const std::string& name) { return name.starts_with("pipe-"); });
   // These need a change of members: below, raft_mutants_test.cc and members_mutants_test.cc.

@@ -32,7 +32,7 @@ constexpr std::string_view thread_memory =
     "coterie/client/redis_link cli/ tests/ bench/ "
     "coterie/base/payload.cc coterie/server/state/containers/reclaim.cc "
     "coterie/server/script/interpreter.cc coterie/server/script/run.h "
-    "coterie/server/state/containers/tree_digest.h";
+    "coterie/server/state/containers/tree_digest.h coterie/server/state/values/record.cc";
 constexpr std::string_view whole_project = "coterie/ cli/ tests/ bench/ examples/";
 
 enum class Match { word, call };  // a call is the word followed by `(`, and not a member's name

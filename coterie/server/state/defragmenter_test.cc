@@ -206,8 +206,7 @@ class MovingRecords : public testing::Test {
   Value some_value() {
     if (random_.chance(0.5)) return Value(std::string(random_.below(60), 'v'));
     Value value(ValueType::hash);
-    value.hash().set("f", "v", 0);
-    value.hash().set_deadline("f", 3);
+    value.hash().set("f", "v", 3);
     return value;
   }
   // It takes a copy, in which everything then expires.

@@ -20,8 +20,8 @@ uint64_t place_in_table(const KeyPlace& place) { return RecordTraits::place_of_h
 // A planted bug that leaves an entry in the index must keep its record alive, or it would only crash.
 bool leaves_entry(bool is_planted, const Record& record) {
   if (!is_planted || record.deadline_ms() == no_deadline) return false;
-  thread_local auto* const kept = new std::vector<SharedRecord>;
-  kept->emplace_back(&record);
+  alignas(SharedRecord) char never_destroyed[sizeof(SharedRecord)];
+  new (never_destroyed) SharedRecord(&record);
   return true;
 }
 
