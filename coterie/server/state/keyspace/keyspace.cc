@@ -508,7 +508,7 @@ std::pair<uint16_t, uint64_t> Keyspace::slot_of_rank(uint8_t db, uint64_t rank) 
 
 Footprint Keyspace::footprint_of(const Record& record) {
   constexpr Footprint of_any_key{64, 13}, of_deadline{32, 18};
-  constexpr uint64_t header_bytes = 24, room_bytes_least = 16, embedded_bytes_max = 1'000;
+  constexpr uint64_t header_bytes = 24, room_bytes_least = 8, embedded_bytes_max = 1'000;
   const Value& value = record.value;
   const bool has_deadline = record.deadline_ms() != no_deadline;
   Footprint sum = of_any_key + (has_deadline ? of_deadline : Footprint());
@@ -518,7 +518,7 @@ Footprint Keyspace::footprint_of(const Record& record) {
     sum.nominal += StringValue::content_bytes_of(value.string());
   } else {
     sum += value.footprint();
-    if (value.type() >= ValueType::list && value.type() <= ValueType::sorted_set) room_bytes = 8;
+    if (value.is(ValueType::string) || value.type() > ValueType::stream) room_bytes = 16;
     if (record.has_field_deadlines()) {
       const bool all_expire = value.hash().last_deadline_ms() != no_deadline;
       sum.heap += of_deadline.heap * (!all_expire ? 1 : has_deadline ? 3 : 2);
