@@ -102,10 +102,11 @@ Group requests() {
         "each nearby member is tested against every edge"},
        {"arguments", "as many as fit into a request", "", "each takes at least six bytes"},
        {"a reply",
-        bytes(reply_bytes_max) + ", or a quarter of the [memory ceiling](../operate/memory.md)",
+        "the [working memory](../operate/memory.md#the-ceiling), which is at most " +
+            bytes(reply_bytes_max),
         "error", "it is built in one piece, which blocks the node"},
        {"data that a transaction or script adds beyond the memory limit", "a quarter of the limit",
-        "[`OOM`](../reference/limits.md#memory-of-one-request)", "every node must survive it"},
+        "[`OOM`](operate/request-memory.md)", "every node must survive it"},
        {"an inline command or a header line", bytes(clients.request.inline_bytes_max),
         "protocol error, and the connection is closed", "as in Redis"},
        {"a request before `AUTH`",
@@ -151,7 +152,7 @@ Group scripts() {
        {"a script's heap; its reply",
         fmt::format("{}; {}", bytes(Limits::heap_bytes_max), bytes(Limits::heap_bytes_max)),
         "error, and the script is rolled back",
-        "memory is needed for data; at most a quarter of the memory ceiling"},
+        "memory is needed for data; at most the working memory"},
        {"the source of a script", bytes(Limits::source_bytes_max), "error",
         "other clients wait while it is compiled"},
        {"compiling a script, or running the body of a library",
@@ -249,7 +250,7 @@ Group subscriptions() {
                     state::SessionSubscribers::overhead_bytes),
         "`SUBSCRIBE` to a new one is refused",
         "every node stores the channels and patterns of all nodes, so a node also has at most its "
-        "share of the [working memory](../reference/limits.md#memory-of-one-request)"},
+        "share of the [working memory](operate/request-memory.md)"},
        {"worst-case steps to match a channel against the patterns",
         count(state::SubscriberCounts::match_steps_max), "`PUBLISH` is refused",
         "every node does the matching"},
@@ -428,7 +429,7 @@ Group documents() {
             "error, nothing is changed", "every node parses them in one piece"},
            {"steps of a command, for its [paths](json-paths.md) and its work on their matches",
             count(state::json::PathLimits::steps_max) +
-                ", or one for each 64 bytes of the [memory ceiling](../operate/memory.md)",
+                ", or one for each 16 bytes of the [working memory](../operate/memory.md)",
             "error, nothing is changed", "a path can select a value many times"}}};
 }
 
