@@ -19,8 +19,7 @@ std::string MemoryWarnings::observe(const state::State& state) {
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(
         "maxmemory{} ({} MiB) is above the {} MiB that the smallest node can safely hold: it may "
-        "run "
-        "out of memory. Lower maxmemory, or give that node more memory",
+        "run out of memory. Lower maxmemory, or give that node more memory",
         credit > 0 ? " with its memory-credit" : "", (maxmemory + credit) >> 20, ceiling >> 20);
   }
   const MemoryLevel level = state::memory_level(state.data());

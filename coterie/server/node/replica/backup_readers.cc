@@ -33,8 +33,7 @@ struct BackupReaders::Reader {
   ApplyPace::Handle pace;  // until the copy is read
 
   Index next;  // the first entry that it has not been sent; 0: not known yet
-  std::shared_ptr<bool> reads_disk =
-      std::make_shared<bool>(false);  // a read may outlast the reader
+  std::shared_ptr<bool> reads_disk = std::make_shared<bool>(false);  // a read may outlast it
   std::vector<Entry> from_disk;
 };
 

@@ -78,8 +78,7 @@ struct ClusterSettings {
   // What the data may take on the smallest voter, as the leader has found it; 0: not known. From
   // feature level 5 on (memory_limits.h).
   uint64_t memory_ceiling = 0;
-  bool ceiling_is_nominal =
-      false;  // it was set below feature level 12, which has been reached since
+  bool ceiling_is_nominal = false;  // it dates from before the cluster reached level 12
   BackupTimes backups;
   // What the flags and the file of each node said when it last started.
   std::map<NodeId, SettingValues> started_with;

@@ -83,8 +83,7 @@ class StreamGroup {
   struct DeliveryTraits {
     using Element = Delivery;
     static constexpr bool ordered = true;
-    static constexpr unsigned leaf_max =
-        63;  // with 64, the header would spill into the next size class
+    static constexpr unsigned leaf_max = 63;  // 64 would spill into the next size class
     using Probe = Delivery;
     static Probe probe(const Delivery& delivery) { return delivery; }
     static uint64_t place(const Probe& of) { return static_cast<uint64_t>(of.ms) ^ 1ULL << 63; }

@@ -46,8 +46,7 @@ struct StreamRange {
 // For the traits of trees in the order of ids (cow_tree.h).
 struct OrderedByStreamId {
   static constexpr bool ordered = true;
-  static constexpr unsigned leaf_max =
-      63;  // with 64, the header would spill into the next size class
+  static constexpr unsigned leaf_max = 63;  // 64 would spill into the next size class
   using Probe = StreamId;
   // Never falls as the id rises, and tells apart all ids that a clock gives.
   static uint64_t place(StreamId id) {

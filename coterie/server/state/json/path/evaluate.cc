@@ -80,8 +80,7 @@ class PathEvaluator {
   // Holds the values of one side of a comparison.
   struct Side {
     NodeRef single;
-    std::optional<std::deque<NodeRef>>
-        several;  // a vector would take thrice the memory as it grows
+    std::optional<std::deque<NodeRef>> several;  // a growing vector takes thrice the memory
 
     size_t size() const { return several ? several->size() : 1; }
     const NodeRef& at(size_t i) const { return several ? (*several)[i] : single; }
