@@ -308,8 +308,6 @@ struct Rehearse {
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
   // The steps are of separate commands, so large replies may be refused with an error.
   bool divisible = false;
-
-  static constexpr size_t wire_fields_min = 6;
 };
 struct Rehearsed {
   bool holds_locks = false;  // false: not on this replica, or not any more
