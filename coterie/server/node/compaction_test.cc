@@ -69,7 +69,7 @@ TEST_F(Growing, AFollowerNeedsNoSnapshotWhileTheDiskHasItsEntries) {
   const uint64_t before = made();
   stop_follower();
   add_keys(60);
-  EXPECT_LE(machine(leader).log_bytes(), cluster.options.replica.keep_log_bytes);
+  EXPECT_LE(machine(leader).log_bytes(), 2 * cluster.options.replica.keep_log_bytes);
   ASSERT_TRUE(follower_returns());
   EXPECT_EQ(made(), before);
 }

@@ -1,0 +1,65 @@
+"""A node keeps little of its log in memory: followers and restarts are served from the disk."""
+
+import os
+import unittest
+
+from harness import ClusterTest, wait_until
+
+MIB = 1 << 20
+KEYS = 100
+
+
+def fill(node, mib):
+    """Too little for a snapshot. Returns the value that all keys end with."""
+    client = node.client()
+    for _ in range(mib):
+        value = os.urandom(MIB // KEYS // 2).hex()
+        batch = client.pipeline(transaction=False)
+        for key in range(KEYS):
+            batch.set(key, value)
+        batch.execute()
+    return value
+
+
+class LogOnDisk(ClusterTest):
+    def wait_for_short_log(self, node):
+        wait_until(lambda: node.status()["log_bytes"] < 9 * MIB, f"node {node.number} to keep little log in memory")
+
+    def test_an_encrypted_log_feeds_a_follower_and_a_restart(self):
+        cluster = self.cluster(start=False)
+        key = cluster.directory / "master.key"
+        key.write_text(os.urandom(32).hex())
+        flags = ("--encryption-key-file", str(key))
+        for node in cluster.nodes:
+            node.start(*flags)
+        cluster.wait_ready()
+        leader, (behind, other) = cluster.leader(), cluster.followers()
+        behind.kill()
+        value = fill(leader, 48)
+        self.wait_for_short_log(leader)
+
+        leader.kill()
+        other.kill()
+        self.wait_for_short_log(leader.start(*flags))  # alone, it can apply nothing
+        behind.start(*flags)
+        cluster.wait_ready([leader, behind])
+        self.assertEqual(behind.client().mget(range(KEYS)), [value] * KEYS)
+        self.assertNotIn("installed", behind.log_text())
+
+    def test_the_groups_of_a_node_share_one_limit(self):
+        cluster = self.cluster(shards=8)
+        behind, (first, second) = cluster[3], cluster.nodes[:2]
+        behind.kill()
+        cluster.wait_ready([first, second])
+        value = fill(first, 48)
+        self.wait_for_short_log(first)
+
+        second.kill()  # so that nothing commits until the follower has caught up
+        behind.start()
+        cluster.wait_ready([first, behind])
+        self.assertEqual([behind.client().getdel(key) for key in range(KEYS)], [value] * KEYS)
+        self.assertNotIn("installed", behind.log_text())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
