@@ -6,16 +6,16 @@ import unittest
 from harness import ClusterTest, wait_until
 
 MIB = 1 << 20
-KEYS = 100
+KEYS = [f"{{{tag}}}" for tag in range(100)]
 
 
 def fill(node, mib):
     """Too little for a snapshot. Returns the value that all keys end with."""
     client = node.client()
     for _ in range(mib):
-        value = os.urandom(MIB // KEYS // 2).hex()
+        value = os.urandom(MIB // len(KEYS) // 2).hex()
         batch = client.pipeline(transaction=False)
-        for key in range(KEYS):
+        for key in KEYS:
             batch.set(key, value)
         batch.execute()
     return value
@@ -43,7 +43,7 @@ class LogOnDisk(ClusterTest):
         self.wait_for_short_log(leader.start(*flags))  # alone, it can apply nothing
         behind.start(*flags)
         cluster.wait_ready([leader, behind])
-        self.assertEqual(behind.client().mget(range(KEYS)), [value] * KEYS)
+        self.assertEqual(behind.client().mget(KEYS), [value] * len(KEYS))
         self.assertNotIn("installed", behind.log_text())
 
     def test_the_groups_of_a_node_share_one_limit(self):
@@ -57,7 +57,7 @@ class LogOnDisk(ClusterTest):
         second.kill()  # so that nothing commits until the follower has caught up
         behind.start()
         cluster.wait_ready([first, behind])
-        self.assertEqual([behind.client().getdel(key) for key in range(KEYS)], [value] * KEYS)
+        self.assertEqual([behind.client().getdel(key) for key in KEYS], [value] * len(KEYS))
         self.assertNotIn("installed", behind.log_text())
 
 

@@ -59,6 +59,9 @@ void Raft::read_snapshot(Progress& peer, Turn& turn) {
   }
   if (sending.reading || (sending.total_bytes > 0 && sending.sent_bytes >= sending.total_bytes))
     return;
+  // Chunks would hold up the heartbeat that shows that a follower is back, and the snapshot might be
+  // replaced meanwhile.
+  if (options_.pacing_interval.ns > 0 && !peer.recently_active && sending.acked_bytes == 0) return;
   const uint64_t window = uint64_t{options_.snapshot_chunks_max} * options_.snapshot_chunk_bytes;
   if (sending.sent_bytes - sending.acked_bytes >= window) return;
   if (waits_for_copy_rate(peer, turn.now.monotonic)) return;

@@ -63,7 +63,8 @@ void CatchUp::follow(Follower& follower, const raft::Progress& peer, const Own& 
     if (peer.match >= raft_.commit()) follower.patience_factor = 1;
   } else if (sent.point.index) {
     progress |= trusted && sent.point.index > follower.has;
-    follower.has = std::max(follower.has, sent.point.index);
+    if (peer.recently_active || sent.acked_bytes > 0)
+      follower.has = std::max(follower.has, sent.point.index);
     starts_over = sent.total_bytes == 0 && sent.point.index == follower.received.first;
     const std::pair received{sent.point.index, sent.acked_bytes};
     if (sent.acked_bytes > 0 && received > follower.received) {

@@ -50,6 +50,10 @@ const std::vector<OutOfReach>& out_of_reach() {
       {"snapshot: a received one is of no use", "all nodes are of this version"},
       {"damage found while a snapshot is read",
        "plans damage the snapshots of nodes that are down"},
+      {"follower waits for a newer snapshot",
+       "too rare: a leader cannot read back an entry that a follower needs"},
+      {"replica: a snapshot made for a follower",
+       "too rare: a leader cannot read back an entry that a follower needs"},
       {"log contradicts the snapshot and is dropped",
        "too rare: entries that were never committed reach beyond a snapshot that is sent, and the "
        "node dies before it has dropped them"},
