@@ -14,6 +14,7 @@
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/text/replies.h"
 #include "coterie/server/state/values/stream.h"
 
 namespace coterie::shard {
@@ -147,12 +148,21 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   state::ApplyEffects effects;
   state::Executor executor(scratch_, effects, this);
   state::GroupExecutor of_group(scratch_, executor);
+  constexpr uint64_t shared_growth_bytes_max = 2u << 20;
+  const uint64_t shared_bytes_max = scratch_.keyspace.memory_bytes() + shared_growth_bytes_max;
   for (const Payload& bytes : requests) {
     const auto request = state::CommandView::trusted(bytes.view());
     may_wait_ = state::command_by_number(request.command())->kind == state::CommandClass::blocking;
     activity_.origin = {{}, result_.replies.size() + 1};
     tracer_.set_origin({{}, result_.replies.size() + 1, true, request.caller().user});
     result_.replies.push_back(of_group.execute(SessionId(), 0, request));
+    if (requests.size() > 1 &&
+        (scratch_.keyspace.memory_bytes() > shared_bytes_max ||
+         state::failure_of(result_.replies.back()) == state::Failure::out_of_memory)) {
+      result_ = {};
+      result_.outgrown = true;
+      return std::move(result_);
+    }
   }
   result_.traces = tracer_.take();
   result_.reads = std::move(activity_.accesses);

@@ -52,6 +52,9 @@ struct Trial {
 };
 
 struct Rehearsed {
+  // Several requests add too much for one check of the groups' room. Nothing else is filled in.
+  bool outgrown = false;
+
   // What is missing, in the order in which it is to be asked for.
   bool needs_all = false;
   bool needs_control = false;

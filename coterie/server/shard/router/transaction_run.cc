@@ -349,7 +349,7 @@ void TransactionRun::rehearse_again() {
     rehearsed = rehearse(routing_.groups.local_state(state::control_group)->data(), known_,
                          plan_.requests, reporting());
   }
-  if (rehearsed.step_bytes > step_bytes_max)
+  if (rehearsed.outgrown || rehearsed.step_bytes > step_bytes_max)
     return fail(too_large_error("sent", step_bytes_max), true);
   if (rehearsed.is_complete()) return commit(std::move(rehearsed));
   const bool has_all = !known_.whole_groups.empty() && plan_.shown.empty();
