@@ -412,7 +412,7 @@ TEST(SlotImport, RaisesTheRevisionToThoseOfItsKeysAndCountsThemForQuotas) {
   EXPECT_EQ(own.meter()->bytes(0, 0), source.footprint());
   reclaim_all();
   give_up_slots(transfer.target, transfer.slots);
-  EXPECT_EQ(own.meter()->bytes(0, 0), 0u);
+  EXPECT_EQ(own.meter()->bytes(0, 0), Footprint());
   EXPECT_GT(reclaim_backlog(), 0u);
 }
 
