@@ -10,12 +10,7 @@
 // Read by jemalloc. Without the first, a thread that frees 8 MiB in a row gives them back to the
 // kernel itself, which holds up a turn for up to 20 ms after FLUSHALL. The second asks for huge
 // pages (docs/decisions/0030-huge-pages.md).
-// The third saves a page beside each piece of 16 KiB or more, which the estimate does not count.
-#if JEMALLOC_VERSION_MAJOR * 100 + JEMALLOC_VERSION_MINOR >= 503
-const char* malloc_conf = "oversize_threshold:0,thp:always,cache_oblivious:false";
-#else
 const char* malloc_conf = "oversize_threshold:0,thp:always";
-#endif
 
 namespace coterie::server {
 
