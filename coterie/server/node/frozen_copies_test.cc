@@ -144,7 +144,9 @@ TEST_F(ShortOfMemory, ASnapshotOnAFullDiskHoldsNothingUp) {
 }
 
 TEST_F(ShortOfMemory, AViewIsDroppedOnceItKeepsOldValues) {
-  ASSERT_THAT(*cluster.ask(leader, "view", {"open"}), ::testing::Not(::testing::StartsWith("-")));
+  const auto& open = **std::ranges::find(state::all_commands(), std::string_view("view|open"),
+                                         &state::CommandDefinition::name);
+  reply_to(leader, submit(leader, [&] { return node(leader).write(open, 0, {}); }));
   press(leader, MemoryPressure::critical);
   EXPECT_EQ(state::view_figures(state_of(leader).data()).copies, 1u);
   cluster.fill(leader, 1);
