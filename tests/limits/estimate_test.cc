@@ -45,6 +45,7 @@ std::vector<Shape> shapes() {
       {"list_long", {{"lpush K %~25", 20'000}}},
       {"list_capped", {{"lpush K %", 600}, {"ltrim K 0 511"}}},
       {"list_thinned", {{"rpush K % x x", 3'000}, {"lrem K 0 x"}}},
+      {"list_a_little_thinned", {{"rpush K % % % % % % % x x", 2'000}, {"lrem K 0 x"}}},
       {"set_of_words", {{"sadd K word%", 20}}},
       {"set_of_numbers", {{"sadd K 1000%", 100}}},
       {"set_once_wide", {{"sadd K % word 5000000000", 100}, {"srem K word 5000000000"}}},
@@ -101,7 +102,7 @@ std::string filled(std::string word, const std::string& key, int repetition) {
   return word;
 }
 
-// All keys have one slot, so the tables of the slots, which a database has only once, stay small.
+// All keys have one slot, which can be dropped without the tables that a database has only once.
 State state_of(const Shape& shape) {
   LogDriver log;
   log.acknowledge_all = true;
@@ -141,10 +142,11 @@ uint64_t bytes_in_use() {
 }
 
 double real_by_estimated(State& state) {
-  std::optional<Keyspace> keys = state.data().keyspace;
+  Keyspace keys = state.data().keyspace;
   state = State();
-  const uint64_t estimated = keys->memory_bytes(), with_keys = bytes_in_use();
-  keys.reset();
+  const uint64_t estimated = keys.memory_bytes(), with_keys = bytes_in_use();
+  const uint16_t slot = key_slot("k");
+  keys.drop_slots({&slot, 1});
   return static_cast<double>(with_keys - bytes_in_use()) / static_cast<double>(estimated);
 }
 
@@ -155,6 +157,8 @@ TEST_P(TrueEstimate, IsCloseToTheRealSize) {
   Random pieces(1);
   State loaded = load(snapshot_of(written, pieces), pieces).value();
   EXPECT_EQ(loaded.memory_bytes(), written.memory_bytes());
+  fmt::print("PIN {} {} {:.2f}\n", GetParam().name, written.memory_bytes(),
+             double(written.memory_bytes()) / double(written.nominal_bytes()));
   const double ratios[] = {real_by_estimated(written), real_by_estimated(loaded)};
   fmt::print("{}: {:.2f} as written, {:.2f} as loaded\n", GetParam().name, ratios[0], ratios[1]);
   for (const double ratio : ratios) {

@@ -194,11 +194,11 @@ struct Nodes {
   static void grow_leaf(Node*& slot, unsigned least) {
     if (slot->capacity < least) resize_leaf(slot, least);
   }
-  // Shrinks a leaf of our own that is a third empty, unless that would save little.
+  // Shrinks a leaf of our own that is a quarter empty, unless that would save little.
   static void trim_leaf(Node*& slot) {
     constexpr size_t spare_least = 2 + 128 / (place_bytes + sizeof(Element));
     const size_t spare = size_t{slot->capacity} - slot->count;
-    if (spare >= spare_least && 3 * spare >= slot->capacity && slot->count > 0)
+    if (spare >= spare_least && 4 * spare >= slot->capacity && slot->count > 0)
       resize_leaf(slot, slot->count + 1u);
   }
   static void resize_leaf(Node*& slot, unsigned least) {

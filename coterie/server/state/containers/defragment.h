@@ -115,8 +115,8 @@ bool CowTree<Traits>::defragment(Mover& mover, [[maybe_unused]] Each&& each) {
   return true;
 }
 
-template <class Packed, class Large, uintptr_t large_flag>
-Large* PackedOrLarge<Packed, Large, large_flag>::defragment(Mover& mover) {
+template <class Packed, class Large>
+Large* PackedOrLarge<Packed, Large>::defragment(Mover& mover) {
   if (is_packed()) return packed_.defragment(mover), nullptr;
   Shared* own = shared();
   if (own->references > 1) return nullptr;

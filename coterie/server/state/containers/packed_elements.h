@@ -67,6 +67,8 @@ class PackedElements {
   [[nodiscard]] bool replace_text(Cursor at, std::string_view fresh);
   void erase(Cursor at);
   void narrow() { items_.narrow(); }
+  void set_trailer(std::string_view words) { items_.set_trailer(words); }
+  std::string_view trailer() const { return items_.trailer(); }
 
   void defragment(Mover& mover) { items_.defragment(mover); }
 

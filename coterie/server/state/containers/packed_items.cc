@@ -158,7 +158,7 @@ void PackedItems::resize_gap(Cursor first, Cursor behind, size_t items, size_t b
   const std::string_view front(data(), first.offset);
   const std::string_view middle(data() + behind.offset, tags() + header.tag_bytes(first.index));
   const std::string_view back(tags() + header.tag_bytes(behind.index),
-                              tags() + header.tag_bytes(header.count));
+                              tags() + header.tag_bytes(header.count) + header.trailer_bytes());
 
   const size_t count = header.count - old_items + items;
   const size_t item_bytes = header.item_bytes - old_bytes + bytes;
@@ -180,6 +180,20 @@ void PackedItems::resize_gap(Cursor first, Cursor behind, size_t items, size_t b
   if (!grows) move_bytes(middle_to, middle);
   move_bytes(middle_to + middle.size() + header.tag_bytes(items), back);
   if (grows) move_bytes(middle_to, middle);
+}
+
+void PackedItems::set_trailer(std::string_view words) {
+  Header header = *header_;
+  header.trailer_words = static_cast<uint16_t>(words.size() / sizeof(uint64_t));
+  COTERIE_ASSERT(header.width == 0 && header.trailer_bytes() == words.size());
+  const std::string_view items(data(), tags() + header.count);
+  if (header.references > 1 || size_class(header.used_bytes()) != size_class(used_bytes())) {
+    PackedItems own(header);
+    move_bytes(own.data(), items);
+    *this = std::move(own);
+  }
+  header_->trailer_words = header.trailer_words;
+  move_bytes(data() + items.size(), words);
 }
 
 void PackedItems::put(Cursor at, const PackedItem& item) {

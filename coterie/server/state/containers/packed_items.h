@@ -2,7 +2,7 @@
 // them changes it. It holds every kind of small collection; the ideas are those of Redis' listpack
 // and intset.
 //
-//   header | the bytes of all items | a tag for each item: its size, and whether it is an integer
+//   header | the bytes of all items | a tag for each item: its size, and whether it is an integer | trailer
 //
 // The tags stand apart, so the place of an item is a sum that is taken eight tags at a time, and
 // searches can jump. Integers are little-endian two's complement, in as few bytes as they need. A
@@ -85,6 +85,12 @@ class PackedItems {
   void splice(Cursor at, uint64_t removed, std::span<const PackedItem> added, size_t text_bytes);
   // After a removal: takes the form that with_one_width() would have given to the remaining items.
   void narrow();
+  // Words of eight bytes that the owner keeps behind the items. REQUIRES: there are items, with tags
+  void set_trailer(std::string_view words);
+  std::string_view trailer() const {
+    if (header_ == nullptr) return "";
+    return {tags() + header_->tag_bytes(header_->count), header_->trailer_bytes()};
+  }
   void defragment(Mover& mover);
 
  private:
@@ -95,11 +101,15 @@ class PackedItems {
     uint16_t count = 0;
     uint16_t item_bytes = 0;
     uint16_t text_bytes = 0;
-    uint8_t width = 0;  // of every item; 0: there are tags
+    uint16_t width : 4 = 0;  // of every item; 0: there are tags
+    uint16_t trailer_words : 12 = 0;
 
     size_t tag_bytes(size_t items) const { return width == 0 ? items : 0; }
     unsigned bytes_for(const PackedItem& item) const;
-    size_t used_bytes() const { return sizeof(Header) + item_bytes + tag_bytes(count); }
+    size_t trailer_bytes() const { return trailer_words * sizeof(uint64_t); }
+    size_t used_bytes() const {
+      return sizeof(Header) + item_bytes + tag_bytes(count) + trailer_bytes();
+    }
   };
 
   // The eight bytes that end at any place behind the header, which has as many.

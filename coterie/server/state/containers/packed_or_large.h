@@ -4,7 +4,7 @@
 // Near the border the form depends on the history, so it may differ between replicas. Nothing that a
 // collection answers may depend on it (docs/decisions/0025-packed-collections.md).
 //
-//   Packed   is one pointer, in which the bit `large_flag` is never set
+//   Packed   is one aligned pointer
 //   Large    is made from a Packed, and is cheap to copy: trees (cow_tree.h) and counts
 //
 // May be moved by memmove.
@@ -21,7 +21,7 @@ namespace coterie::state {
 
 class Mover;  // mover.h
 
-template <class Packed, class Large, uintptr_t large_flag = 1>
+template <class Packed, class Large>
 class PackedOrLarge {
  public:
   PackedOrLarge() : packed_() {}
@@ -66,6 +66,7 @@ class PackedOrLarge {
   Large* defragment(Mover& mover);
 
  private:
+  static constexpr uintptr_t large_flag = 1;
   struct Shared : FromMalloc {
     uint32_t references;
     Large large;

@@ -375,10 +375,11 @@ uint64_t Keyspace::remove_expired(int64_t now_ms, uint64_t most, const Removed& 
 // Calls visit(tree, time) for each tree that the hash belongs in.
 template <class Visit>
 void Keyspace::ExpiringHashes::each_entry(const Record& record, Visit&& visit) {
-  visit(by_first_field, record.value.hash().first_deadline_ms());
+  const int64_t first_ms = record.value.hash().first_deadline_ms();
   const int64_t last_ms = record.value.hash().last_deadline_ms();
+  visit(first_ms == last_ms ? by_only_time : by_first_field, first_ms);
   if (last_ms == no_deadline) return;
-  visit(by_last_field, last_ms);
+  if (first_ms != last_ms) visit(by_last_field, last_ms);
   if (record.deadline_ms() != no_deadline)
     visit(by_last_field_and_key, std::max(last_ms, record.deadline_ms()));
 }
@@ -412,15 +413,26 @@ void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
   });
 }
 
+const DeadlineIndex& Keyspace::ExpiringHashes::next_due() const {
+  if (by_only_time.empty()) return by_first_field;
+  if (by_first_field.empty()) return by_only_time;
+  const auto first_of = [](const DeadlineIndex& index) {
+    return std::pair(index.first_ms(), index.first().key());
+  };
+  return first_of(by_only_time) < first_of(by_first_field) ? by_only_time : by_first_field;
+}
+
 uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
-  return by_last_field.passed(now_ms) - by_last_field_and_key.passed(now_ms);
+  return by_only_time.passed(now_ms) + by_last_field.passed(now_ms) -
+         by_last_field_and_key.passed(now_ms);
 }
 
 void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
                                      const Lost& on_loss, const Removed& before_loss) {
   for (uint8_t db = 0; db < databases; ++db) {
-    const auto& due = databases_[db].hashes.by_first_field;
-    while (most > 0 && !due.empty() && due.first_ms() <= now_ms) {
+    while (most > 0) {
+      const DeadlineIndex& due = databases_[db].hashes.next_due();
+      if (due.empty() || due.first_ms() > now_ms) break;
       const Bytes key(due.first().key());
       const KeyPlace place(key.view());
       if (before_loss) before_loss(db, key.view());
@@ -448,7 +460,7 @@ int64_t Keyspace::next_deadline_ms() const {
   int64_t next = no_deadline;
   for (const Database& database : databases_) {
     if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first_ms());
-    const auto& hashes = database.hashes.by_first_field;
+    const auto& hashes = database.hashes.next_due();
     if (!hashes.empty()) next = std::min(next, hashes.first_ms());
   }
   return next;
@@ -508,25 +520,16 @@ std::pair<uint16_t, uint64_t> Keyspace::slot_of_rank(uint8_t db, uint64_t rank) 
 
 Footprint Keyspace::footprint_of(const Record& record) {
   constexpr Footprint of_any_key{64, 13}, of_deadline{32, 18};
-  constexpr uint64_t header_bytes = 24, room_bytes_least = 8, embedded_bytes_max = 1'000;
-  const Value& value = record.value;
+  Footprint sum = of_any_key + record.footprint();
   const bool has_deadline = record.deadline_ms() != no_deadline;
-  Footprint sum = of_any_key + (has_deadline ? of_deadline : Footprint());
-  uint64_t room_bytes = room_bytes_least;
-  if (value.is(ValueType::string) && value.string().size() <= embedded_bytes_max) {
-    room_bytes = std::max<uint64_t>(room_bytes, value.string().size());
-    sum.nominal += StringValue::content_bytes_of(value.string());
-  } else {
-    sum += value.footprint();
-    if (value.is(ValueType::string) || value.type() > ValueType::stream) room_bytes = 16;
-    if (record.has_field_deadlines()) {
-      const bool all_expire = value.hash().last_deadline_ms() != no_deadline;
-      sum.heap += of_deadline.heap * (!all_expire ? 1 : has_deadline ? 3 : 2);
-    }
-  }
-  return sum + Footprint{StringValue::content_bytes_of(record.key()),
-                         size_class(header_bytes + room_bytes + record.key().size() +
-                                    (has_deadline ? 8 : 0))};
+  if (has_deadline) sum += of_deadline;
+  if (!record.has_field_deadlines()) return sum;
+  sum.heap += of_deadline.heap;
+  const int64_t last_ms = record.value.hash().last_deadline_ms();
+  if (last_ms == no_deadline) return sum;
+  if (last_ms != record.value.hash().first_deadline_ms()) sum.heap += of_deadline.heap;
+  if (has_deadline) sum.heap += of_deadline.heap;
+  return sum;
 }
 
 uint64_t Keyspace::page_digest(const Page& page) {

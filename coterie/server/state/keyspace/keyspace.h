@@ -222,11 +222,13 @@ class Keyspace {
   struct Directory;
   // The hashes whose fields have deadlines.
   struct ExpiringHashes {
-    DeadlineIndex by_first_field;
+    // Those whose fields all expire at one time are neither in by_first_field nor in by_last_field.
+    DeadlineIndex by_only_time, by_first_field;
     // For counting keys: those of which all fields expire; and those of them whose key expires too,
     // by the later of both times.
     DeadlineIndex by_last_field, by_last_field_and_key;
 
+    const DeadlineIndex& next_due() const;  // whichever of the first two has the earliest entry
     void insert(const Record& record);
     void erase(const Record& record);
     // Those that are absent although the deadline of their key has not passed.
@@ -241,8 +243,8 @@ class Keyspace {
     uint64_t records = 0;
     Footprint footprint;
 
-    std::array<DeadlineIndex*, 4> indexes() {
-      return {&deadlines, &hashes.by_first_field, &hashes.by_last_field,
+    std::array<DeadlineIndex*, 5> indexes() {
+      return {&deadlines, &hashes.by_only_time, &hashes.by_first_field, &hashes.by_last_field,
               &hashes.by_last_field_and_key};
     }
   };

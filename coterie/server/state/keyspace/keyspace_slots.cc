@@ -47,6 +47,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
     Database& own = databases_[db];
     const Database& other = arrived.databases_[db];
     if (!COTERIE_MUTANT("shard-adopted-keys-never-removed")) own.deadlines.merge(other.deadlines);
+    own.hashes.by_only_time.merge(other.hashes.by_only_time);
     own.hashes.by_first_field.merge(other.hashes.by_first_field);
     own.hashes.by_last_field.merge(other.hashes.by_last_field);
     own.hashes.by_last_field_and_key.merge(other.hashes.by_last_field_and_key);
@@ -61,7 +62,7 @@ void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
     for (const uint16_t slot : dropped) {
       if (own.deadlines.is_apart(slot)) {
         for (DeadlineIndex* index : own.indexes()) index->drop(slot);
-      } else if (!own.deadlines.empty() || !own.hashes.by_first_field.empty()) {
+      } else if (!own.deadlines.empty() || !own.hashes.next_due().empty()) {
         visit_slot(db, slot, 0, [&](const Record& record) {
           forget_deadline(db, record);
           forget_fields(db, record);

@@ -129,12 +129,12 @@ TEST(HashValue, ASmallOneStaysPackedWithDeadlines) {
   for (int i = 0; i < 10; ++i) hash.set("field" + std::to_string(i), "value001");
   EXPECT_EQ(hash.heap_bytes(), 192u);
   hash.set_deadline("field3", 1'000);
-  EXPECT_EQ(hash.heap_bytes(), 224u);
+  EXPECT_EQ(hash.heap_bytes(), 192u);
   hash.set("field4", std::string(128, 'x'));
   EXPECT_FALSE(hash.is_packed());
   hash.set("field4", "value001", 2'000);
   EXPECT_TRUE(hash.is_packed());
-  EXPECT_EQ(hash.heap_bytes(), 256u);
+  EXPECT_EQ(hash.heap_bytes(), 192u);
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ struct ListTraits {
   static constexpr bool ordered = false;
   static constexpr unsigned leaf_max = 126;  // a leaf takes 2 KiB, one of the allocator's sizes
   static constexpr uint64_t allowance = 16;
-  static constexpr estimate::Tree nodes = {16, 126, 112};
+  static constexpr estimate::Tree nodes = {16, 126};
   static uint64_t digest(std::string_view element) { return hash_of(element); }
   static uint64_t digest(const Bytes& element) { return digest(element.view()); }
 };

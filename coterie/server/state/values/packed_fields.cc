@@ -6,8 +6,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/state/containers/defragment.h"
-#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/values/deadlines.h"
 
 namespace coterie::state {
@@ -78,9 +76,9 @@ int64_t PackedFields::deadline_ms(size_t index) const {
 
 std::optional<bool> PackedFields::set(std::string_view field, std::string_view value,
                                       int64_t deadline_ms) {
-  Pairs& own = own_pairs();
-  const auto [place, found] = own.locate(field);
-  if (!(found ? own.replace_text(own.next_text(place), value) : own.insert(place, {field, value})))
+  const auto [place, found] = pairs_.locate(field);
+  if (!(found ? pairs_.replace_text(pairs_.next_text(place), value)
+              : pairs_.insert(place, {field, value})))
     return std::nullopt;
   if (!has_deadlines() && deadline_ms == no_deadline) return !found;
   if (!found && !COTERIE_MUTANT("packed-deadline-changes-field")) shift_indexes(index_of(place), 1);
@@ -107,40 +105,22 @@ void PackedFields::set_deadline(size_t index, int64_t deadline_ms) {
 void PackedFields::erase(Pairs::Cursor field) {
   if (has_deadlines()) set_deadline(index_of(field), no_deadline);
   shift_indexes(index_of(field), -1);
-  own_pairs().erase(field);
+  pairs_.erase(field);
 }
 
 void PackedFields::shift_indexes(size_t first, int by) {
   if (!has_deadlines()) return;
-  Bytes& own = form_.large_for_write().words;
-  for (char *at = own.mutable_data(), *end = at + own.size(); at < end; at += sizeof(uint64_t)) {
-    const auto index = load_le<uint16_t>(at);
-    store_le(at, static_cast<uint16_t>(index + by * static_cast<int>(index >= first)));
+  uint64_t all[Pairs::elements_max];
+  std::memcpy(all, words().data(), words().size());
+  const std::span shifted(all, expiring_size());
+  for (uint64_t& word : shifted) {
+    if (static_cast<uint16_t>(word) >= first) word += static_cast<uint64_t>(by);
   }
+  store(shifted);
 }
 
 void PackedFields::store(std::span<const uint64_t> fresh) {
-  if (fresh.empty()) {
-    Pairs kept = pairs();
-    form_ = {};
-    form_.packed() = std::move(kept);
-    return;
-  }
-  const std::string_view bytes(reinterpret_cast<const char*>(fresh.data()), fresh.size_bytes());
-  form_.large_for_write().words = Bytes(bytes);
-}
-
-uint64_t PackedFields::heap_bytes() const {
-  constexpr uint64_t timed_bytes = 32;
-  return pairs().heap_bytes() +
-         (has_deadlines() ? timed_bytes + estimate::slab_bytes(words().size()) : 0);
-}
-
-void PackedFields::defragment(Mover& mover) {
-  if (Timed* own = form_.defragment(mover)) {
-    own->pairs.defragment(mover);
-    own->words.defragment(mover);
-  }
+  pairs_.set_trailer({reinterpret_cast<const char*>(fresh.data()), fresh.size_bytes()});
 }
 
 }  // namespace coterie::state

@@ -11,9 +11,7 @@
 #include <span>
 #include <string_view>
 
-#include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/packed_elements.h"
-#include "coterie/server/state/containers/packed_or_large.h"
 
 namespace coterie::state {
 
@@ -26,10 +24,10 @@ class PackedFields {
     size_t index;
   };
 
-  const Pairs& pairs() const { return has_deadlines() ? form_.large().pairs : form_.packed(); }
+  const Pairs& pairs() const { return pairs_; }
   static size_t index_of(Pairs::Cursor field) { return field.index / 2; }
 
-  bool has_deadlines() const { return !form_.is_packed(); }
+  bool has_deadlines() const { return !words().empty(); }
   size_t expiring_size() const { return words().size() / sizeof(uint64_t); }
   Expiry expiry_at(uint64_t rank) const;   // by deadline. REQUIRES: rank < expiring_size()
   Indexes earliest(uint64_t count) const;  // REQUIRES: count <= expiring_size()
@@ -43,25 +41,17 @@ class PackedFields {
   void set_deadline(size_t index, int64_t deadline_ms);
   void erase(Pairs::Cursor field);
 
-  uint64_t heap_bytes() const;
-  void defragment(Mover& mover);
+  uint64_t heap_bytes() const { return pairs_.heap_bytes(); }
+  void defragment(Mover& mover) { pairs_.defragment(mover); }
 
  private:
-  struct Timed {
-    explicit Timed(Pairs all) : pairs(std::move(all)) {}
-
-    Pairs pairs;
-    Bytes words;  // one at least
-  };
-
-  std::string_view words() const { return has_deadlines() ? form_.large().words.view() : ""; }
-  Pairs& own_pairs() { return has_deadlines() ? form_.large_for_write().pairs : form_.packed(); }
+  std::string_view words() const { return pairs_.trailer(); }
   size_t rank_of(size_t index) const;  // expiring_size(): it has no deadline
   size_t rank_for(Expiry expiry) const;
   void shift_indexes(size_t first, int by);
   void store(std::span<const uint64_t> fresh);
 
-  PackedOrLarge<Pairs, Timed, 2> form_;  // the lowest bit is the hash's
+  Pairs pairs_;  // with the words as their trailer
 };
 
 }  // namespace coterie::state

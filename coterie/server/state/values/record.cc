@@ -28,8 +28,17 @@ size_t room_for(size_t needed, size_t others) {
   return std::min(whole - others, Record::embedded_bytes_max);
 }
 
+// Size classes grow apart, so two allocations can take less than one.
+bool is_embedded(size_t size, size_t others) {
+  constexpr size_t always_bytes_max = 512;
+  return size <= always_bytes_max ||
+         (size <= Record::embedded_bytes_max &&
+          size_class(others + size) <=
+              size_class(others + sizeof(StringValue)) + estimate::slab_bytes(size));
+}
+
 size_t room_for(std::string_view string, size_t others) {
-  if (string.size() > Record::embedded_bytes_max) return room_for(sizeof(StringValue), others);
+  if (!is_embedded(string.size(), others)) return room_for(sizeof(StringValue), others);
   return room_for(std::max(string.size(), Value::room_bytes_least), others);
 }
 
@@ -63,6 +72,20 @@ void Record::write_deadline(int64_t ms) {
 
 bool Record::fits_value() const {
   return room_bytes() == room_for(value, bytes_besides_room(key(), deadline_ms()));
+}
+
+Footprint Record::footprint() const {
+  const size_t others = bytes_besides_room(key(), deadline_ms());
+  const uint64_t of_key = StringValue::content_bytes_of(key());
+  if (value.is(ValueType::string)) {
+    const std::string_view string = value.string();
+    if (is_embedded(string.size(), others)) {
+      return {of_key + StringValue::content_bytes_of(string),
+              size_class(others + std::max(string.size(), Value::room_bytes_least))};
+    }
+  }
+  const bool is_one_pointer = value.type() >= ValueType::list && value.type() <= ValueType::stream;
+  return value.footprint() + Footprint{of_key, size_class(others + (is_one_pointer ? 8 : 16))};
 }
 
 Record* SharedRecord::allocate(std::string_view key, size_t room_bytes, int64_t deadline_ms,

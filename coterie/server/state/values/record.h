@@ -49,6 +49,7 @@ class Record {
   bool expired(int64_t now_ms) const { return end_ms() <= now_ms; }
   // False: the value has grown or shrunk, and a record of another size would serve it better.
   bool fits_value() const;
+  Footprint footprint() const;  // with its value, once it fits. So its layout is format
 
   Revision revision;       // of the command that changed it last
   mutable KeyUsage usage;  // not replicated
