@@ -482,7 +482,7 @@ void Node::change_at(std::span<const uint32_t> location, void* call, ChangeNode 
 Weight Node::weight() const {
   if (is_packed())
     return weight_of_container(PackedContainer(packed_bytes()).weight_of_children(),
-                               PackedBlock::heap_bytes(plain_.size));
+                               PackedBlock::heap_bytes(packed_bytes().size()));
   if (is_tree())
     return weight_of_container(plain_.container->sum(), heap_bytes_of_tree(kind(), size()));
   if (is(Kind::string)) {
@@ -556,7 +556,7 @@ uint32_t Node::shared_run(uint32_t rank, const Node& other, uint32_t other_rank)
 bool Node::defragment(Mover& mover) {
   if (is_short_string()) return string_.defragment(mover), true;
   if (is_in_block() && plain_.block->references == 1)
-    mover.offer(plain_.block, sizeof(PackedBlock) + plain_.block->size);
+    mover.offer(plain_.block, PackedBlock::heap_bytes(plain_.block->size));
   if (counted() == nullptr || counted()->references > 1) return true;
   if (tag() == Tag::long_string) {
     mover.offer(plain_.container, sizeof(LongString));

@@ -168,7 +168,7 @@ class Node {
       Container* container;  // nullptr: it has no children
       PackedBlock* block;
     };
-    uint16_t offset = 0, size = 0;  // within the block
+    uint16_t offset = 0, size = 0;  // of a part of the block. Offset 0: all of it
     uint8_t text_bytes = 4;         // of what is no container
     uint8_t unused[2] = {};
     Tag tag = Tag::null;
@@ -226,6 +226,9 @@ class Node {
   // False: the result is too large to be packed, and nothing is changed. REQUIRES: it is no tree
   bool splice(uint32_t rank, bool removes, const std::string_view* name, const Node* added);
   void change_packed(std::span<const uint32_t> location, void* call, ChangeNode on_node);
+  // Puts `fresh` in the place of the bytes `old`. False: a container around them needs another layout.
+  bool overwrite(std::span<const uint32_t> location, std::string_view old, const Weight& old_weight,
+                 const Node& fresh);
   void replace_packed(std::span<const uint32_t> location, Node fresh);
 
   union {

@@ -1,18 +1,19 @@
 // What a Node does while it is packed (packed.h). Its strings and containers are views that share its
-// block. A change makes a new block for each packed level, unless it can overwrite the old value.
+// block. A change moves the bytes behind it and updates the counts around it. Only if those need
+// another layout is each level made anew.
 #include <algorithm>
 #include <bit>
-#include <new>
+#include <cstring>
 
 #include "coterie/base/assert.h"
-#include "coterie/base/out_of_memory.h"
 #include "coterie/server/state/json/node.h"
 #include "coterie/server/state/json/packed.h"
 
 namespace coterie::state::json {
 
 std::string_view Node::packed_bytes() const {
-  return {plain_.block->bytes() + plain_.offset, plain_.size};
+  return {plain_.block->bytes() + plain_.offset,
+          plain_.offset > 0 ? plain_.size : plain_.block->size};
 }
 
 bool Node::is_part_of_block() const { return is_in_block() && plain_.offset > 0; }
@@ -96,8 +97,7 @@ void Node::detach() {
   Node own;
   own.plain_ = plain_;
   own.plain_.offset = 0;
-  own.plain_.block =
-      new (allocate_or_stop(sizeof(PackedBlock) + plain_.size)) PackedBlock{.size = plain_.size};
+  own.plain_.block = PackedBlock::make(plain_.size);
   std::ranges::copy(packed_bytes(), own.plain_.block->bytes());
   swap(own);
 }
@@ -130,6 +130,7 @@ bool Node::splice(uint32_t rank, bool removes, const std::string_view* name, con
 }
 
 void Node::change_packed(std::span<const uint32_t> location, void* call, ChangeNode on_node) {
+  detach();
   std::string_view old = packed_bytes();
   for (const uint32_t rank : location) {
     const PackedContainer level(old);
@@ -139,14 +140,53 @@ void Node::change_packed(std::span<const uint32_t> location, void* call, ChangeN
   Node target = *NodeRef(decode(old));
   const Weight before = target.weight();
   on_node(call, target);
-  PackedBlock& block = *plain_.block;
-  if (!must_be_copied(block.references) && target.weight() == before) {
-    if (const PackedValue value(target); value.size() == old.size()) {
-      block.digest_known = false;
-      return value.write(block.bytes() + (old.data() - block.bytes()));
+  if (target.is_tree() || !overwrite(location, old, before, target))
+    replace_packed(location, std::move(target));
+}
+
+bool Node::overwrite(std::span<const uint32_t> location, std::string_view old,
+                     const Weight& old_weight, const Node& fresh) {
+  const PackedValue value(fresh);
+  const PackedGrowth growth(old_weight, old.size(), fresh.weight(), value.size());
+  const std::string_view whole = packed_bytes();
+  const auto each_level = [&](auto call) {
+    if ((growth.nodes | growth.text | growth.allowances | growth.bytes) == 0) return true;
+    std::string_view bytes = whole;
+    for (const uint32_t rank : location) {
+      const PackedContainer level(bytes);
+      const ptrdiff_t offset = bytes.data() - whole.data();
+      bytes = level.value(rank);
+      if (!call(level, offset, rank)) return false;
     }
+    return true;
+  };
+  if (!each_level([&](const PackedContainer& level, ptrdiff_t, uint32_t) {
+        return level.keeps_layout(growth);
+      }))
+    return false;
+
+  const auto front = static_cast<size_t>(old.data() - whole.data());
+  const std::string_view back = whole.substr(front + old.size());
+  const size_t size = front + value.size() + back.size();
+  Node kept;  // the old block
+  const uint32_t references = plain_.block->references;
+  if (size == whole.size() ? must_be_copied(references)
+                           : references > 1 || PackedBlock::heap_bytes(size) !=
+                                                   PackedBlock::heap_bytes(whole.size())) {
+    kept.plain_ = plain_;
+    plain_.block = PackedBlock::make(size);
+    std::memcpy(plain_.block->bytes(), whole.data(), front);
   }
-  replace_packed(location, std::move(target));
+  char* const out = plain_.block->bytes();
+  each_level([&](const PackedContainer& level, ptrdiff_t offset, uint32_t rank) {
+    return level.note_growth(out + offset, rank, growth), true;
+  });
+  if (char* const to = out + front + value.size(); to != back.data())
+    std::memmove(to, back.data(), back.size());
+  value.write(out + front);
+  plain_.block->size = static_cast<uint16_t>(size);
+  plain_.block->digest_known = false;
+  return true;
 }
 
 void Node::replace_packed(std::span<const uint32_t> location, Node fresh) {

@@ -28,7 +28,29 @@ std::optional<int64_t> ten_thousandths_of(double real) {
   return scaled;
 }
 
+uint64_t allowances_in(const Weight& weight) {
+  return (weight.content_bytes - weight.text_bytes - weight.nodes * node_allowance) /
+         member_allowance;
+}
+
+// No other count is above that of the text.
+size_t width_of_counts(uint64_t text_bytes, uint64_t item_bytes) {
+  return text_bytes <= UINT8_MAX && item_bytes <= UINT8_MAX ? 1 : 2;
+}
+
 }  // namespace
+
+PackedBlock* PackedBlock::make(size_t bytes) {
+  return new (allocate_or_stop(heap_bytes(bytes)))
+      PackedBlock{.size = static_cast<uint16_t>(bytes)};
+}
+
+PackedGrowth::PackedGrowth(const Weight& before, size_t bytes_before, const Weight& after,
+                           size_t bytes_after)
+    : nodes(static_cast<int>(after.nodes - before.nodes)),
+      text(static_cast<int>(after.text_bytes - before.text_bytes)),
+      allowances(static_cast<int>(allowances_in(after) - allowances_in(before))),
+      bytes(static_cast<int>(bytes_after - bytes_before)) {}
 
 PackedValue::PackedValue(const Node& node) {
   using Tag = Node::Tag;
@@ -86,15 +108,32 @@ std::optional<uint32_t> PackedContainer::rank_of(std::string_view sought) const 
   return std::nullopt;
 }
 
-// No count is above that of the text.
+bool PackedContainer::keeps_layout(const PackedGrowth& growth) const {
+  const uint64_t text = count(text_at) + static_cast<uint64_t>(growth.text);
+  return PackedWriter::fits({.text_bytes = text}) &&
+         width_of_counts(text, body_.size() + static_cast<uint64_t>(growth.bytes)) == width_;
+}
+
+void PackedContainer::note_growth(char* bytes, uint32_t rank, PackedGrowth growth) const {
+  const auto add = [counts = bytes + 1, is_wide = width_ == 2](size_t at, int more) {
+    if (!is_wide) return void(counts[at] = static_cast<char>(counts[at] + more));
+    store_le(counts + 2 * at, static_cast<uint16_t>(load_le<uint16_t>(counts + 2 * at) + more));
+  };
+  add(nodes_at, growth.nodes);
+  add(text_at, growth.text);
+  add(allowances_at, growth.allowances);
+  if (growth.bytes == 0) return;
+  for (uint32_t index = (rank + 1) * arity_, end = items_; index < end; ++index)
+    add(children_at + index, growth.bytes);
+}
+
 PackedWriter::PackedWriter(Kind kind, const Weight& of_children, uint32_t items, size_t item_bytes)
-    : width_(of_children.text_bytes <= UINT8_MAX && item_bytes <= UINT8_MAX ? 1 : 2) {
+    : width_(width_of_counts(of_children.text_bytes, item_bytes)) {
   const bool is_array = kind == Kind::array;
   const size_t head_bytes = 1 + (PackedContainer::children_at + items) * width_;
   const auto size = static_cast<uint16_t>(head_bytes + item_bytes);
-  auto* block = new (allocate_or_stop(sizeof(PackedBlock) + size)) PackedBlock{.size = size};
+  PackedBlock* block = PackedBlock::make(size);
   made_.plain_.block = block;
-  made_.plain_.size = size;
   made_.plain_.tag = is_array ? Node::Tag::packed_array : Node::Tag::packed_object;
   counts_ = block->bytes() + 1;
   body_ = block->bytes() + head_bytes;
@@ -102,11 +141,9 @@ PackedWriter::PackedWriter(Kind kind, const Weight& of_children, uint32_t items,
   const PackedCode narrow = is_array ? PackedCode::array : PackedCode::object;
   const PackedCode wide = is_array ? PackedCode::wide_array : PackedCode::wide_object;
   *block->bytes() = static_cast<char>(width_ == 1 ? narrow : wide);
-  const uint64_t allowances =
-      of_children.content_bytes - of_children.text_bytes - of_children.nodes * node_allowance;
   put_count(PackedContainer::nodes_at, of_children.nodes);
   put_count(PackedContainer::text_at, of_children.text_bytes);
-  put_count(PackedContainer::allowances_at, allowances / member_allowance);
+  put_count(PackedContainer::allowances_at, allowances_in(of_children));
   put_count(PackedContainer::children_at, is_array ? items : items / 2);
 }
 

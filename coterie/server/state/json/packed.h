@@ -48,6 +48,7 @@ struct PackedBlock {
   bool digest_known = false;
   uint64_t digest = 0;
 
+  static PackedBlock* make(size_t bytes);  // with the room of its whole size class
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
   static size_t heap_bytes(size_t bytes) { return size_class(sizeof(PackedBlock) + bytes); }
 };
@@ -68,6 +69,13 @@ class PackedValue {
   unsigned number_bytes_ = 0;
   uint64_t number_ = 0;
   std::string_view rest_;
+};
+
+// What replacing a value adds to the counts of each container around it.
+struct PackedGrowth {
+  PackedGrowth(const Weight& before, size_t bytes_before, const Weight& after, size_t bytes_after);
+
+  int nodes, text, allowances, bytes;
 };
 
 class PackedContainer {
@@ -93,6 +101,11 @@ class PackedContainer {
     if (index == items_) return static_cast<uint32_t>(body_.size());
     return index == 0 ? 0 : count(children_at + index);
   }
+
+  bool keeps_layout(const PackedGrowth& growth) const;  // it stays packed, and its counts as wide
+  // Updates the counts for growth within the child at a rank. `bytes`: the start of this container, or
+  // of a copy of it. REQUIRES: keeps_layout(growth)
+  void note_growth(char* bytes, uint32_t rank, PackedGrowth growth) const;
 
  private:
   friend class PackedWriter;

@@ -65,9 +65,10 @@ bool HashValue::Trees::set(std::string_view field, std::string_view value, int64
 }
 
 HashValue::Part::Part(const HashValue& hash, bool expiring) : hash_(hash), expiring_(expiring) {
-  if (!hash.is_packed()) return;
-  indexes_ = hash.fields().earliest(hash.expiring_size());
-  if (!expiring) indexes_.flip();
+  if (!hash.is_packed() || size() == 0) return;
+  const bool is_all = size() == hash.size();
+  if (!is_all) indexes_ = hash.fields().earliest(hash.expiring_size());
+  if (is_all || !expiring) indexes_.flip();
 }
 
 uint64_t HashValue::Part::size() const {

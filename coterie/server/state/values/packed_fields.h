@@ -35,7 +35,7 @@ class PackedFields {
   bool is_expired(size_t index, int64_t now_ms) const;
   int64_t deadline_ms(size_t index) const;  // no_deadline: it has none
 
-  // Changes. REQUIRES: no views into this; a deadline is no_deadline, or positive and below 2^48.
+  // Changes. REQUIRES: no views into this; a deadline is no_deadline, or from 0 to 2^48 - 1.
   // Whether the field is new. None: it would exceed a limit, and nothing is changed.
   std::optional<bool> set(std::string_view field, std::string_view value, int64_t deadline_ms);
   void set_deadline(size_t index, int64_t deadline_ms);
