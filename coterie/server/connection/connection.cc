@@ -28,6 +28,11 @@ std::string parsing_error(const Logins& logins, const std::string& error) {
   return "ERR " + error;
 }
 
+// The writes that make up the load may themselves be waiting for a backup to be read.
+bool waits_for_load(const Services& services, const ClientInfo& client) {
+  return services.scheduler().overloaded() && !client.reads_backup;
+}
+
 }  // namespace
 
 Connection::Connection(Services& services, ClientInfo info, StreamHost& host)
@@ -56,7 +61,7 @@ void Connection::on_disconnect() {
 }
 
 bool Connection::wants_input() const {
-  if (ending_ || closed_ || end_of_input_ || services_.scheduler().overloaded()) return false;
+  if (ending_ || closed_ || end_of_input_ || waits_for_load(services_, info_)) return false;
   // What it waits for may be done by its own client, once all that follows here is written.
   if (pipeline_.blocked()) return true;
   if (is_throttled(info_)) return false;
@@ -180,7 +185,7 @@ bool Connection::lacks_room_for_replies() {
 }
 
 void Connection::ask_recalled() {
-  while (pipeline_.has_recalled() && !services_.scheduler().overloaded() &&
+  while (pipeline_.has_recalled() && !waits_for_load(services_, info_) &&
          pipeline_.expected_bytes() < services_.limits().output.window_bytes &&
          !lacks_room_for_replies())
     pipeline_.ask_next_recalled();
@@ -202,9 +207,9 @@ void Connection::process() {
       wait_ = Wait::output;
       break;
     }
-    if (services_.scheduler().overloaded() || !pipeline_.has_room(services_.limits())) {
+    if (waits_for_load(services_, info_) || !pipeline_.has_room(services_.limits())) {
       if (parser_.waiting_bytes() > 0)
-        wait_ = services_.scheduler().overloaded() ? Wait::load : Wait::replies;
+        wait_ = waits_for_load(services_, info_) ? Wait::load : Wait::replies;
       break;
     }
     if (!info_.authenticated) parser_.set_authenticated(services_.logins().may_need_no_auth(*this));

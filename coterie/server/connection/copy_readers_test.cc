@@ -1,8 +1,7 @@
-// An RDB file gives way when memory is short.
-#include "coterie/server/connection/clients/rdb_transfer.h"
-
+// The clients that read a frozen copy, while memory is short.
 #include <gmock/gmock.h>
 
+#include "coterie/server/connection/clients/rdb_transfer.h"
 #include "coterie/server/connection/testing/test_answers.h"
 
 namespace coterie::server {
@@ -36,6 +35,17 @@ TEST(RdbTransfer, EndsUnderCriticalPressure) {
   exporting.hub.turn({});
   EXPECT_FALSE(exporting.is_sending());
   EXPECT_TRUE(exporting.reader.closed());
+}
+
+TEST(BackupClient, IsServedWhileTheWritersWait) {
+  FakeNode busy;
+  TestClient backup(busy.hub), other(busy.hub);
+  backup.connection().info().reads_backup = true;
+  busy.gateway.pending = UINT64_MAX;
+  busy.hub.turn({});
+  EXPECT_FALSE(other.connection().wants_input());
+  EXPECT_TRUE(backup.connection().wants_input());
+  EXPECT_EQ(backup.call({"PING"}), "+PONG\r\n");
 }
 
 }  // namespace
