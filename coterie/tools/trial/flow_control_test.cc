@@ -224,8 +224,11 @@ TEST(BackPressure, TheLeaderPacesWritesAtOlderLevelsToo) {
 TEST(BackPressure, ClientsThatKeepReadingGetAllTheirLargeReplies) {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     for (const FlowCluster cluster : {FlowCluster{3, 0, seed}, {3, 3, seed}, {5, 3, seed}}) {
-      for (const Readers readers :
-           {Readers{.keys = 1}, {}, {.writes_between = true}, {.clients = 40, .reads = 8}}) {
+      for (const Readers readers : {Readers{.keys = 1},
+                                    {},
+                                    {.writes_between = true},
+                                    {.clients = 40, .reads = 8},
+                                    {.clients = 20, .reads = 16, .writes_between = true}}) {
         EXPECT_EQ(large_reads(cluster, readers), "")
             << cluster.text() << ", " << readers.clients << " clients, " << readers.keys
             << " keys, mixed " << readers.writes_between;

@@ -194,11 +194,11 @@ struct Readers {
 inline std::string large_reads(const FlowCluster& cluster, const Readers& readers) {
   const auto value = [](size_t key) { return std::string(100'000, static_cast<char>('a' + key)); };
   FlowRun run(cluster);
-  FlowRun::Talk setup;
+  FlowRun::Talk setup{.node = 1 + cluster.seed % cluster.nodes};
   for (size_t key = 0; key < readers.keys; ++key)
     setup.add({"SET", std::to_string(key), value(key)});
   if (std::string wrong = run.hold({setup}, seconds(5)); !wrong.empty()) return wrong;
-  std::vector<FlowRun::Talk> talks(readers.clients, {.node = 1 + cluster.seed % cluster.nodes});
+  std::vector<FlowRun::Talk> talks(readers.clients, {.node = setup.node});
   for (size_t i = 0; i < readers.clients * readers.reads; ++i) {
     FlowRun::Talk& talk = talks[i / readers.reads];
     const size_t key = i % readers.keys;
@@ -207,7 +207,7 @@ inline std::string large_reads(const FlowCluster& cluster, const Readers& reader
       talk.add({"INCR", fmt::format("n{}", i / readers.reads)},
                fmt::format(":{}\r\n", i % readers.reads + 1));
   }
-  return run.hold(talks, seconds(60), 8'000 / readers.clients);
+  return run.hold(talks, seconds(60), 20'000 / readers.clients);
 }
 
 // The replies fit, but the requests behind them do not.

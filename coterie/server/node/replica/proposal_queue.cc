@@ -50,8 +50,7 @@ Result<void> ProposalQueue::take(NodeId from, bool own, const Forward& forward,
       Expected& expected = found->second;
       while (!expected.in_log.empty() && expected.in_log.front().index <= state.applied())
         expected.in_log.pop_front();
-      if (header.count > 0 && header.first_number < expected.number)
-        take_again_what_was_passed_over(header.session, expected, state);
+      if (header.count > 0) take_again_what_was_passed_over(header.session, expected, state);
       if (header.count > 0 && header.first_number > expected.number &&
           !COTERIE_MUTANT("gap-applied")) {
         COTERIE_COVERAGE_MARK("proposals: a gap refused");

@@ -31,5 +31,24 @@ TEST(ProposalQueue, TakesInAgainWhatWasLostWithItsLeadership) {
   EXPECT_TRUE(takes());
 }
 
+TEST(ProposalQueue, RefusesWhatFollowsARequestThatWasPassedOver) {
+  state::LogDriver log;
+  const SessionId session = log.open(1);
+  ProposalQueue queue;
+  std::vector<ForwardRefused> refusals;
+  for (const uint64_t number : {1u, 2u}) {
+    const std::string block = state::block_of({.session = session, .first_number = number},
+                                              {state::encoded({"GET", "key"})});
+    ASSERT_TRUE(
+        queue.take(NodeId(1), true, {GroupId(1), 1, Payload::copy_of(block)}, log.state, refusals));
+    PayloadBuilder body;
+    std::set<NodeId> from;
+    queue.fill(body, 1'000, log.state.applied().next(), from);
+    log.stamp(log.now_ms);  // that entry does not advance the session
+  }
+  ASSERT_EQ(refusals.size(), 1u);
+  EXPECT_EQ(refusals[0].expected, 1u);
+}
+
 }  // namespace
 }  // namespace coterie::node

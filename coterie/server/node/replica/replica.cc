@@ -331,6 +331,8 @@ void Replica::apply(const Entry& entry) {
   for (const state::SessionReply& reply : applied_.replies) session_.replied(reply, now);
   for (SessionId closed : applied_.closed) session_.closed(closed);
   for (const state::SessionOpened& opened : applied_.opened) session_.opened(opened);
+  if (const auto own = core_.state.session(session_.id()); own && own->replies_full)
+    session_.advanced(core_.state, now);  // the next entry may hide that
   for (NodeId node : applied_.unblocked) notify_follower(node);
   if (applied_.users_changed) users_changed_at_ = std::max(users_changed_at_, entry.index);
   if (!applied_.published.empty() || applied_.users_changed) notify_followers();

@@ -384,6 +384,7 @@ void Session::replied(const state::SessionReply& reply, Now now) {
     waiting_.erase(waiting);
     return;
   }
+  if (reply.number > last_applied_) replies_full_ = false;
   last_applied_ = std::max(last_applied_, reply.number);
   Request* request = find(reply.number);
   if (request == nullptr || request->answered) return;
@@ -408,7 +409,8 @@ void Session::advanced(const state::State& state, Now now) {
 }
 
 void Session::advanced(uint64_t last_applied, bool replies_full, Now now) {
-  replies_full_ = replies_full;
+  // A later block can have emptied the window, but what was passed over must still be sent again.
+  replies_full_ = replies_full || (replies_full_ && last_applied <= last_applied_);
   if (last_applied < first_number_) return;
   if (last_applied > last_applied_) progress_ = now.monotonic;
   last_applied_ = std::max(last_applied_, last_applied);

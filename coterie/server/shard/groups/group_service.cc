@@ -315,6 +315,8 @@ void GroupService::applied(const state::State& state, const state::ApplyEffects&
       if (opened.session != stream.told.session) stream.told = {opened.session};
       add_event(stream, opened);
     }
+    if (const auto session = state.session(stream.told.session); session && session->replies_full)
+      tell_progress(stream);  // the next entry may hide that
   }
 }
 
