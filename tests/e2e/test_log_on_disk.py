@@ -6,7 +6,7 @@ import unittest
 from harness import ClusterTest, wait_until
 
 MIB = 1 << 20
-KEYS = [f"{{{tag}}}" for tag in range(100)]
+KEYS = [f"key{number}" for number in range(32)]
 
 
 def fill(node, mib):
@@ -14,10 +14,8 @@ def fill(node, mib):
     client = node.client()
     for _ in range(mib):
         value = os.urandom(MIB // len(KEYS) // 2).hex()
-        batch = client.pipeline(transaction=False)
         for key in KEYS:
-            batch.set(key, value)
-        batch.execute()
+            client.set(key, value)
     return value
 
 

@@ -61,7 +61,10 @@ void LogWindow::unload() {
     const Index end =
         std::min({raft.durable_index().next(), raft.last_index(), first + entries_unloaded_a_turn});
     for (; first < end && bytes > (first < in_demand ? usual : limit); first = first.next()) {
-      if (COTERIE_MUTANT("needed-log-stays-in-memory") && first >= in_demand) break;
+      if (COTERIE_MUTANT("needed-log-stays-in-memory") &&
+          std::ranges::any_of(raft.progress(),
+                              [&](const auto& peer) { return peer.second.match < first; }))
+        break;
       bytes -= raft.entry_at(first)->bytes.size() + bytes_beside_an_entry;
     }
     if (first > raft.first_index()) raft.unload_before(first);
