@@ -6,7 +6,7 @@ import redis
 from harness import ClusterTest, wait_until
 
 MIB = 1 << 20
-VALUE = "v" * 16_384  # its size class is a quarter larger
+VALUE = "v" * 16_384  # it really takes half as much again
 
 
 class Estimate(ClusterTest):
@@ -14,7 +14,7 @@ class Estimate(ClusterTest):
         client = self.cluster(1, ["--maxmemory", "1gb"], shards=shards)[1].client()
         wait_until(lambda: client.info("memory")["maxmemory"], "the limit")
         # Sparse bitmaps count in full and take almost nothing. They all go to one group.
-        for number in range(24 // max(shards, 1)):
+        for number in range(21 // max(shards, 1)):
             client.setbit(f"{{tag}}{number}", 8 * 40 * MIB, 1)
         wait_until(lambda: client.info("memory")["used_memory"] > 0.9 * 1024 * MIB, "the alert")
         with self.assertRaisesRegex(redis.ResponseError, "maxmemory"):

@@ -32,6 +32,7 @@ std::vector<Shape> shapes() {
       {"string_64", {{"set K ~64"}}},
       {"string_1000", {{"set K ~1000"}}},
       {"string_1024", {{"set K ~1024"}}},
+      {"string_15k", {{"set K ~15000"}}},
       {"string_16k", {{"set K ~16384"}}},
       {"string_appended", {{"append K ~100", 38}}},
       {"string_shortened", {{"set K ~2100"}, {"set K ~2000"}}},
@@ -63,6 +64,7 @@ std::vector<Shape> shapes() {
       {"hash_10", {{"hset K field% value%", 10}}},
       {"hash_of_numbers", {{"hset K % 10%", 100}}},
       {"hash_with_a_long_value", {{"hset K field% value%", 10}, {"hset K text ~500"}}},
+      {"hash_fully_packed", {{"hset K %~10 ~20", 500}}},
       {"hash_large", {{"hset K field% ~30", 20'000}}},
       {"hash_thinned", {{"hset K a% 1 b% 1 c% 1", 4'000}, {"hdel K a% b%", 4'000}}},
       {"hash_once_large", {{"hset K % value", 600}, {"hdel K %", 400}}},
@@ -71,6 +73,8 @@ std::vector<Shape> shapes() {
       {"hash_large_with_deadlines", {{"hsetex K ex 1000% fields 1 field% value", 5'000}}},
       {"document_tiny", {{R"(json.set K $ {"a":1})"}}},
       {"document_1k", {{"json.set K $ []"}, {order, 16}}},
+      {"document_with_a_long_text",
+       {{"json.set K $ \"\""}, {R"(json.strappend K $ "fifteen-letters")", 1'000}}},
       {"document_large", {{"json.set K $ []"}, {order, 5'000}}},
       {"document_once_large", {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
       {"stream_of_one", {{"xadd K * field value"}}},
@@ -138,7 +142,13 @@ uint64_t bytes_in_use() {
     std::vector<Payload> slabs(1'024);
     for (Payload& slab : slabs) slab = Payload::copy_of(std::string(size, 'x'));
   }
-  return counter("thread.allocated") - counter("thread.deallocated");
+  uint64_t epoch = 1;
+  EXPECT_EQ(mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0), 0);
+  EXPECT_EQ(mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch), 0);
+  // Each large allocation has a page beside it. Arena 4096 stands for all.
+  const uint64_t large =
+      counter("stats.arenas.4096.large.nmalloc") - counter("stats.arenas.4096.large.ndalloc");
+  return counter("thread.allocated") - counter("thread.deallocated") + large * 4'096;
 }
 
 double real_by_estimated(State& state) {

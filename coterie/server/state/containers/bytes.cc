@@ -92,9 +92,9 @@ void Bytes::append(std::string_view more) {
   }
   if (is_long() && new_size <= own_room()) return write_from(old_size, more);
   // With the rest of its size class as room, so that many small appends cost little each.
-  size_t room = estimate::slab_bytes(new_size) - sizeof(Slab);
-  if (room >= shared_reply_bytes_least) room -= first_line_room + line_end.size();
-  Bytes larger = with_room_for(room);
+  const bool framed = sizeof(Slab) + new_size > shared_reply_bytes_least;
+  const size_t others = sizeof(Slab) + (framed ? first_line_room + line_end.size() : 0);
+  Bytes larger = with_room_for(size_class(others + new_size) - others);
   larger.write_from(0, view());
   larger.write_from(old_size, more);  // it may lie within the old bytes
   swap(larger);

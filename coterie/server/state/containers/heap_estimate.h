@@ -8,9 +8,15 @@
 
 namespace coterie::state::estimate {
 
+// Of one allocation. jemalloc puts a page beside a large one, which its own figures leave out.
+constexpr uint64_t piece_bytes(uint64_t size) {
+  const uint64_t rounded = size_class(size);
+  return rounded < 16'384 ? rounded : rounded + 4'096;
+}
+
 // What a Bytes of this size takes beside its own 16 bytes.
 constexpr uint64_t slab_bytes(uint64_t size) {
-  return size <= 15 ? 0 : size_class(size + (size < 4'096 ? 8 : 26));
+  return size <= 15 ? 0 : piece_bytes(size + (size < 4'096 ? 8 : 26));
 }
 
 // The nodes of a CowTree.

@@ -18,7 +18,7 @@
 #include <utility>
 
 #include "coterie/server/state/containers/element_text.h"
-#include "coterie/server/state/containers/size_class.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 
 namespace coterie::state {
 
@@ -60,7 +60,7 @@ class PackedItems {
   size_t size() const { return end().index; }
   size_t text_bytes() const { return header_ == nullptr ? 0 : header_->text_bytes; }
   size_t used_bytes() const { return header_ == nullptr ? 0 : header_->used_bytes(); }
-  size_t heap_bytes() const { return size() == 0 ? 0 : size_class(used_bytes()); }
+  size_t heap_bytes() const { return size() == 0 ? 0 : estimate::piece_bytes(used_bytes()); }
 
   Cursor end() const {
     return header_ == nullptr ? Cursor() : Cursor{header_->count, header_->item_bytes};

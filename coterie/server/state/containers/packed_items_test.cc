@@ -110,7 +110,7 @@ void expect_packed_up_to(uint64_t most, size_t text_bytes, Add add) {
 }
 
 TEST(PackedElements, HoldCollectionsUpToEachLimit) {
-  constexpr std::pair<uint64_t, size_t> limits[] = {{512, 4}, {128, 64}, {64, 127}, {0, 128}};
+  constexpr std::pair<uint64_t, size_t> limits[] = {{528, 4}, {132, 64}, {66, 127}, {0, 128}};
   for (const auto& [most, bytes] : limits) {
     expect_packed_up_to<ListValue>(most, bytes,
                                    [](auto& list, auto& text) { list.push_back(text); });

@@ -14,7 +14,7 @@ namespace {
 class MemoryCredit : public ::testing::Test {
  protected:
   // How many strings of 16 KiB fit into a million bytes, with the one that crosses the limit.
-  static constexpr int by_old_estimate = 61, by_true_estimate = 49;
+  static constexpr int by_old_estimate = 61, by_true_estimate = 41;
 
   MemoryCredit() {
     log.feature_level = 11;

@@ -110,7 +110,7 @@ TEST_F(MemoryLimits, TheCeilingHoldsWithoutMaxmemoryAndComesThroughASnapshot) {
   set_ceiling(8 * mib);
   Random random(1);
   log.state = *load(snapshot_of(log.state, random), random);
-  EXPECT_EQ(refused_of_pipeline(bitmaps(32)), 24u);
+  EXPECT_EQ(refused_of_pipeline(bitmaps(32)), 25u);  // each takes a size class of 1.25 MiB
   EXPECT_THAT(run({"ONCE", "c", "1", "SET", "a", "1"}), HasSubstr("memory ceiling"));
   EXPECT_EQ(run({"DEL", "k0"}), ":1\r\n");
   EXPECT_EQ(run({"ONCE", "c", "1", "SET", "a", "1"}), "+OK\r\n");
@@ -142,7 +142,8 @@ TEST_F(MemoryLimits, BelowLevel12WritesThatOutrunEvictionEndAtTheCeiling) {
 
 TEST_F(MemoryLimits, OneCommandMayNotAddMoreThanThereIsRoomFor) {
   set_ceiling(8 * mib);
-  for (int i = 0; i < 7; ++i) run({"SADD", "s", std::string(mib, static_cast<char>('a' + i))});
+  for (int i = 0; i < 7; ++i)
+    run({"SADD", "s", std::string(mib - 100, static_cast<char>('a' + i))});
   EXPECT_THAT(run({"COPY", "s", "t"}), StartsWith("-OOM "));
   EXPECT_THAT(run({"SUNIONSTORE", "t", "s"}), StartsWith("-OOM "));
   EXPECT_THAT(run({"RENAME", "s", std::string(4 * mib, 'n')}), StartsWith("-OOM "));

@@ -12,6 +12,7 @@
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/containers/heap_estimate.h"
 #include "coterie/server/state/format/snapshot_format.h"
 
 namespace coterie::state {
@@ -38,7 +39,7 @@ class PagedString {
   // What each type of value has; see value.h. The elements are the pages.
   uint64_t elements() const { return pages_.size(); }
   uint64_t content_bytes() const { return content_bytes_of(size_); }
-  uint64_t heap_bytes() const { return content_bytes(); }
+  uint64_t heap_bytes() const { return pages_for(size_) * (estimate::slab_bytes(page_bytes) + 64); }
   uint64_t digest() const;
   uint64_t write_elements(uint64_t first, snapshot::ElementWriter& out) const;
   bool read_element(snapshot::FrameReader& in);

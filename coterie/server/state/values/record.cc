@@ -81,11 +81,12 @@ Footprint Record::footprint() const {
     const std::string_view string = value.string();
     if (is_embedded(string.size(), others)) {
       return {of_key + StringValue::content_bytes_of(string),
-              size_class(others + std::max(string.size(), Value::room_bytes_least))};
+              estimate::piece_bytes(others + std::max(string.size(), Value::room_bytes_least))};
     }
   }
   const bool is_one_pointer = value.type() >= ValueType::list && value.type() <= ValueType::stream;
-  return value.footprint() + Footprint{of_key, size_class(others + (is_one_pointer ? 8 : 16))};
+  return value.footprint() +
+         Footprint{of_key, estimate::piece_bytes(others + (is_one_pointer ? 8 : 16))};
 }
 
 Record* SharedRecord::allocate(std::string_view key, size_t room_bytes, int64_t deadline_ms,
