@@ -311,7 +311,7 @@ uint32_t Node::size() const {
                                                    : members().children.size());
 }
 
-NodeRef Node::child_at(uint32_t rank) const {
+[[gnu::flatten]] NodeRef Node::child_at(uint32_t rank) const {
   if (!is_packed())
     return NodeRef(tag() == Tag::array ? *elements().children.at(rank)
                                        : members().children.at(rank)->value);
@@ -479,7 +479,7 @@ void Node::change_at(std::span<const uint32_t> location, void* call, ChangeNode 
   pack_if_small();
 }
 
-Weight Node::weight() const {
+[[gnu::flatten]] Weight Node::weight() const {
   if (is_packed())
     return weight_of_container(PackedContainer(packed_bytes()).weight_of_children(),
                                PackedBlock::heap_bytes(packed_bytes().size()));

@@ -80,7 +80,7 @@ Node::Plain Node::decode(std::string_view value) const {
   }
 }
 
-bool Node::visit_packed(uint32_t first, void* call, VisitChild on_child) const {
+[[gnu::flatten]] bool Node::visit_packed(uint32_t first, void* call, VisitChild on_child) const {
   const PackedContainer all(packed_bytes());
   const bool has_names = tag() == Tag::packed_object;
   for (uint32_t rank = first, count = all.size(); rank < count; ++rank) {
@@ -144,8 +144,8 @@ void Node::change_packed(std::span<const uint32_t> location, void* call, ChangeN
     replace_packed(location, std::move(target));
 }
 
-bool Node::overwrite(std::span<const uint32_t> location, std::string_view old,
-                     const Weight& old_weight, const Node& fresh) {
+[[gnu::flatten]] bool Node::overwrite(std::span<const uint32_t> location, std::string_view old,
+                                      const Weight& old_weight, const Node& fresh) {
   const PackedValue value(fresh);
   const PackedGrowth growth(old_weight, old.size(), fresh.weight(), value.size());
   const std::string_view whole = packed_bytes();

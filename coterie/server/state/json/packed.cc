@@ -179,9 +179,15 @@ void PackedWriter::add_all(std::string_view bytes, std::span<const uint16_t> sta
 void PackedWriter::copy(const PackedContainer& from, uint32_t first, uint32_t behind) {
   if (first == behind) return;
   const size_t start = from.start(first), bytes = from.start(behind) - start;
-  put_starts(behind - first, [from, first, start, to = bytes_](size_t i) {
-    return from.count(PackedContainer::children_at + first + i) - start + to;
-  });
+  if (first == 0 && items_ == 0 && from.width_ == width_) {
+    const size_t starts_at = (PackedContainer::children_at + 1) * width_;
+    std::memcpy(counts_ + starts_at, from.counts_ + starts_at, (behind - 1) * width_);
+    items_ = behind;
+  } else {
+    put_starts(behind - first, [from, first, start, to = bytes_](size_t i) {
+      return from.count(PackedContainer::children_at + first + i) - start + to;
+    });
+  }
   std::memcpy(body_ + bytes_, from.body_.data() + start, bytes);
   bytes_ += bytes;
 }

@@ -81,7 +81,9 @@ struct PackedGrowth {
 class PackedContainer {
  public:
   PackedContainer() = default;  // without children
-  explicit PackedContainer(std::string_view bytes) : counts_(bytes.data() + 1) {
+  // Most callers need only a few of its members.
+  [[gnu::always_inline]] explicit PackedContainer(std::string_view bytes)
+      : counts_(bytes.data() + 1) {
     const auto code = static_cast<PackedCode>(bytes[0]);
     width_ = code >= PackedCode::wide_array ? 2 : 1;
     arity_ = code == PackedCode::object || code == PackedCode::wide_object ? 2 : 1;
