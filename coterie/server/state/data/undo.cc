@@ -36,7 +36,12 @@ void Undo::save(uint8_t db, const KeyPlace& place) {
   // An expired one too: its event is still to come.
   const Record* record = state_.keyspace.find(db, place, INT64_MIN);
   saved_.push_back({db, place.hash, record != nullptr, SharedRecord(record), {}});
-  if (record == nullptr) saved_.back().record.assign(place.key, Value());
+  if (record == nullptr) {
+    saved_.back().record.assign(place.key, Value());
+  } else if (record->deadline_ms() != no_deadline || record->has_field_deadlines()) {
+    // Otherwise the write would make the copy, and the indexes of deadlines would have to follow it.
+    saved_.back().record.reallocate();
+  }
 }
 
 void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count) {
