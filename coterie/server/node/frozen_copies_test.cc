@@ -144,8 +144,7 @@ TEST_F(ShortOfMemory, ASnapshotOnAFullDiskHoldsNothingUp) {
 }
 
 TEST_F(ShortOfMemory, AViewIsDroppedOnceItKeepsOldValues) {
-  const auto& open = **std::ranges::find(state::all_commands(), std::string_view("view|open"),
-                                         &state::CommandDefinition::name);
+  const auto& open = *state::find_subcommand(*state::find_command("view"), "open");
   reply_to(leader, submit(leader, [&] { return node(leader).write(open, 0, {}); }));
   press(leader, MemoryPressure::critical);
   EXPECT_EQ(state::view_figures(state_of(leader).data()).copies, 1u);

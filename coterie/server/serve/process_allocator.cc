@@ -33,11 +33,17 @@ void unmap_unused_pages(uint64_t limit_bytes) {
   if (usual == nullptr || usual == &hooks) return;
   run_bytes_min = limit_bytes / 32'768;
   hooks = *usual;
+  // It first asks for a stock of uncommitted addresses, and only then for just what it needs. The rests
+  // of such stocks would pile up, each too short for the next large piece.
+  static extent_alloc_t* const map_run = usual->alloc;
+  hooks.alloc = [](extent_hooks_t* own, void* at, size_t bytes, size_t alignment, bool* zero,
+                   bool* commit, unsigned arena) -> void* {
+    return *commit ? map_run(own, at, bytes, alignment, zero, commit, arena) : nullptr;
+  };
   hooks.dalloc = [](extent_hooks_t*, void* run, size_t bytes, bool, unsigned) {
     return bytes < run_bytes_min || ::munmap(run, bytes) != 0;  // true: it is kept
   };
   tell_jemalloc("arena.0.extent_hooks", &hooks);
-  tell_jemalloc("arena.0.retain_grow_limit", size_t{4} << 20);
 }
 
 uint64_t surplus(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
