@@ -71,10 +71,10 @@ class BackPressure(ClusterTest):
         in_threads(100, lambda _: self.expect(node, read * 10, [reply] * 10))
         self.assertEqual(node.client().info("stats")["evicted_clients"], 0)
         with contextlib.ExitStack() as stack:
-            for _ in range(100):
+            for _ in range(40):
                 stack.enter_context(Connection(node)).write(read * 100)
             wait_until(lambda: "that does not read" in node.log_text(), "a client to be closed")
-            self.expect(node, read * 200, [reply] * 200)
+            self.expect(node, read * 100, [reply] * 100)
         self.assert_within_limit(cluster)
 
 

@@ -203,7 +203,8 @@ void Connection::process() {
        services_.logins().holds_input(*this)))
     wait_ = Wait::users;
   while (!ending_ && !input_waits()) {
-    if (parser_.waiting_bytes() > 0 && lacks_room_for_replies()) {
+    if (services_.clients().output().tight() && parser_.waiting_bytes() > 0 &&
+        lacks_room_for_replies()) {
       wait_ = Wait::output;
       break;
     }

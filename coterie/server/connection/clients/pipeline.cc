@@ -129,6 +129,10 @@ ReplyForecast::Guess Pipeline::guess_reply(const CommandDefinition& read, uint8_
 
 bool Pipeline::read_through_log(const CommandDefinition& command, Words args,
                                 uint64_t window_bytes) {
+  if (!shared_.context.gateway().logs_reads()) {  // a guess would look each key up once more
+    ask_log(command, owner_.info().db, args);
+    return true;
+  }
   const ReplyForecast::Guess guess = guess_reply(command, owner_.info().db, args);
   if (replies_.guessed_bytes() + guess.bytes > window_bytes) return false;
   ask_log(command, owner_.info().db, args);

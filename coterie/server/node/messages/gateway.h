@@ -91,6 +91,8 @@ class Gateway {
   // There is no room for the reply yet: the request is cancelled and handed back. None: it is too late
   // for that. A connection recalls its newest request first.
   virtual std::optional<Recalled> recall(Ticket /*ticket*/) { return {}; }
+  // False: the reads that write() has taken lately had small replies, or can be recalled.
+  virtual bool logs_reads() const { return true; }
   // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
   // unless it is served before. False: it does not wait there.
   virtual bool unblock(Ticket ticket) = 0;

@@ -90,9 +90,10 @@ Replica::Replica(GroupIo& io, store::Log& log, raft::Recovered&& recovered, stat
 
 void Replica::write(Ticket ticket, const state::CommandDefinition& definition, uint8_t db,
                     std::span<const std::string_view> args, Now now, state::Caller caller) {
-  if (definition.kind == state::CommandClass::read &&
-      keeps_read_out_of_log(ticket, definition, db, args, now, caller))
-    return;
+  if (definition.kind == state::CommandClass::read) {
+    if (keeps_read_out_of_log(ticket, definition, db, args, now, caller)) return;
+    logs_reads_ = true;
+  }
   session_.submit(ticket, definition, db, args, now, caller);
 }
 

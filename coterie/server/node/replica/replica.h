@@ -48,6 +48,7 @@ class Replica {
             std::span<const std::string_view> args, bool stale, Now now, state::Caller caller = {});
   void cancel(Ticket ticket);
   std::optional<Recalled> recall(Ticket ticket) { return reads_.recall(ticket); }
+  bool logs_reads() const { return logs_reads_; }
   bool unblock(Ticket ticket);
   void save(Ticket ticket);
   SaveStatus save_status() const;
@@ -216,6 +217,7 @@ class Replica {
   std::vector<std::pair<NodeId, Forward>> forwards_;  // arrived in this turn
   NodeId last_leader_;
   Term last_term_;
+  bool logs_reads_ = false;    // one has gone to the log since the last probe
   bool link_is_full_ = false;  // writes wait for the link to the leader
   Instant probe_at_{0};
   std::optional<std::pair<uint64_t, Instant>> term_write_;  // its number, and when it began

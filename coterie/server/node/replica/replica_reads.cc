@@ -25,6 +25,7 @@ void Replica::ask_for_reads(Now now) {
   }
   if (now.monotonic >= probe_at_ || backup_readers_.wants_round(reads_.next_round())) {
     probe_at_ = now.monotonic + probe_interval;
+    logs_reads_ = false;
     if (auto round = reads_.begin_probe(now)) core_.step(raft::ReadIndex{*round});
   }
   keep_leases(now);

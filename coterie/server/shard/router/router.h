@@ -30,6 +30,9 @@ class Router final : public node::Gateway {
                     Words args, bool stale, state::Caller caller) override;
   void cancel(node::Ticket ticket) override;
   std::optional<node::Recalled> recall(node::Ticket ticket) override;
+  bool logs_reads() const override {
+    return lanes_ == nullptr && (control_.replica() == nullptr || control_.replica()->logs_reads());
+  }
   bool unblock(node::Ticket ticket) override;
   node::Ticket ticket_of(uint64_t number) const override {
     return control_.replica()->session().ticket_of(number);
