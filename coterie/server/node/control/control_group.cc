@@ -167,12 +167,14 @@ void ControlGroup::on_link(NodeId peer, world::LinkChange change) {
   Group::on_link(peer, change);
   questions_.on_link(peer, change);
   zones_.on_link(peer, change);
+  notices_.forget_notice(peer);
 }
 
 void ControlGroup::forget_peer(NodeId peer) {
   Group::forget_peer(peer);
   questions_.on_link(peer, world::LinkChange::incoming_down);
   zones_.forget(peer);
+  notices_.forget_notice(peer);
 }
 
 void ControlGroup::update_links() {

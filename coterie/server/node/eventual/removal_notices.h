@@ -22,6 +22,8 @@ class RemovalNotices {
 
   void on_hello(const Hello& hello);
   void on_message(NodeId from, const RemovalNotice& message);
+  // The node may have restarted, and then knows nothing of an earlier notice.
+  void forget_notice(NodeId node) { given_.erase(node); }
   // For the leader, which calls it again and again until it returns true, and then removes the node.
   bool is_ready_to_leave(NodeId node);
 
