@@ -144,6 +144,10 @@ struct SimFlags {
                "with --shards: all clients are of this kind, instead of a mix");
     flags.text("--mutant", "NAME", mutant,
                "enable a planted bug, in a build that has them; `list` shows their names");
+    declare_results(flags);
+  }
+
+  void declare_results(Flags& flags) {
     flags.on("--shrink", shrink, "with --seed: minimize the failing run");
     flags.number("--shrink-runs", "N", shrink_runs, "the maximum number of runs for --shrink");
     flags.text("--write", "FILE", one.scenario_path, "with --seed: write the scenario");

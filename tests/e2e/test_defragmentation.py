@@ -19,7 +19,8 @@ class Defragmentation(ClusterTest):
         allowed = 1.3 * load.keys() * 460 + 64 * MIB
         wait_until(lambda: resident_bytes(node) < allowed, "memory to be returned", patience_s=90)
         wait_until(lambda: client.info("memory")["active_defrag_passes"], "the pass to end")
-        values = client.mget(list(client.scan_iter(count=10_000)))
+        keys = list(client.scan_iter(count=10_000))
+        values = [value for first in range(0, len(keys), 1000) for value in client.mget(keys[first:first + 1000])]
         self.assertTrue(values == ["v" * 400] * load.keys())
 
     def test_resident_memory_follows_the_data_down(self):

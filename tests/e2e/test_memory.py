@@ -41,8 +41,8 @@ class Memory(ClusterTest):
             for i in range(32):
                 pipeline.setbit(f"k{i}", LAST_BIT_OF_32_MIB, 1)
             replies = pipeline.execute(raise_on_error=False)
-            self.assertEqual(replies[:4], [0] * 4)
-            self.assertTrue(all(map(is_oom, replies[4:])), replies)
+            self.assertEqual(replies[:3], [0] * 3)  # the allocator rounds each up to 40 MiB
+            self.assertTrue(all(map(is_oom, replies[3:])), replies)
         self.assert_survives_a_restart(cluster)
 
     def test_a_reply_that_is_too_large_is_refused_in_the_log_and_outside(self):

@@ -25,7 +25,7 @@ constexpr const char* order =
     R"(json.arrappend K $ {"id":%,"name":"item-number-%","tags":["a","b"],"price":1.5})";
 constexpr const char* new_group = "xgroup create K workers 0";
 
-std::vector<Shape> shapes() {
+std::vector<Shape> basic_shapes() {
   return {
       {"counter", {{"incr K"}}},
       {"counter_with_deadline", {{"set K 12345 ex 1000"}}},
@@ -71,6 +71,11 @@ std::vector<Shape> shapes() {
       {"hash_with_one_deadline", {{"hset K a 1 b 2"}, {"hexpire K 1000 fields 1 a"}}},
       {"hash_with_all_deadlines", {{"hsetex K ex 1000 fields 1 a 1"}, {"expire K 2000"}}},
       {"hash_large_with_deadlines", {{"hsetex K ex 1000% fields 1 field% value", 5'000}}},
+  };
+}
+
+std::vector<Shape> documents_and_streams() {
+  return {
       {"document_tiny", {{R"(json.set K $ {"a":1})"}}},
       {"document_1k", {{"json.set K $ []"}, {order, 16}}},
       {"document_with_a_long_text",
@@ -177,8 +182,10 @@ TEST_P(TrueEstimate, IsCloseToTheRealSize) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Shapes, TrueEstimate, ::testing::ValuesIn(shapes()),
-                         [](const auto& one) { return std::string(one.param.name); });
+constexpr auto name_of_shape = [](const auto& one) { return std::string(one.param.name); };
+INSTANTIATE_TEST_SUITE_P(Shapes, TrueEstimate, ::testing::ValuesIn(basic_shapes()), name_of_shape);
+INSTANTIATE_TEST_SUITE_P(Nested, TrueEstimate, ::testing::ValuesIn(documents_and_streams()),
+                         name_of_shape);
 
 }  // namespace
 }  // namespace coterie::state

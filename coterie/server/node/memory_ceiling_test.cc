@@ -93,6 +93,8 @@ TEST_F(MemoryCeiling, RisesOnlyWithTheLevelOfTheTrueEstimate) {
   cluster.options.replica.memory_ceiling = 8 * mib;
   cluster.options.replica.ceiling_percent = 350;
   cluster.options.replica.feature_level = 11;
+  for (const uint64_t id : {1, 2, 3}) cluster.simulation.crash(NodeId(id));
+  for (const uint64_t id : {1, 2, 3}) cluster.simulation.start(NodeId(id));
   ASSERT_TRUE(comes_to(8 * mib));
   cluster.options.replica.feature_level = 12;
   restart_with(1, 8 * mib);
