@@ -18,6 +18,7 @@ struct Repeated {
 
 struct Shape {
   const char* name;
+  uint64_t estimate;  // of all keys that state_of() makes
   std::vector<Repeated> steps;  // for each key
 };
 
@@ -27,78 +28,83 @@ constexpr const char* new_group = "xgroup create K workers 0";
 
 std::vector<Shape> basic_shapes() {
   return {
-      {"counter", {{"incr K"}}},
-      {"counter_with_deadline", {{"set K 12345 ex 1000"}}},
-      {"string_64", {{"set K ~64"}}},
-      {"string_1000", {{"set K ~1000"}}},
-      {"string_1024", {{"set K ~1024"}}},
-      {"string_15k", {{"set K ~15000"}}},
-      {"string_16k", {{"set K ~16384"}}},
-      {"string_appended", {{"append K ~100", 38}}},
-      {"string_shortened", {{"set K ~2100"}, {"set K ~2000"}}},
-      {"string_in_pages", {{"append K ~12000000", 3}}},
-      {"long_key_with_deadline", {{"set K~300 1 ex 1000"}}},
-      {"under_eviction", {{"#8 maxmemory 1gb maxmemory-policy allkeys-lfu"}, {"set K ~64"}}},
-      {"hyperloglog", {{"pfadd K a% b% c% d%", 200}}},
-      {"list_of_numbers", {{"rpush K 10%", 100}}},
-      {"list_of_jobs", {{"rpush K %~300", 5}}},
-      {"list_600", {{"rpush K %", 600}}},
-      {"list_long", {{"lpush K %~25", 20'000}}},
-      {"list_capped", {{"lpush K %", 600}, {"ltrim K 0 511"}}},
-      {"list_thinned", {{"rpush K % x x", 3'000}, {"lrem K 0 x"}}},
-      {"list_a_little_thinned", {{"rpush K % % % % % % % x x", 2'000}, {"lrem K 0 x"}}},
-      {"set_of_words", {{"sadd K word%", 20}}},
-      {"set_of_numbers", {{"sadd K 1000%", 100}}},
-      {"set_once_wide", {{"sadd K % word 5000000000", 100}, {"srem K word 5000000000"}}},
-      {"set_600", {{"sadd K %", 600}}},
-      {"set_large", {{"sadd K %~36", 20'000}}},
-      {"set_halved", {{"sadd K a% b%", 10'000}, {"srem K a%", 10'000}}},
-      {"set_thinned", {{"sadd K a% b% c% d% e%", 4'000}, {"srem K a% b% c% d%", 4'000}}},
-      {"set_once_large", {{"sadd K %", 600}, {"srem K %", 300}}},
-      {"sorted_set_50", {{"zadd K % user%", 50}}},
-      {"sorted_set_200", {{"zadd K % user%", 200}}},
-      {"sorted_set_with_a_long_member", {{"zadd K % user%", 50}, {"zadd K 0 ~70"}}},
-      {"sorted_set_large", {{"zadd K 0.% %~20", 20'000}}},
-      {"sorted_set_thinned", {{"zadd K % a% % b% % c%", 4'000}, {"zrem K a% b%", 4'000}}},
-      {"sorted_set_once_large", {{"zadd K % user%", 200}, {"zpopmin K 100"}}},
-      {"hash_10", {{"hset K field% value%", 10}}},
-      {"hash_of_numbers", {{"hset K % 10%", 100}}},
-      {"hash_with_a_long_value", {{"hset K field% value%", 10}, {"hset K text ~500"}}},
-      {"hash_fully_packed", {{"hset K %~10 ~20", 500}}},
-      {"hash_large", {{"hset K field% ~30", 20'000}}},
-      {"hash_thinned", {{"hset K a% 1 b% 1 c% 1", 4'000}, {"hdel K a% b%", 4'000}}},
-      {"hash_once_large", {{"hset K % value", 600}, {"hdel K %", 400}}},
-      {"hash_with_one_deadline", {{"hset K a 1 b 2"}, {"hexpire K 1000 fields 1 a"}}},
-      {"hash_with_all_deadlines", {{"hsetex K ex 1000 fields 1 a 1"}, {"expire K 2000"}}},
-      {"hash_large_with_deadlines", {{"hsetex K ex 1000% fields 1 field% value", 5'000}}},
+      {"counter", 300'059, {{"incr K"}}},
+      {"counter_with_deadline", 300'010, {{"set K 12345 ex 1000"}}},
+      {"string_64", 300'000, {{"set K ~64"}}},
+      {"string_1000", 300'573, {{"set K ~1000"}}},
+      {"string_1024", 301'254, {{"set K ~1024"}}},
+      {"string_15k", 308'355, {{"set K ~15000"}}},
+      {"string_16k", 320'489, {{"set K ~16384"}}},
+      {"string_appended", 300'456, {{"append K ~100", 38}}},
+      {"string_shortened", 301'750, {{"set K ~2100"}, {"set K ~2000"}}},
+      {"string_in_pages", 40'731'661, {{"append K ~12000000", 3}}},
+      {"long_key_with_deadline", 300'045, {{"set K~300 1 ex 1000"}}},
+      {"under_eviction", 300'000, {{"#8 maxmemory 1gb maxmemory-policy allkeys-lfu"}, {"set K ~64"}}},
+      {"hyperloglog", 300'909, {{"pfadd K a% b% c% d%", 200}}},
+      {"list_of_numbers", 300'228, {{"rpush K 10%", 100}}},
+      {"list_of_jobs", 301'435, {{"rpush K %~300", 5}}},
+      {"list_600", 310'574, {{"rpush K %", 600}}},
+      {"list_long", 1'352'805, {{"lpush K %~25", 20'000}}},
+      {"list_capped", 300'236, {{"lpush K %", 600}, {"ltrim K 0 511"}}},
+      {"list_thinned", 304'825, {{"rpush K % x x", 3'000}, {"lrem K 0 x"}}},
+      {"list_a_little_thinned", 551'370, {{"rpush K % % % % % % % x x", 2'000}, {"lrem K 0 x"}}},
+      {"set_of_words", 300'118, {{"sadd K word%", 20}}},
+      {"set_of_numbers", 300'228, {{"sadd K 1000%", 100}}},
+      {"set_once_wide", 300'155, {{"sadd K % word 5000000000", 100}, {"srem K word 5000000000"}}},
+      {"set_600", 303'465, {{"sadd K %", 600}}},
+      {"set_large", 1'548'263, {{"sadd K %~36", 20'000}}},
+      {"set_halved", 590'926, {{"sadd K a% b%", 10'000}, {"srem K a%", 10'000}}},
+      {"set_thinned", 359'349, {{"sadd K a% b% c% d% e%", 4'000}, {"srem K a% b% c% d%", 4'000}}},
+      {"set_once_large", 300'028, {{"sadd K %", 600}, {"srem K %", 300}}},
+      {"sorted_set_50", 300'252, {{"zadd K % user%", 50}}},
+      {"sorted_set_200", 304'755, {{"zadd K % user%", 200}}},
+      {"sorted_set_with_a_long_member", 301'840, {{"zadd K % user%", 50}, {"zadd K 0 ~70"}}},
+      {"sorted_set_large", 2'206'301, {{"zadd K 0.% %~20", 20'000}}},
+      {"sorted_set_thinned", 317'021, {{"zadd K % a% % b% % c%", 4'000}, {"zrem K a% b%", 4'000}}},
+      {"sorted_set_once_large", 300'384, {{"zadd K % user%", 200}, {"zpopmin K 100"}}},
+  };
+}
+
+std::vector<Shape> hashes() {
+  return {
+      {"hash_10", 300'118, {{"hset K field% value%", 10}}},
+      {"hash_of_numbers", 300'252, {{"hset K % 10%", 100}}},
+      {"hash_with_a_long_value", 301'038, {{"hset K field% value%", 10}, {"hset K text ~500"}}},
+      {"hash_fully_packed", 308'115, {{"hset K %~10 ~20", 500}}},
+      {"hash_large", 1'938'547, {{"hset K field% ~30", 20'000}}},
+      {"hash_thinned", 395'494, {{"hset K a% 1 b% 1 c% 1", 4'000}, {"hdel K a% b%", 4'000}}},
+      {"hash_once_large", 301'587, {{"hset K % value", 600}, {"hdel K %", 400}}},
+      {"hash_with_one_deadline", 300'033, {{"hset K a 1 b 2"}, {"hexpire K 1000 fields 1 a"}}},
+      {"hash_with_all_deadlines", 300'083, {{"hsetex K ex 1000 fields 1 a 1"}, {"expire K 2000"}}},
+      {"hash_large_with_deadlines", 493'013, {{"hsetex K ex 1000% fields 1 field% value", 5'000}}},
   };
 }
 
 std::vector<Shape> documents_and_streams() {
   return {
-      {"document_tiny", {{R"(json.set K $ {"a":1})"}}},
-      {"document_1k", {{"json.set K $ []"}, {order, 16}}},
-      {"document_with_a_long_text",
+      {"document_tiny", 300'077, {{R"(json.set K $ {"a":1})"}}},
+      {"document_1k", 300'573, {{"json.set K $ []"}, {order, 16}}},
+      {"document_with_a_long_text", 309'075,
        {{"json.set K $ \"\""}, {R"(json.strappend K $ "fifteen-letters")", 1'000}}},
-      {"document_large", {{"json.set K $ []"}, {order, 5'000}}},
-      {"document_once_large", {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
-      {"stream_of_one", {{"xadd K * field value"}}},
-      {"stream_50", {{"xadd K * field ~30", 50}}},
-      {"stream_long", {{"xadd K * field ~30", 20'000}}},
-      {"stream_capped", {{"xadd K maxlen 150 * field ~100", 420}}},
-      {"stream_with_groups", {{"xadd K * a 1"}, {"xgroup create K group% 0", 5}}},
-      {"stream_with_consumers",
+      {"document_large", 499'769, {{"json.set K $ []"}, {order, 5'000}}},
+      {"document_once_large", 300'959, {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
+      {"stream_of_one", 300'228, {{"xadd K * field value"}}},
+      {"stream_50", 301'881, {{"xadd K * field ~30", 50}}},
+      {"stream_long", 737'547, {{"xadd K * field ~30", 20'000}}},
+      {"stream_capped", 315'594, {{"xadd K maxlen 150 * field ~100", 420}}},
+      {"stream_with_groups", 300'656, {{"xadd K * a 1"}, {"xgroup create K group% 0", 5}}},
+      {"stream_with_consumers", 306'550,
        {{"xadd K * a 1", 200},
         {new_group},
         {"xreadgroup group workers %~20 count 4 streams K >", 50}}},
-      {"stream_pending",
+      {"stream_pending", 538'985,
        {{"xadd K * a 1", 5'000}, {new_group}, {"xreadgroup group workers w streams K >"}}},
-      {"stream_pending_for_claims",
+      {"stream_pending_for_claims", 538'985,
        {{"xadd K * a 1", 5'000},
         {new_group},
         {"xreadgroup group workers w claim 1000 count 2500 streams K >", 2}}},
-      {"stream_with_producers", {{"xadd K idmp producer %~36 * a 1", 100}}},
-      {"feed", {{"feed create K prefix watched"}, {"set watched %~100", 5'000}}},
+      {"stream_with_producers", 311'487, {{"xadd K idmp producer %~36 * a 1", 100}}},
+      {"feed", 755'793, {{"feed create K prefix watched"}, {"set watched %~100", 5'000}}},
   };
 }
 
@@ -172,8 +178,7 @@ TEST_P(TrueEstimate, IsCloseToTheRealSize) {
   Random pieces(1);
   State loaded = load(snapshot_of(written, pieces), pieces).value();
   EXPECT_EQ(loaded.memory_bytes(), written.memory_bytes());
-  fmt::print("PIN {} {} {:.2f}\n", GetParam().name, written.memory_bytes(),
-             double(written.memory_bytes()) / double(written.nominal_bytes()));
+  EXPECT_EQ(written.memory_bytes(), GetParam().estimate) << "a change needs a new feature level";
   const double ratios[] = {real_by_estimated(written), real_by_estimated(loaded)};
   fmt::print("{}: {:.2f} as written, {:.2f} as loaded\n", GetParam().name, ratios[0], ratios[1]);
   for (const double ratio : ratios) {
@@ -184,6 +189,7 @@ TEST_P(TrueEstimate, IsCloseToTheRealSize) {
 
 constexpr auto name_of_shape = [](const auto& one) { return std::string(one.param.name); };
 INSTANTIATE_TEST_SUITE_P(Shapes, TrueEstimate, ::testing::ValuesIn(basic_shapes()), name_of_shape);
+INSTANTIATE_TEST_SUITE_P(Hashes, TrueEstimate, ::testing::ValuesIn(hashes()), name_of_shape);
 INSTANTIATE_TEST_SUITE_P(Nested, TrueEstimate, ::testing::ValuesIn(documents_and_streams()),
                          name_of_shape);
 

@@ -36,8 +36,8 @@ class Quotas(Feature):
 
     def _make_room_and_fill(self):
         self.uploads += 1
-        self.stage.admin().execute_command("COTERIE", "SETQUOTA", "uploads", self.uploads * 8000, "PREFIX", self.UPLOADS)
-        self.stage.app().set(f"{self.UPLOADS}{self.uploads}", self.stage.marker.ljust(8000))
+        self.stage.admin().execute_command("COTERIE", "SETQUOTA", "uploads", self.uploads * 8192, "PREFIX", self.UPLOADS)
+        self.stage.app().set(f"{self.UPLOADS}{self.uploads}", self.stage.marker.ljust(8150))  # a little more by either estimate
 
     def _counts_exactly(self, client):
         [quota] = [quota for quota in map(as_dict, client.execute_command("COTERIE", "QUOTAS")) if quota["name"] == "shop"]
@@ -45,7 +45,8 @@ class Quotas(Feature):
         sizes = client.pipeline(transaction=False)
         for key in client.keys("shop:*"):
             sizes.memory_usage(key)
-        return quota["used"] == sum(filter(None, sizes.execute()))
+        credit = client.info("limits")["quota_shop"].get("credit", 0)  # after an upgrade
+        return quota["used"] + credit == sum(filter(None, sizes.execute()))
 
 
 class Eviction(Feature):

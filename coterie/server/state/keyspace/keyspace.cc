@@ -179,12 +179,17 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
     watcher_->changing(place, shared->get());
   int64_t end_before = INT64_MIN, deadline_before = no_deadline;
   Footprint bytes_before;
+  bool same_size = false;
   if (is_new) {
     ++page.records;
     ++databases_[db].records;
   } else {
     const Record& old = **shared;
-    bytes_before = footprint_of(old);
+    if constexpr (std::is_same_v<std::remove_cvref_t<Content>, std::string_view>) {
+      same_size = old.value.is(ValueType::string) && old.value.string().size() == content.size() &&
+                  (old.deadline_ms() == no_deadline) == (deadline_ms == no_deadline);
+    }
+    if (!same_size) bytes_before = footprint_of(old);
     if (replaces_deadline(old, deadline_ms)) forget_deadline(db, old);
     forget_fields(db, old);
     end_before = old.end_ms();
@@ -199,7 +204,7 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   } else if (deadline_ms != no_deadline) {
     follow(db, record, address);
   }
-  resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
+  if (!same_size) resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
   note_fields(db, record);
   if (is_new && table.size() == crowded_keys) [[unlikely]]
     set_deadlines_apart(db, place.slot);
