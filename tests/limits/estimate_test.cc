@@ -18,7 +18,7 @@ struct Repeated {
 
 struct Shape {
   const char* name;
-  uint64_t estimate;  // of all keys that state_of() makes
+  uint64_t estimate;            // of all keys that state_of() makes
   std::vector<Repeated> steps;  // for each key
 };
 
@@ -39,7 +39,9 @@ std::vector<Shape> basic_shapes() {
       {"string_shortened", 301'750, {{"set K ~2100"}, {"set K ~2000"}}},
       {"string_in_pages", 40'731'661, {{"append K ~12000000", 3}}},
       {"long_key_with_deadline", 300'045, {{"set K~300 1 ex 1000"}}},
-      {"under_eviction", 300'000, {{"#8 maxmemory 1gb maxmemory-policy allkeys-lfu"}, {"set K ~64"}}},
+      {"under_eviction",
+       300'000,
+       {{"#8 maxmemory 1gb maxmemory-policy allkeys-lfu"}, {"set K ~64"}}},
       {"hyperloglog", 300'909, {{"pfadd K a% b% c% d%", 200}}},
       {"list_of_numbers", 300'228, {{"rpush K 10%", 100}}},
       {"list_of_jobs", 301'435, {{"rpush K %~300", 5}}},
@@ -84,22 +86,28 @@ std::vector<Shape> documents_and_streams() {
   return {
       {"document_tiny", 300'077, {{R"(json.set K $ {"a":1})"}}},
       {"document_1k", 300'573, {{"json.set K $ []"}, {order, 16}}},
-      {"document_with_a_long_text", 309'075,
+      {"document_with_a_long_text",
+       309'075,
        {{"json.set K $ \"\""}, {R"(json.strappend K $ "fifteen-letters")", 1'000}}},
       {"document_large", 499'769, {{"json.set K $ []"}, {order, 5'000}}},
-      {"document_once_large", 300'959, {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
+      {"document_once_large",
+       300'959,
+       {{"json.set K $ []"}, {order, 500}, {"json.arrtrim K $ 0 50"}}},
       {"stream_of_one", 300'228, {{"xadd K * field value"}}},
       {"stream_50", 301'881, {{"xadd K * field ~30", 50}}},
       {"stream_long", 737'547, {{"xadd K * field ~30", 20'000}}},
       {"stream_capped", 315'594, {{"xadd K maxlen 150 * field ~100", 420}}},
       {"stream_with_groups", 300'656, {{"xadd K * a 1"}, {"xgroup create K group% 0", 5}}},
-      {"stream_with_consumers", 306'550,
+      {"stream_with_consumers",
+       306'550,
        {{"xadd K * a 1", 200},
         {new_group},
         {"xreadgroup group workers %~20 count 4 streams K >", 50}}},
-      {"stream_pending", 538'985,
+      {"stream_pending",
+       538'985,
        {{"xadd K * a 1", 5'000}, {new_group}, {"xreadgroup group workers w streams K >"}}},
-      {"stream_pending_for_claims", 538'985,
+      {"stream_pending_for_claims",
+       538'985,
        {{"xadd K * a 1", 5'000},
         {new_group},
         {"xreadgroup group workers w claim 1000 count 2500 streams K >", 2}}},
