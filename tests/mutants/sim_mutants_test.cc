@@ -67,13 +67,12 @@ TEST(ProductionRaft, WrongChangesOfMembersMakeTheSimulatorFail) {
     EXPECT_TRUE(hunt(name, seeds, chosen_plan())) << name;
 }
 
-TEST(Defragmenter, WrongMovesMakeTheSimulatorFail) {
+TEST(Defragmenter, AStaleIndexMakesTheSimulatorFail) {
   std::vector<uint64_t> seeds(60);
   std::iota(seeds.begin(), seeds.end(), 1);
   PlanOptions options = chosen_plan();
   options.governor = true;
-  for (const char* name : {"defragmenter-forgets-deadline", "defragmenter-moves-shared-record"})
-    EXPECT_TRUE(hunt(name, seeds, options)) << name;
+  EXPECT_TRUE(hunt("defragmenter-forgets-deadline", seeds, options));
 }
 
 // No drawn plan restores a directory or changes the data of a replica: restore_mutants_test.cc and

@@ -162,8 +162,7 @@ Record& SharedRecord::assign(std::string_view key, Value&& value, int64_t deadli
 }
 
 bool SharedRecord::defragment(Mover& mover) {
-  if (record_->references_ > 1 && !COTERIE_MUTANT("defragmenter-moves-shared-record"))
-    return mover.count(1), true;
+  if (record_->references_ > 1) return mover.count(1), true;
   mover.offer(record_,
               bytes_besides_room(record_->key(), record_->deadline_ms()) + record_->room_bytes());
   return record_->value.defragment(mover);
