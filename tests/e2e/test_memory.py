@@ -41,8 +41,9 @@ class Memory(ClusterTest):
             for i in range(32):
                 pipeline.setbit(f"k{i}", LAST_BIT_OF_32_MIB, 1)
             replies = pipeline.execute(raise_on_error=False)
-            self.assertEqual(replies[:3], [0] * 3)  # the allocator rounds each up to 40 MiB
-            self.assertTrue(all(map(is_oom, replies[3:])), replies)
+            executed = 4 if transaction else 3  # each takes 40 MiB, and a transaction may exceed the limit by a quarter
+            self.assertEqual(replies[:executed], [0] * executed)
+            self.assertTrue(all(map(is_oom, replies[executed:])), replies)
         self.assert_survives_a_restart(cluster)
 
     def test_a_reply_that_is_too_large_is_refused_in_the_log_and_outside(self):

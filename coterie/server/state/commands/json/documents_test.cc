@@ -217,6 +217,14 @@ TEST_F(Documents, StayWithinTheLimitsOfMemory) {
   EXPECT_EQ(state.data().keyspace.digest(), digest);
 }
 
+TEST_F(Documents, DoNotOutgrowTheMemoryByUnpackingManyArraysAtOnce) {
+  const std::string just_packed = fmt::format("[{}]", fmt::join(std::vector(1'023, 1), ","));
+  ask({"JSON.SET", "k", "$", fmt::format("[{}]", fmt::join(std::vector(400, just_packed), ","))});
+  apply(block_of({}, {encoded({"#12", "4000000"})}));  // the ceiling
+  EXPECT_THAT(ask({"JSON.ARRAPPEND", "k", "$[*]", "1"}), StartsWith("-OOM"));
+  EXPECT_THAT(ask({"JSON.ARRAPPEND", "k", "$[0:10]", "1"}), HasSubstr("1024"));
+}
+
 // Counts the nodes that lie elsewhere in memory than before, and so have been copied.
 uint64_t nodes_copied(const json::Node& before, const json::Node& after) {
   if (before.shares_all_with(after)) return 0;

@@ -98,13 +98,21 @@ Result<void> Request::spend(uint64_t steps) {
                              budget_.steps_max));
 }
 
-Result<void> Request::may_grow(uint64_t bytes_before, uint64_t growth, uint64_t planned_growth) {
+Result<void> Request::may_grow(const Node* root, uint64_t growth, uint64_t places) {
+  constexpr uint64_t unpacked_container_bytes_max = 16 * packed_text_bytes_max;
   if (growth == 0) return {};
-  if (bytes_before + growth > JsonValue::content_bytes_max)
+  const Weight before = root != nullptr ? root->weight() : Weight();
+  if (before.content_bytes + growth > JsonValue::content_bytes_max)
     return refusal(
         fmt::format("ERR a document can take at most {} MiB: spread it over several keys",
                     JsonValue::content_bytes_max >> 20));
-  if (!x.may_grow(planned_growth + growth)) return answered();
+  planned_bytes_ += growth;
+  // One more byte can make a tree of a packed container. That is rare, so quotas do not reckon with it.
+  if (x.has(Feature::true_estimate) && before.content_bytes > before.heap_bytes)
+    unpacked_bytes_ +=
+        std::min(before.content_bytes - before.heap_bytes, places * unpacked_container_bytes_max);
+  const uint64_t most = planned_bytes_ + unpacked_bytes_;
+  if (!x.may_grow(has_room_for(x.state(), most) ? planned_bytes_ : most)) return answered();
   return {};
 }
 
@@ -200,7 +208,7 @@ Result<Answers> carry_out(Request& request, const Update& update) {
   std::erase_if(order, [&](size_t i) { return !plans[i].changes; });
   uint64_t growth = 0;
   for (const size_t i : order) growth += plans[i].growth;
-  COTERIE_CHECK(request.may_grow(root->weight().content_bytes, growth));
+  COTERIE_CHECK(request.may_grow(root, growth, order.size()));
   COTERIE_CHECK(request.may_reply(reply_bytes + (matches.size() + 1) * framing_bytes));
   if (!order.empty()) {
     Edit edit = request.x.edit(request.x.arg(0));

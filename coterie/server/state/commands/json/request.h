@@ -34,9 +34,9 @@ class Request {
   Result<std::vector<Match>> find(const Path& path, const Node& root);
 
   Result<void> spend(uint64_t steps);  // of the budget of its paths
-  // Whether a document of `bytes_before` may become so much larger, after what the command has already
-  // planned to add.
-  Result<void> may_grow(uint64_t bytes_before, uint64_t growth, uint64_t planned_growth = 0);
+  // Whether a document may become so much larger by changes in so many places, after what the command
+  // has asked for before. `root`: nullptr for a new one.
+  Result<void> may_grow(const Node* root, uint64_t growth, uint64_t places);
   Result<void> may_reply(uint64_t bytes);
 
   // "ERR Path 'PATH' does not exist", and `more`.
@@ -47,6 +47,7 @@ class Request {
   Execution& x;
 
  private:
+  uint64_t planned_bytes_ = 0, unpacked_bytes_ = 0;  // sums of may_grow()
   Budget budget_;
   uint64_t parsed_nodes_ = 0, parsed_bytes_ = 0;
 };

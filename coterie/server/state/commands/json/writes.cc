@@ -104,10 +104,6 @@ void put_at(Node& root, const Placement& placement, const Node& value, WriteMode
   }
 }
 
-uint64_t content_bytes_of(const Node* root) {
-  return root != nullptr ? root->weight().content_bytes : 0;
-}
-
 Result<void> write_value(Request& request, WriteMode mode) {
   Execution& x = request.x;
   COTERIE_TRY(path, request.path(1));
@@ -117,7 +113,8 @@ Result<void> write_value(Request& request, WriteMode mode) {
   if (mode == WriteMode::merging && !value.is(Kind::object)) mode = WriteMode::always;
   COTERIE_TRY(placement, place(request, root, path, value, mode));
   if (placement.locations.empty()) return x.reply().null(), Result<void>();
-  COTERIE_CHECK(request.may_grow(content_bytes_of(root), placement.growth));
+  const uint64_t changes = mode == WriteMode::merging ? value.weight().nodes : 1;
+  COTERIE_CHECK(request.may_grow(root, placement.growth, placement.locations.size() * changes));
   Edit edit = x.edit_or_create(x.arg(0), ValueType::json);
   put_at(edit.change().json().root(), placement, value, mode);
   edit.notify(x.command().name);
@@ -141,7 +138,6 @@ Result<void> json_mset(Request& request) {
   Execution& x = request.x;
   if (x.argc() % 3 != 0) return refusal("ERR wrong number of arguments for 'json.mset' command");
   std::map<std::string_view, Node> copies;
-  uint64_t growth = 0;
   for (size_t i = 0; i < x.argc(); i += 3) {
     COTERIE_TRY(path, request.path(i + 1));
     COTERIE_TRY(root, request.document(i));
@@ -150,8 +146,7 @@ Result<void> json_mset(Request& request) {
     if (!is_first) root = &copy->second;
     COTERIE_TRY(placement, place(request, root, path, value, WriteMode::always));
     if (placement.locations.empty()) return request.missing_path(i + 1);
-    COTERIE_CHECK(request.may_grow(content_bytes_of(root), placement.growth, growth));
-    growth += placement.growth;
+    COTERIE_CHECK(request.may_grow(root, placement.growth, placement.locations.size()));
     put_at(copy->second, placement, value, WriteMode::always);
   }
   for (size_t i = 0; i < x.argc(); i += 3) {
