@@ -181,7 +181,7 @@ std::string reply_refused_error(uint64_t bytes_max) {
       bytes_max);
 }
 
-uint64_t session_window_bytes(const StateData& state) {
+[[gnu::flatten]] uint64_t session_window_bytes(const StateData& state) {
   return std::min(Limits::session_window_bytes, working_bytes(state) / 4);
 }
 

@@ -435,7 +435,7 @@ uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
 void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
                                      const Lost& on_loss, const Removed& before_loss) {
   for (uint8_t db = 0; db < databases; ++db) {
-    while (most > 0) {
+    while (most > 0 && databases_[db].records > 0) {
       const DeadlineIndex& due = databases_[db].hashes.next_due();
       if (due.empty() || due.first_ms() > now_ms) break;
       const Bytes key(due.first().key());
@@ -464,6 +464,7 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
 int64_t Keyspace::next_deadline_ms() const {
   int64_t next = no_deadline;
   for (const Database& database : databases_) {
+    if (database.records == 0) continue;
     if (!database.deadlines.empty()) next = std::min(next, database.deadlines.first_ms());
     const auto& hashes = database.hashes.next_due();
     if (!hashes.empty()) next = std::min(next, hashes.first_ms());

@@ -74,7 +74,7 @@ bool Record::fits_value() const {
   return room_bytes() == room_for(value, bytes_besides_room(key(), deadline_ms()));
 }
 
-Footprint Record::footprint() const {
+[[gnu::flatten]] Footprint Record::footprint() const {
   const size_t others = bytes_besides_room(key(), deadline_ms());
   const uint64_t of_key = StringValue::content_bytes_of(key());
   if (value.is(ValueType::string)) {
