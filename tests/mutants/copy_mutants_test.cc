@@ -35,12 +35,5 @@ TEST(CopyMutants, ASnapshotIsCheckedButNotLoaded) {
   EXPECT_NE(found_under_pressure("copy-checked-but-not-loaded"), "");
 }
 
-TEST(CopyMutants, AReadIsServedWhileLoading) {
-  PlanOptions options;
-  options.zones = true;
-  EXPECT_THAT(found_under_pressure("copy-read-while-loading", options),
-              ::testing::StartsWith("assertion"));
-}
-
 }  // namespace
 }  // namespace coterie::trial

@@ -1,7 +1,7 @@
 # The planted bugs of sharding that a unit test finds. The tests of those modules are linked once more, with the bugs. Each line
 # below names a bug, and a test that must fail with it.
 add_executable(shard_tests_with_bugs bug_from_environment.cc
-  $<TARGET_OBJECTS:shard_test> $<TARGET_OBJECTS:state_test> $<TARGET_OBJECTS:backup_test>)
+  $<TARGET_OBJECTS:shard_test> $<TARGET_OBJECTS:state_test> $<TARGET_OBJECTS:backup_test> $<TARGET_OBJECTS:node_test>)
 target_link_libraries(shard_tests_with_bugs PRIVATE ${all_bugs} backup_with_bugs
   $<TARGET_PROPERTY:state_test,LINK_LIBRARIES> $<TARGET_PROPERTY:backup_test,LINK_LIBRARIES>)
 
@@ -10,6 +10,11 @@ function(shard_bug name test)
   set_tests_properties(shard_bug.${name} PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=shard-${name}
     PASS_REGULAR_EXPRESSION " 1 FAILED TEST" TIMEOUT 300)
 endfunction()
+
+# A simulated state loads too quickly for a read to meet it. The shell turns the abort into an exit code.
+add_test(NAME copy_bug.read-while-loading COMMAND sh -c "\"$0\" --gtest_filter=ShortOfMemory.NobodySees* || true" $<TARGET_FILE:shard_tests_with_bugs>)
+set_tests_properties(copy_bug.read-while-loading PROPERTIES ENVIRONMENT COTERIE_PLANTED_BUG=copy-read-while-loading
+  PASS_REGULAR_EXPRESSION "invariant broken: .*keys_dropped" TIMEOUT 300)
 
 # Routing and transactions
 shard_bug(await-misses-push BlockingPop.GetsAnElementThatIsPushedAtAnyStep)

@@ -55,7 +55,7 @@ add_test(NAME sim.leases_and_members COMMAND coterie sim --seeds 1..12 --duratio
 add_test(NAME sim.leases_and_shards COMMAND coterie sim --seeds 1..10 --leases --shards 3)
 set_tests_properties(sim.leases sim.leases_and_members sim.leases_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.governor COMMAND coterie sim --seeds 1..20 --everything --governor)
-add_test(NAME sim.governor_and_shards COMMAND coterie sim --seeds 1..8 --governor --shards 3)
+add_test(NAME sim.governor_and_shards COMMAND coterie sim --seeds 1..20 --governor --shards 3)
 set_tests_properties(sim.governor sim.governor_and_shards PROPERTIES TIMEOUT 300)
 add_test(NAME sim.restricted COMMAND coterie sim --seeds 2001..2020 --duration 5 --restricted 8)
 add_test(NAME sim.documents COMMAND coterie sim --seeds 1..20 --duration 5 --documents)

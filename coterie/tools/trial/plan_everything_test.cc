@@ -15,7 +15,7 @@ TEST(Everything, AnyTwoFeaturesMeetUnlessEvictionWouldTakeTheirData) {
     const auto features = features_of(draw_plan(options));
     for (const std::string_view one : features) met[one].insert(features.begin(), features.end());
   }
-  EXPECT_EQ(met.size(), 20u);
+  EXPECT_EQ(met.size(), 21u);
   std::string apart;
   for (const auto& [one, others] : met) {
     for (auto other = met.upper_bound(one); other != met.end(); ++other) {
