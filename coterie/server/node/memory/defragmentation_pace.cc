@@ -11,8 +11,9 @@ constexpr Duration time_between_steps = milliseconds(1);
 constexpr Duration pause_between_passes_min = seconds(2), pause_between_passes_max = seconds(120);
 constexpr uint64_t harmless_scattered_bytes = 12u << 20;
 constexpr uint64_t bytes_of_usual_piece = 96;
+constexpr uint64_t steps_of_calm_pass = 14'000, pieces_of_step_min = 50;
 
-// By pressure. A piece takes about a quarter of a microsecond.
+// By pressure.
 constexpr uint64_t pieces_of_step_max[] = {2 * DefragmentationPace::usual_pieces, 20'000, 100'000};
 
 }  // namespace
@@ -37,10 +38,14 @@ void DefragmentationPace::observe(const HeapUse& use, const PressureGauge& gauge
     paid_up_to_ = use.taken;
     scattered_before_ = use.scattered;
   }
+  const uint64_t all_pieces = use.allocated / bytes_of_usual_piece;
+  calm_pieces_ =
+      std::clamp<uint64_t>(all_pieces / steps_of_calm_pass, pieces_of_step_min, usual_pieces);
+  if (gauge.pressure() != MemoryPressure::none) calm_pieces_ = usual_pieces;
   if (use.taken <= paid_up_to_) return;
   const uint64_t growth = use.taken - paid_up_to_;
   const uint64_t room = std::max(gauge.critical_mark(), use.taken + 1) - paid_up_to_;
-  owed_pieces_ += use.allocated / bytes_of_usual_piece / (room / growth);
+  owed_pieces_ += all_pieces / (room / growth);
   paid_up_to_ = use.taken;
 }
 
@@ -48,7 +53,7 @@ size_t DefragmentationPace::take_step(MemoryPressure pressure, Instant now) {
   const bool hurries = pressure == MemoryPressure::critical;
   if (!in_pass() || (now < next_step_ && owed_pieces_ == 0 && !hurries)) return 0;
   const uint64_t most = pieces_of_step_max[static_cast<size_t>(pressure)];
-  const uint64_t pieces = hurries ? most : std::clamp<uint64_t>(owed_pieces_, usual_pieces, most);
+  const uint64_t pieces = hurries ? most : std::clamp<uint64_t>(owed_pieces_, calm_pieces_, most);
   owed_pieces_ -= std::min(owed_pieces_, pieces);
   next_step_ = now + time_between_steps;
   return static_cast<size_t>(pieces);

@@ -14,7 +14,7 @@ namespace coterie::node {
 
 class DefragmentationPace {
  public:
-  static constexpr size_t usual_pieces = 300;  // of a step
+  static constexpr size_t usual_pieces = 300;  // of a step; fewer if the data are small
 
   void observe(const HeapUse& use, const PressureGauge& gauge, Instant now);
   bool in_pass() const { return next_step_ != Instant::never(); }
@@ -27,6 +27,7 @@ class DefragmentationPace {
   bool is_due(const HeapUse& use, const PressureGauge& gauge, Instant now) const;
 
   Instant next_step_ = Instant::never();
+  uint64_t calm_pieces_ = usual_pieces;
   uint64_t owed_pieces_ = 0;  // for the growth since the pass began
   uint64_t paid_up_to_ = 0;   // the most that the process has taken since then
 

@@ -39,6 +39,9 @@ TEST_F(PaceOfPasses, TakesOneShortStepInEachMillisecondOnceATenthIsScattered) {
   EXPECT_EQ(step(), 0u);
   now = now + milliseconds(1);
   EXPECT_EQ(step(), DefragmentationPace::usual_pieces);
+  observe(40, 401);
+  now = now + milliseconds(1);
+  EXPECT_EQ(step(), 50u);
 }
 
 TEST_F(PaceOfPasses, GetsThroughAllPiecesBeforeAGrowingProcessIsCriticallyShort) {
