@@ -38,7 +38,7 @@ TEST_F(FlowMutants, ReadsThatRunAheadOfTheirClientFillTheMemory) {
     EXPECT_NE(large_reads({.groups = 3}, {}), "") << name;
   }
   ASSERT_TRUE(choose_mutant("flow-mixed-reads-unweighed"));
-  EXPECT_NE(large_reads({}, {.writes_between = true}), "");
+  EXPECT_NE(large_reads({}, {.clients = 20, .reads = 16, .writes_between = true}), "");
 }
 
 TEST_F(FlowMutants, WaitingForAClientThatStillWritesIsADeadlock) {

@@ -123,13 +123,14 @@ class FlowRun {
       });
     }
     simulation_.run_until([&] { return std::ranges::count(clients, nullptr) == 0; }, patience);
+    const uint64_t held_bytes_max = output_bytes * (talks.size() == 1 ? 1 : 2);
     size_t done = 0;
     for (Duration time; done < talks.size() && time < patience; time = time + milliseconds(1)) {
       done = 0;
       for (size_t i = 0; i < talks.size(); ++i) {
         if (clients[i]->client_works()) simulation_.poke(NodeId(talks[i].node));
         if (clients[i]->gone()) return "a client is closed";
-        if (at(talks[i].node).hub().clients().memory_bytes() > 2 * output_bytes)
+        if (at(talks[i].node).hub().clients().memory_bytes() > held_bytes_max)
           return "replies pile up";
         done += clients[i]->received.size() >= talks[i].replies.size() ? 1 : 0;
       }
