@@ -15,6 +15,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
+#include "coterie/server/connection/clients/client_info.h"
 #include "coterie/server/connection/context/settings.h"
 #include "coterie/server/node/messages/memory_pressure.h"
 
