@@ -112,7 +112,9 @@ Result<void> Request::may_grow(const Node* root, uint64_t growth, uint64_t place
     unpacked_bytes_ +=
         std::min(before.content_bytes - before.heap_bytes, places * unpacked_container_bytes_max);
   const uint64_t most = planned_bytes_ + unpacked_bytes_;
-  if (!x.may_grow(has_room_for(x.state(), most) ? planned_bytes_ : most)) return answered();
+  const StateData* state = x.context().state;
+  const bool fits = state == nullptr || has_room_for(*state, most);
+  if (!x.may_grow(fits ? planned_bytes_ : most)) return answered();
   return {};
 }
 
