@@ -56,6 +56,13 @@ class Backup(Feature):
             self._finish()
         self.continuous = False
 
+    def await_connection(self):
+        """A cluster only knows of a backup that is connected, and an earlier step may have stopped its node."""
+        if self.process.poll() is None and self.started_with == self._settings():
+            heads = self._heads()
+            self.stage.write()
+            wait_until(lambda: self._heads() != heads, "the next round of the backup")
+
     def _settings(self):
         return self.stage.cluster, self.stage.command_line("backup", *self.stage.cluster.login_flags)
 
