@@ -348,7 +348,7 @@ Result<void> Snapshots::load() {
   return {};
 }
 
-// Until now a start could fall back on the old snapshot and its log.
+// The old snapshot stays until the new one has loaded, so that a start can fall back on it.
 void Snapshots::put_in_force(LoadedSnapshot&& loaded) {
   const std::unique_ptr<Receiving> done = std::move(receiving_);
   store::remove_old_snapshots(disk_, newest_, done->point.index);

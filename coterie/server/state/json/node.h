@@ -35,7 +35,7 @@ using Location = std::vector<uint32_t>;
 
 enum class Kind : uint8_t { null, boolean, integer, real, string, array, object };
 
-// A container with children is packed exactly if its text is no longer. It is format, as heap_bytes is.
+// A container with children is packed up to this length of text. The estimate depends on the number.
 inline constexpr size_t packed_text_bytes_max = 2'048;
 
 // The nominal size is the text, and so many bytes for each node, each member, and each container
