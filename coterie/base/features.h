@@ -88,6 +88,22 @@ enum class Feature : uint16_t {
 
   true_estimate = 12,     // of memory, and the larger ceiling that it allows
   postponed_writes = 12,  // in a full cache, until keys have been evicted
+
+  // All of these concern sharded clusters.
+  channels_in_slots = 13,
+  few_control_voters = 13,
+  group_recovery = 13,
+  kept_trials = 13,  // a script across groups goes on where it has stopped
+  limits_in_transactions = 13,
+  memory_by_need = 13,
+  names_in_slots = 13,  // the records of ONCE and FENCE
+  prefix_rules = 13,
+  reads_without_locks = 13,
+  sharded_backups = 13,  // continuous ones, and restores group by group
+  sharded_eventual = 13,
+  sharded_imports = 13,
+  slot_loads = 13,
+  staged_commits = 13,
 };
 
 constexpr uint16_t first_level_of(Feature feature) { return static_cast<uint16_t>(feature); }

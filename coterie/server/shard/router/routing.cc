@@ -8,8 +8,14 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/state.h"
 
 namespace coterie::shard {
+
+bool Routing::has(Feature feature) const {
+  const state::State* control = groups.local_state(state::control_group);
+  return control != nullptr && level_has(control->feature_level(), feature);
+}
 
 const std::vector<GroupId>& Routing::owners() {
   const state::ShardMap& map = *groups.map();

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/router_counters.h"
 #include "coterie/server/shard/router/coordinator.h"
@@ -30,6 +31,9 @@ class Routing {
   Routing(Groups& all_groups, const RouterOptions& router_options)
       : groups(all_groups), options(router_options), coordinator(all_groups, router_options.run) {}
 
+  // Whether the control group has the feature, and so every node knows it. A data group raises its own
+  // level a moment later.
+  bool has(Feature feature) const;
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;
