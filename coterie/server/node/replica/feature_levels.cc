@@ -31,7 +31,7 @@ uint16_t FeatureLevels::known_to_all() const {
     const auto known = announced_.find(member.node);
     level = std::min<uint16_t>(level, known == announced_.end() ? unheard : known->second);
   }
-  return level;
+  return std::max(level, std::min(of_cluster_, own_));
 }
 
 uint16_t FeatureLevels::agreed() const {

@@ -38,6 +38,8 @@ class FeatureLevels {
   uint16_t held_at() const;  // the lowest of the members; 0: none has one
   // Like a hold by this node, but nobody is told of it.
   void limit_to(uint16_t level) { limit_ = level; }
+  // The control group has committed this level, so even members that are down have agreed to it.
+  void follow_cluster(uint16_t level) { of_cluster_ = level; }
   // The highest level that all members know and allow.
   uint16_t known_to_all() const;
   uint16_t agreed() const;  // the level of the state, or the one that it is about to get
@@ -59,6 +61,7 @@ class FeatureLevels {
   const uint16_t own_;
   const uint16_t bootstrap_level_;
   uint16_t limit_ = 0;
+  uint16_t of_cluster_ = 0;
   uint16_t of_proposals_ = 1;
   std::map<NodeId, uint16_t> announced_;
   std::map<NodeId, uint16_t> held_;

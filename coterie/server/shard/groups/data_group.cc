@@ -187,6 +187,9 @@ void DataGroup::end_turn(Instant now) {
   if (is_due) {
     touched_ = false;
     io_.begin_turn();
+    const state::State* control = host_.control.local_state();
+    if (replica_ && control != nullptr && !COTERIE_MUTANT("shard-level-waits-for-lost-member"))
+      replica_->levels().follow_cluster(control->feature_level());
     run_replica(level_of_cluster(host_.control));
     talk_to_peers();
     on_key_accesses();
