@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/shard/router/choose_run.h"
 #include "coterie/server/shard/router/view_route.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/state.h"
@@ -78,12 +79,12 @@ Instant Lane::deadline_of(const Request& request) const {
 }
 
 bool Lane::is_waiting() const {
-  if (transaction_ != nullptr) return transaction_->is_waiting();
+  if (run_ != nullptr) return run_->is_waiting();
   return !batches_.empty() && batches_[0].requests[0]->blocking && batches_[0].call != 0;
 }
 
 Instant Lane::next_deadline() const {
-  if (transaction_ != nullptr) return transaction_->next_deadline();
+  if (run_ != nullptr) return run_->next_deadline();
   return empty() ? Instant::never() : look_at_;
 }
 
@@ -93,8 +94,8 @@ void Lane::cancel(node::Ticket ticket) {
     found = std::ranges::find(queue_, ticket, &Request::ticket);
   found->wanted = false;
   if (!found->blocking || found != queue_.begin() || open_ == 0) return;
-  if (transaction_ != nullptr && !transaction_->is_committing()) {
-    transaction_.reset();
+  if (run_ != nullptr && !run_->is_committing()) {
+    run_.reset();
     end_call();
   } else if (!batches_.empty() && batches_[0].call != 0) {
     routing_.groups.cancel(batches_[0].call);
@@ -126,14 +127,14 @@ std::optional<node::Recalled> Lane::recall(node::Ticket ticket) {
 bool Lane::unblock(node::Ticket ticket) {
   if (queue_.empty() || queue_.front().ticket != ticket || !queue_.front().blocking) return false;
   owner_.schedule(*this);
-  if (transaction_ != nullptr) return transaction_->unblock();
+  if (run_ != nullptr) return run_->unblock();
   return !batches_.empty() && routing_.groups.unblock(batches_[0].call);
 }
 
 void Lane::turn(Instant now) {
   if (progress_ == Instant::never()) progress_ = now;
-  if (transaction_ != nullptr) {
-    if (queue_.front().wanted || !transaction_->is_waiting()) return transaction_->turn(now);
+  if (run_ != nullptr) {
+    if (queue_.front().wanted || !run_->is_waiting()) return run_->turn(now);
     return cancel(queue_.front().ticket);  // its client has left during a commit
   }
   if (now < look_at_) return;
@@ -150,7 +151,7 @@ void Lane::turn(Instant now) {
     if (queue_.empty()) return;
     begin_round(now);
   }
-  if (transaction_ != nullptr) transaction_->turn(now);
+  if (run_ != nullptr) run_->turn(now);
 }
 
 // They lie within the reach of the last round, unless the client has left. A client may send writes and
@@ -188,7 +189,7 @@ void Lane::begin_round(Instant now) {
   if (first.awaits_feeds) return await_feeds(first);
   if (first.reads_view) return read_view(first);
   if (first.has_scripts && !first.scripts_known && !prepare_scripts(first)) return;
-  if (const size_t count = requests_for_one_transaction(); count > 0) return run_transaction(count);
+  if (const size_t count = requests_for_one_run(); count > 0) return begin_run(count);
   gather_batches();
   for (size_t i = 0; i < batches_.size(); ++i)
     batches_[i].requests[0]->past_log ? send_reads(i) : send_through_log(i);
@@ -243,7 +244,7 @@ void Lane::read_view(Request& request) {
 }
 
 // 0: the next round goes to single groups.
-size_t Lane::requests_for_one_transaction() {
+size_t Lane::requests_for_one_run() {
   const Request& first = queue_.front();
   GroupId previous = first.group(routing_);
   if (!first.is_plain || (previous && !ordered_)) return previous ? 0 : 1;
@@ -433,37 +434,41 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
   }
 }
 
-void Lane::run_transaction(size_t count) {
+void Lane::begin_run(size_t count) {
   const Request& first = queue_.front();
-  TransactionRun::Plan plan{.requests = {},
-                            .tickets = {},
-                            .deadline = deadline_of(first),
-                            .shown = first.shown,
-                            .blocking = first.blocking,
-                            .wait_until_ms = first.deadline_ms};
+  Run::Plan plan{.requests = {},
+                 .tickets = {},
+                 .deadline = deadline_of(first),
+                 .shown = first.shown,
+                 .blocking = first.blocking,
+                 .wait_until_ms = first.deadline_ms};
   plan.requests.reserve(count);
   plan.tickets.reserve(count);
+  std::vector<const Request*> requests(count);
   for (size_t i = 0; i < count; ++i) {
+    requests[i] = &queue_[i];
     plan.requests.push_back(queue_[i].bytes);
     plan.tickets.push_back(queue_[i].ticket);
   }
   reach_ = count;
   ++open_;
-  transaction_ = std::make_unique<TransactionRun>(
-      routing_, std::move(plan),
-      [this, count](TransactionRun::Outcome outcome) { on_transaction(count, std::move(outcome)); },
+  run_ = choose_run(
+      routing_, requests, std::move(plan),
+      [this, count](Run::Outcome outcome) { on_run(count, std::move(outcome)); },
       [this] { owner_.schedule(*this); });
 }
 
-void Lane::on_transaction(size_t count, TransactionRun::Outcome outcome) {
-  obstacle_ = transaction_->obstacle();
-  const bool with_control = transaction_->includes_control_group();
-  transaction_.reset();
+void Lane::on_run(size_t count, Run::Outcome outcome) {
+  obstacle_ = run_->obstacle();
+  const bool with_control = run_->includes_control_group();
+  run_.reset();
   std::vector<std::pair<Request*, Reply>> replies;
   for (size_t i = 0; i < count; ++i) {
-    if (outcome.too_much && count > 1) {
+    if (outcome.needs_rehearsal) {
+      queue_[i].needs_rehearsal = true;
+    } else if (outcome.too_much && count > 1) {
       queue_[i].is_plain = false;  // they were together only to save time
-    } else {
+    } else if (outcome.replies.empty() || i < outcome.replies.size()) {
       replies.emplace_back(&queue_[i],
                            outcome.replies.empty() ? outcome.error : outcome.replies[i]);
     }

@@ -12,7 +12,7 @@
 
 #include "coterie/server/shard/router/group_reply.h"
 #include "coterie/server/shard/router/request.h"
-#include "coterie/server/shard/router/transaction_run.h"
+#include "coterie/server/shard/router/run.h"
 
 namespace coterie::shard {
 
@@ -69,15 +69,15 @@ class Lane {
   bool prepare_scripts(Request& request);
   void await_feeds(Request& request);
   void read_view(Request& request);
-  size_t requests_for_one_transaction();
+  size_t requests_for_one_run();
   void gather_batches();
   void send_through_log(size_t batch);
   void send_reads(size_t batch);
   void on_routed(Batch& batch, RoutedReply reply);
   void on_read(Batch& batch, size_t position, Reply reply);
   void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
-  void run_transaction(size_t count);
-  void on_transaction(size_t count, TransactionRun::Outcome outcome);
+  void begin_run(size_t count);
+  void on_run(size_t count, Run::Outcome outcome);
   void answer_after_catalog(uint64_t catalog_before,
                             std::vector<std::pair<Request*, Reply>> replies);
   void answer(Request& request, Reply reply);
@@ -92,7 +92,7 @@ class Lane {
   bool ordered_ = true;
   std::deque<Request> queue_;
   std::vector<Batch> batches_;
-  std::unique_ptr<TransactionRun> transaction_;
+  std::unique_ptr<Run> run_;
   size_t reach_ = 1;    // so many requests from the front have taken part in the last round
   size_t open_ = 0;     // calls of this round
   Instant look_at_{0};  // during a round for requests that wait for a lock, else for the next round

@@ -26,6 +26,7 @@ struct Request {
   std::vector<uint16_t> other_slots = {};  // of further keys
   bool control = false;
   bool needs_transaction = false;
+  bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain = false;  // it only names keys, so it can share a transaction with its neighbours
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =

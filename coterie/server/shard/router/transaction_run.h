@@ -17,50 +17,29 @@
 #include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
 #include "coterie/server/shard/router/feed_collection.h"
 #include "coterie/server/shard/router/routing.h"
+#include "coterie/server/shard/router/run.h"
 #include "coterie/server/state/data/transaction.h"
 
 namespace coterie::shard {
 
-class TransactionRun {
+class TransactionRun final : public Run {
  public:
   // What one transaction may fetch from the groups, and what it may send them.
   static constexpr uint64_t fetched_bytes_max = 32u << 20;
   static constexpr uint64_t step_bytes_max = 44u << 20;
 
-  struct Plan {
-    // Encodings (batch.h). A blocking command, EXEC and WATCH each stand alone.
-    std::vector<Payload> requests;
-    std::vector<node::Ticket> tickets;
-    Instant deadline;
-    std::vector<GroupId> shown = {};  // commands about all keys concern these groups; empty: all
-    bool blocking = false;
-    // The log time at which a blocking command ends that has waited in a group before.
-    std::optional<int64_t> wait_until_ms = {};
-    // Instead of requests: these entries are to be brought into the stream of their feed.
-    std::optional<state::WaitingEntries> collects = {};
-  };
-  struct Outcome {
-    std::vector<Reply> replies;  // one for each request; empty: `error` holds for all
-    Reply error = {};
-    // It was refused for its size, or for lack of memory. Its requests may still succeed one by one.
-    bool too_much = false;
-  };
-
-  // `done` is called once, in a later call, and may destroy this object. Destroying it earlier aborts the
-  // transaction if that is still possible.
-  // `changed` is called when next_deadline() may have changed.
+  // Destroying it before `done` is called aborts the transaction, if that is still possible.
   TransactionRun(Routing& routing, Plan plan, std::function<void(Outcome)> done,
                  std::function<void()> changed);
-  ~TransactionRun();
+  ~TransactionRun() override;
 
-  void turn(Instant now);  // due at next_deadline()
-  Instant next_deadline() const;
-  bool is_waiting() const { return stage_ == Stage::awaiting; }  // for other clients
-  bool is_committing() const { return stage_ == Stage::committing; }
-  bool includes_control_group() const { return with_control_; }
-  GroupId obstacle() const { return obstacle_; }
-  // As node::Gateway::unblock, but the answer is given in the next turn.
-  bool unblock();
+  void turn(Instant now) override;
+  Instant next_deadline() const override;
+  bool is_waiting() const override { return stage_ == Stage::awaiting; }
+  bool is_committing() const override { return stage_ == Stage::committing; }
+  bool includes_control_group() const override { return with_control_; }
+  GroupId obstacle() const override { return obstacle_; }
+  bool unblock() override;
 
  private:
   enum class Stage : uint8_t { pausing, probing, locking, trying, committing, awaiting };

@@ -1,0 +1,56 @@
+// What a lane (lane.h) runs when its next requests have keys in several groups. choose_run.h picks the
+// cheapest kind of run that can carry them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "coterie/base/time.h"
+#include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::shard {
+
+// Every kind is constructed from a Routing, a Plan and two callbacks. `done` is called once, in a later
+// call, and may destroy the run. `changed` is called when next_deadline() may have changed.
+class Run {
+ public:
+  struct Plan {
+    // Encodings (batch.h). A blocking command, EXEC and WATCH each stand alone.
+    std::vector<Payload> requests;
+    std::vector<node::Ticket> tickets;
+    Instant deadline;
+    std::vector<GroupId> shown = {};  // commands about all keys concern these groups; empty: all
+    bool blocking = false;
+    // The log time at which a blocking command ends that has waited in a group before.
+    std::optional<int64_t> wait_until_ms = {};
+    // Instead of requests: these entries are to be brought into the stream of their feed.
+    std::optional<state::WaitingEntries> collects = {};
+  };
+  struct Outcome {
+    // For the first requests. The lane sends the others again. Empty: `error` holds for all.
+    std::vector<Reply> replies;
+    Reply error = {};
+    // It had no effect because of its size, a lack of memory, or a group that is down. Its requests
+    // may still succeed one by one, and `error` is only for a request that was alone.
+    bool too_much = false;
+    // It had no effect, and its requests need a TransactionRun.
+    bool needs_rehearsal = false;
+  };
+
+  virtual ~Run() = default;
+
+  virtual void turn(Instant now) = 0;  // due after the construction, and at next_deadline()
+  virtual Instant next_deadline() const = 0;
+  virtual GroupId obstacle() const = 0;  // the group that it has last waited for; 0: none
+  // It may take effect even if it is destroyed.
+  virtual bool is_committing() const { return false; }
+  virtual bool includes_control_group() const { return false; }
+  virtual bool is_waiting() const { return false; }  // for other clients
+  // As node::Gateway::unblock, but the answer is given in the next turn.
+  virtual bool unblock() { return false; }
+};
+
+}  // namespace coterie::shard
