@@ -377,7 +377,7 @@ TEST(BackupReaders, LetGoOfTheKeysThatTheyHaveSent) {
   const state::Record *before = nullptr, *after = nullptr;
   keyspace.put(0, place, std::string_view("one"), Revision(1), state::no_deadline, &before);
   state::Keyspace frozen = keyspace;
-  frozen.release_slot(0, place.slot);
+  frozen.release_slot(0, place.plain_slot);
   keyspace.put(0, place, std::string_view("two"), Revision(2), state::no_deadline, &after);
   EXPECT_EQ(before, after);
 }

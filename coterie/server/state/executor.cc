@@ -152,7 +152,8 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   if (command.number == number::revisions) {
     reply.array(args.size());
     for (std::string_view key : args) {
-      const bool elsewhere = state.shard != nullptr && !state.shard->owned[key_slot(key)];
+      const bool elsewhere =
+          state.shard != nullptr && !state.shard->owned[state.keyspace.slot_of(key)];
       reply.integer(elsewhere ? 0 : static_cast<int64_t>(seen(state, db, key)));
     }
     return;

@@ -252,7 +252,7 @@ Reply GroupExecutor::await(const Origin& origin, const Await& await) {
   if (!guards || guards->empty()) return reply_ok();
   std::vector<std::string_view> keys;
   for (const Guard& guard : *guards) {
-    if (!state_.shard->owned[key_slot(guard.key)] ||
+    if (!state_.shard->owned[state_.keyspace.slot_of(guard.key)] ||
         (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-await-misses-push")))
       return reply_ok();
     keys.emplace_back(guard.key);
@@ -280,7 +280,7 @@ void GroupExecutor::interrupt_waiters_of_moved_keys() {
     return true;
   });
   const auto has_moved = [&](const Bytes& key) {
-    return !state_.shard->owned[key_slot(key.view())];
+    return !state_.shard->owned[state_.keyspace.slot_of(key.view())];
   };
   for (const Waiter& waiter : all) {
     const auto request = CommandView::trusted(waiter.command.view());

@@ -12,7 +12,7 @@ void GroupExecutor::run_feed_rules_step(const FeedRulesStep& step) {
   const CommandDefinition& command = *command_by_number(number::set);
   const auto& [db, name] = step.feed;
   const std::string_view args[] = {name, ""};
-  const bool is_here = db < databases && state_.shard->owned[key_slot(name)];
+  const bool is_here = db < databases && state_.shard->owned[state_.keyspace.slot_of(name)];
   const bool is_new = find_feed(state_, db, name) == nullptr;
   ReplyBuilder reply;
   if (is_here && step.drops)

@@ -72,8 +72,8 @@ std::optional<LockSet> GroupExecutor::locks_of(const Lock& lock) const {
   LockSet asked;
   for (const std::string& key : lock.keys) {
     const KeyPlace place(key);
-    if (!owned[place.slot]) return std::nullopt;
-    asked.names.push_back(lock_of_key(place));
+    if (!owned[state_.keyspace.slot_of(place)]) return std::nullopt;
+    asked.names.push_back(lock_of_key(state_.keyspace, place));
     if (lock.wakes) asked.awaited.push_back(key);
   }
   for (const std::string& name : lock.names) asked.names.push_back(lock_of_name(name));

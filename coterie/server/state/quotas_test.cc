@@ -191,7 +191,7 @@ TEST_F(MemoryQuotas, AreInTheDigestsThatReplicasCompare) {
   fill();
   StateData wrong = log.state.data();
   auto meter = std::make_shared<PrefixMeter>(*wrong.keyspace.meter());
-  meter->change(0, "t:k", {1, 1});
+  meter->change(0, key_slot("t:k"), "t:k", {1, 1});
   wrong.keyspace.set_meter(meter);
   const unsigned part[] = {0};
   EXPECT_NE(State(wrong).digest(), log.state.digest());

@@ -11,7 +11,7 @@ namespace {
 // The size of the whole slot is found without a cache miss, and is usually small enough.
 uint64_t key_bytes_at_most(const state::StateData& data, uint8_t db, std::string_view key) {
   constexpr uint64_t small_slot_bytes = 16u << 10;
-  const uint64_t of_slot = data.keyspace.slot_bytes(db, state::key_slot(key));
+  const uint64_t of_slot = data.keyspace.slot_bytes(db, data.keyspace.slot_of(key));
   if (of_slot <= small_slot_bytes) return of_slot;
   const state::Record* record = data.keyspace.find(db, state::KeyPlace(key), data.now_ms);
   return record == nullptr ? 0 : state::Keyspace::record_bytes(*record);

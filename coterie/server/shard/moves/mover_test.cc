@@ -152,7 +152,7 @@ class MoverTest : public ::testing::Test {
   void client(const MoveWords& words) {
     const state::KeyPlace place(words[1]);
     for (const GroupId group : {source_group, target_group}) {
-      if (data(group).shard == nullptr || !data(group).shard->owned[place.slot] ||
+      if (data(group).shard == nullptr || !data(group).shard->owned[place.plain_slot] ||
           state::is_locked(data(group), place))
         continue;
       EXPECT_TRUE(run_in(group, words) == single.run(single_session, words)) << words[1];

@@ -8,6 +8,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/state.h"
 
 namespace coterie::shard {
@@ -22,6 +23,16 @@ const std::vector<GroupId>& Routing::owners() {
   if (std::exchange(owners_version_, map.version) != map.version || owners_.empty())
     owners_ = state::slot_owners(map);
   return owners_;
+}
+
+uint16_t Routing::slot_of(std::string_view key) const {
+  const state::State* control = groups.local_state(state::control_group);
+  return control != nullptr ? control->data().keyspace.slot_of(key) : state::key_slot(key);
+}
+
+uint64_t Routing::prefix_rules_version() const {
+  const state::State* control = groups.local_state(state::control_group);
+  return control != nullptr ? state::version_of(control->data().keyspace.prefix_rules()) : 0;
 }
 
 std::vector<GroupId> Routing::groups_with_slots() const {

@@ -37,6 +37,10 @@ class Routing {
   // By the newest map. REQUIRES of both: groups.map() != nullptr
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;
+  // By the newest prefix rules that this node knows. Like the map they are a hint, which groups check.
+  uint16_t slot_of(std::string_view key) const;
+  GroupId owner_of_key(std::string_view key) { return owner_of(slot_of(key)); }
+  uint64_t prefix_rules_version() const;
   // Also those that have had slots, and may still have entries for feeds, and the control group.
   std::vector<GroupId> founded_groups() const;
   // Calls `done` when each group with slots has this node's catalog, or cannot be reached.

@@ -100,7 +100,7 @@ void FeedWriter::find_changes(const Feed& feed) {
     KeyPlace place;
     place.key = note.key.view();
     place.hash = note.hash;
-    place.slot = note.slot;
+    place.plain_slot = note.slot;
     const Record* record = state_.keyspace.find(note.db, place, state_.now_ms);
     if (record != nullptr || note.existed) changes_.push_back({&note, record});
   });

@@ -202,7 +202,7 @@ void scan(Execution& x) {
   std::vector<std::string_view> found;
   const unsigned end = end_of_scan(x, *cursor);
   const auto take = [&](const Record& record) {
-    if (end < slots && key_slot(record.key()) >= end) return;
+    if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
     if (options->type && !same_word(*options->type, type_name(record.value.type()))) return;
     if (options->pattern && !glob_matches(*options->pattern, record.key())) return;
     found.push_back(record.key());

@@ -103,7 +103,7 @@ ChangeNote* ChangeJournal::add(uint8_t db, const KeyPlace& place, const NamedEle
   ChangeNote& note = notes_.emplace_back();
   note.db = db;
   note.serial = serial_;
-  note.slot = place.slot;
+  note.slot = place.plain_slot;
   note.hash = place.hash;
   note.key = Bytes(place.key);
   const Record* record = state_.keyspace.find(db, place, INT64_MIN);

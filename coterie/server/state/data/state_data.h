@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "coterie/base/features.h"
 #include "coterie/base/ids.h"
@@ -63,6 +65,9 @@ struct StateData {
   std::shared_ptr<const ViewLeases> views;
   std::shared_ptr<ViewCopies> view_copies;  // the node's own; not replicated
   std::shared_ptr<ShardState> shard;  // from feature level 9 on; null: the cluster is not sharded
+  // The prefix rules that the operator has asked for (wanted_prefixes.h); null: none. Those that hold are in
+  // the keyspace.
+  std::shared_ptr<const std::vector<std::string>> wanted_prefixes;
 
   bool has(Feature feature) const { return level_has(feature_level, feature); }
   // Log time as if it had never been set back (time_reset.h): for ONCE, and for the epochs of feeds.

@@ -81,7 +81,8 @@ bool SlotReceiver::open_key(EditKind edit, snapshot::FrameReader& in) {
   const Revision revision(in.get<uint64_t>());
   const auto deadline_ms = in.get<int64_t>();
   if ((edit != EditKind::open_new && edit != EditKind::open_old) || db >= databases ||
-      !slots_[place.slot] || type == 0 || type > value_classes || deadline_ms == INT64_MIN)
+      !slots_[keyspace_.slot_of(place)] || type == 0 || type > value_classes ||
+      deadline_ms == INT64_MIN)
     return false;
   std::optional<Value> value = take_out(db, place);
   if (edit == EditKind::open_new) value = Value(static_cast<ValueType>(type));

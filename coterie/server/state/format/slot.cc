@@ -37,16 +37,20 @@ uint16_t crc16(std::string_view bytes) {
   return static_cast<uint16_t>(crc);
 }
 
-}  // namespace
-
-uint16_t key_slot(std::string_view key) {
+inline std::string_view hashed_part_of(std::string_view key) {
   const size_t open = key.find('{');
   if (open != std::string_view::npos) {
     const size_t close = key.find('}', open + 1);
     if (close != std::string_view::npos && close > open + 1)
       key = key.substr(open + 1, close - open - 1);
   }
-  return crc16(key) % slots;
+  return key;
 }
+
+}  // namespace
+
+uint16_t key_slot(std::string_view key) { return crc16(hashed_part_of(key)) % slots; }
+
+bool has_hash_tag(std::string_view key) { return hashed_part_of(key).size() < key.size(); }
 
 }  // namespace coterie::state

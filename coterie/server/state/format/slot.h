@@ -10,6 +10,8 @@ namespace coterie::state {
 
 inline constexpr unsigned slots = 16384;
 
+// The plain slot. A prefix rule can give a key another one: see Keyspace::slot_of().
 uint16_t key_slot(std::string_view key);
+bool has_hash_tag(std::string_view key);
 
 }  // namespace coterie::state

@@ -16,16 +16,16 @@ uint64_t without_the_first(uint64_t keys) { return std::max<uint64_t>(keys, 1) -
 
 }  // namespace
 
-auto DeadlineIndex::apart_for_write() -> Trees& {
+auto DeadlineIndex::apart_for_write() -> Apart& {
   if (apart_.use_count() != 1)
-    apart_ = std::make_shared<Trees>(apart_ == nullptr ? Trees() : *apart_);
+    apart_ = std::make_shared<Apart>(apart_ == nullptr ? Apart() : *apart_);
   return *apart_;
 }
 
 auto DeadlineIndex::own_tree_of(std::string_view key) -> Tree* {
   if (apart_ == nullptr) return nullptr;
-  const uint16_t slot = key_slot(key);
-  return is_apart(slot) ? &apart_for_write()[slot] : nullptr;
+  const uint16_t slot = slot_under(apart_->rules.get(), key);
+  return is_apart(slot) ? &apart_for_write().trees[slot] : nullptr;
 }
 
 auto DeadlineIndex::entry_at(const Tree& tree, uint64_t rank) -> Probe {
@@ -70,29 +70,36 @@ uint64_t DeadlineIndex::passed(int64_t now_ms) const {
   };
   uint64_t count = passed_in(common_);
   if (apart_ == nullptr || count == 0) return count;
-  for (const auto& [slot, own] : *apart_) count += without_the_first(passed_in(own));
+  for (const auto& [slot, own] : apart_->trees) count += without_the_first(passed_in(own));
   return count;
 }
 
 const Record& DeadlineIndex::at(uint64_t rank) const {
   if (rank < common_.size()) return **common_.at(rank);
   rank -= common_.size();
-  auto own = apart_->begin();
+  auto own = apart_->trees.begin();
   for (; rank >= without_the_first(own->second.size()); ++own)
     rank -= without_the_first(own->second.size());
   return **own->second.at(rank + 1);
 }
 
-void DeadlineIndex::set_apart(uint16_t slot) { apart_for_write().try_emplace(slot); }
+void DeadlineIndex::set_apart(uint16_t slot, const SharedPrefixRules& rules) {
+  apart_for_write().trees.try_emplace(slot);
+  set_prefix_rules(rules);
+}
+
+void DeadlineIndex::set_prefix_rules(const SharedPrefixRules& rules) {
+  if (apart_ != nullptr) apart_for_write().rules = rules;
+}
 
 void DeadlineIndex::move_apart(int64_t deadline_ms, const Record& record) {
   if (common_.erase(Probe{deadline_ms, &record})) insert(deadline_ms, record);
 }
 
 void DeadlineIndex::drop(uint16_t slot) {
-  const auto own = apart_for_write().extract(slot);
+  const auto own = apart_for_write().trees.extract(slot);
   if (!own.mapped().empty()) common_.erase(entry_at(own.mapped(), 0));
-  if (apart_->empty()) apart_.reset();
+  if (apart_->trees.empty()) apart_.reset();
 }
 
 void DeadlineIndex::merge(const DeadlineIndex& other) {
@@ -101,13 +108,15 @@ void DeadlineIndex::merge(const DeadlineIndex& other) {
     insert(one.deadline_ms, *one.record);
   }
   if (other.apart_ == nullptr) return;
-  for (const auto& [slot, own] : *other.apart_) apart_for_write()[slot] = own;
+  apart_for_write().rules = other.apart_->rules;
+  for (const auto& [slot, own] : other.apart_->trees) apart_for_write().trees[slot] = own;
 }
 
 bool DeadlineIndex::defragment(Mover& mover) {
   const auto move = [&](Tree& tree) { return tree.defragment(mover); };
-  return mover.in_turn([&] { return move(common_); },
-                       [&] { return apart_.use_count() != 1 || mover.each_value(*apart_, move); });
+  return mover.in_turn(
+      [&] { return move(common_); },
+      [&] { return apart_.use_count() != 1 || mover.each_value(apart_->trees, move); });
 }
 
 }  // namespace coterie::state

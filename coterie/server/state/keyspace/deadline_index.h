@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "coterie/server/state/containers/cow_tree.h"
+#include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/values/record.h"
 
 namespace coterie::state {
@@ -40,12 +41,13 @@ class DeadlineIndex {
   // For drawing a key at random. REQUIRES: rank < size()
   const Record& at(uint64_t rank) const;
 
-  bool is_apart(uint16_t slot) const { return apart_ != nullptr && apart_->contains(slot); }
+  bool is_apart(uint16_t slot) const { return apart_ != nullptr && apart_->trees.contains(slot); }
   // Each key of the slot must then be given to move_apart(), once. REQUIRES: !is_apart(slot)
-  void set_apart(uint16_t slot);
+  void set_apart(uint16_t slot, const SharedPrefixRules& rules = {});
   void move_apart(int64_t deadline_ms, const Record& record);
   // Erases all keys of the slot at once. REQUIRES: is_apart(slot)
   void drop(uint16_t slot);
+  void set_prefix_rules(const SharedPrefixRules& rules);  // due when those of the keyspace change
   // Inserts all keys of `other`. REQUIRES: the slots that it has set apart have no keys here
   void merge(const DeadlineIndex& other);
 
@@ -78,14 +80,17 @@ class DeadlineIndex {
   };
   using Probe = Traits::Probe;
   using Tree = CowTree<Traits>;
-  using Trees = std::map<uint16_t, Tree>;
+  struct Apart {
+    std::map<uint16_t, Tree> trees;
+    SharedPrefixRules rules;
+  };
 
   static Probe entry_at(const Tree& tree, uint64_t rank);
-  Trees& apart_for_write();
+  Apart& apart_for_write();
   Tree* own_tree_of(std::string_view key);  // nullptr: its slot is not apart
 
   Tree common_;
-  std::shared_ptr<Trees> apart_;  // shared with copies until it changes
+  std::shared_ptr<Apart> apart_;  // shared with copies until it changes
 };
 
 }  // namespace coterie::state

@@ -47,7 +47,8 @@ Keyspace::Keyspace(const Keyspace& other)
     : databases_(other.databases_),
       footprint_(other.footprint_),
       removed_streams_(other.removed_streams_),
-      meter_(other.meter_) {
+      meter_(other.meter_),
+      rules_(other.rules_) {
   for (Database& database : databases_) {
     if (database.directory != nullptr) ++database.directory->references;
   }
@@ -56,7 +57,8 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
     : databases_(std::move(other.databases_)),
       footprint_(std::exchange(other.footprint_, {})),
       removed_streams_(std::move(other.removed_streams_)),
-      meter_(std::move(other.meter_)) {
+      meter_(std::move(other.meter_)),
+      rules_(std::move(other.rules_)) {
   for (Database& database : other.databases_) database = Database{};
 }
 Keyspace& Keyspace::operator=(const Keyspace& other) {
@@ -68,6 +70,7 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   std::swap(footprint_, other.footprint_);
   std::swap(removed_streams_, other.removed_streams_);
   std::swap(meter_, other.meter_);
+  std::swap(rules_, other.rules_);
   return *this;
 }
 Keyspace::~Keyspace() {
@@ -125,15 +128,16 @@ auto Keyspace::page_for_write(uint8_t db, uint16_t slot) -> Page& {
 }
 
 const Record* Keyspace::find_stored(uint8_t db, const KeyPlace& place) const {
-  const SlotTable* table = slot_table(db, place.slot);
+  const SlotTable* table = slot_table(db, slot_of(place));
   if (table == nullptr) return nullptr;
   const SharedRecord* record = table->find(probe_of(place), place_in_table(place));
   return record == nullptr ? nullptr : record->get();
 }
 
 SharedRecord* Keyspace::find_stored_for_write(uint8_t db, const KeyPlace& place) {
-  if (slot_table(db, place.slot) == nullptr) return nullptr;
-  SlotTable& table = page_for_write(db, place.slot).tables[place.slot % page_slots];
+  const uint16_t slot = slot_of(place);
+  if (slot_table(db, slot) == nullptr) return nullptr;
+  SlotTable& table = page_for_write(db, slot).tables[slot % page_slots];
   SharedRecord* record = table.find_for_write(probe_of(place), place_in_table(place));
   if (watcher_ != nullptr && record != nullptr) [[unlikely]]
     watcher_->changing(place, record->get());
@@ -157,7 +161,7 @@ void Keyspace::prefetch(uint8_t db, std::span<const std::string_view> keys) cons
   size_t count = 0;
   for (const std::string_view key : keys.first(std::min(keys.size(), all.size()))) {
     const KeyPlace place(key);
-    if (const SlotTable* table = slot_table(db, place.slot))
+    if (const SlotTable* table = slot_table(db, slot_of(place)))
       all[count++] = {*table, place_in_table(place)};
   }
   const std::span group(all.data(), count);
@@ -172,8 +176,9 @@ void Keyspace::prefetch(uint8_t db, std::span<const std::string_view> keys) cons
 template <class Content>
 int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& content,
                               Revision revision, int64_t deadline_ms, const Record** stored) {
-  Page& page = page_for_write(db, place.slot);
-  SlotTable& table = page.tables[place.slot % page_slots];
+  const uint16_t slot = slot_of(place);
+  Page& page = page_for_write(db, slot);
+  SlotTable& table = page.tables[slot % page_slots];
   const auto [shared, is_new] = table.find_or_insert(probe_of(place), place_in_table(place));
   if (watcher_ != nullptr) [[unlikely]]
     watcher_->changing(place, shared->get());
@@ -204,10 +209,10 @@ int64_t Keyspace::put_content(uint8_t db, const KeyPlace& place, Content&& conte
   } else if (deadline_ms != no_deadline) {
     follow(db, record, address);
   }
-  if (!same_size) resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
+  if (!same_size) resize(db, slot, record.key(), footprint_of(record) - bytes_before);
   note_fields(db, record);
   if (is_new && table.size() == crowded_keys) [[unlikely]]
-    set_deadlines_apart(db, place.slot);
+    set_deadlines_apart(db, slot);
   if (stored != nullptr) *stored = &record;
   return end_before;
 }
@@ -240,7 +245,7 @@ void Keyspace::reallocate(uint8_t db, const KeyPlace& place) {
 void Keyspace::update_size(uint8_t db, const Record& record, Footprint before) {
   Footprint growth = footprint_of(record) - before;
   if (COTERIE_MUTANT("estimate-misses-edit")) growth.heap = 0;
-  if (growth != Footprint()) resize(db, key_slot(record.key()), record.key(), growth);
+  if (growth != Footprint()) resize(db, slot_of(record.key()), record.key(), growth);
 }
 
 bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
@@ -250,12 +255,13 @@ bool Keyspace::erase(uint8_t db, const KeyPlace& place, int64_t now_ms) {
     watcher_->changing(place, record);
   if (record->value.is(ValueType::stream)) removed_streams_.push_back({db, Bytes(place.key)});
   const bool live = !record->expired(now_ms);
-  Page& page = page_for_write(db, place.slot);
-  resize(db, place.slot, record->key(), Footprint() - footprint_of(*record));
+  const uint16_t slot = slot_of(place);
+  Page& page = page_for_write(db, slot);
+  resize(db, slot, record->key(), Footprint() - footprint_of(*record));
   if (!leaves_entry(COTERIE_MUTANT("deleted-key-leaves-deadline"), *record))
     forget_deadline(db, *record);
   forget_fields(db, *record);
-  page.tables[place.slot % page_slots].take(probe_of(place));
+  page.tables[slot % page_slots].take(probe_of(place));
   --page.records;
   --databases_[db].records;
   return live;
@@ -272,7 +278,7 @@ bool Keyspace::set_deadline(uint8_t db, const KeyPlace& place, int64_t deadline_
   record.revision = revision;
   note_fields(db, record);
   note_deadline(db, record);
-  resize(db, place.slot, record.key(), footprint_of(record) - bytes_before);
+  resize(db, slot_of(place), record.key(), footprint_of(record) - bytes_before);
   return true;
 }
 
@@ -330,6 +336,7 @@ auto Keyspace::exchange_table(uint8_t db, uint16_t slot, SlotTable table, Footpr
 
 Keyspace Keyspace::records_of(uint8_t db) const {
   Keyspace copy;
+  copy.rules_ = rules_;
   Database& own = copy.databases_[db];
   own.directory = databases_[db].directory;
   if (own.directory != nullptr) ++own.directory->references;
@@ -345,7 +352,7 @@ void Keyspace::resize(uint8_t db, uint16_t slot, std::string_view key, Footprint
   databases_[db].footprint += growth;
   footprint_ += growth;
   if (meter_ != nullptr) [[unlikely]]
-    meter_for_write().change(db, key, growth);
+    meter_for_write().change(db, slot, key, growth);
 }
 
 void Keyspace::forget_deadline(uint8_t db, const Record& record) {
@@ -409,7 +416,7 @@ void Keyspace::follow_in_indexes(uint8_t db, const Record& record, DeadlineIndex
 void Keyspace::set_deadlines_apart(uint8_t db, uint16_t slot) {
   Database& own = databases_[db];
   if (own.deadlines.is_apart(slot)) return;
-  for (DeadlineIndex* index : own.indexes()) index->set_apart(slot);
+  for (DeadlineIndex* index : own.indexes()) index->set_apart(slot, rules_);
   visit_slot(db, slot, 0, [&](const Record& record) {
     const auto move = [&](DeadlineIndex& index, int64_t ms) { index.move_apart(ms, record); };
     if (record.deadline_ms() != no_deadline) move(own.deadlines, record.deadline_ms());

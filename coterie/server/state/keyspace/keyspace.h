@@ -31,6 +31,7 @@
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/keyspace/deadline_index.h"
+#include "coterie/server/state/keyspace/prefix_rules.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/values/deadlines.h"
 #include "coterie/server/state/values/record.h"
@@ -64,10 +65,10 @@ struct RecordTraits {
 struct KeyPlace {
   std::string_view key;
   uint64_t hash = 0;
-  uint16_t slot = 0;
+  uint16_t plain_slot = 0;  // see Keyspace::slot_of()
 
   KeyPlace() = default;
-  explicit KeyPlace(std::string_view k) : key(k), hash(hash_of(k)), slot(key_slot(k)) {}
+  explicit KeyPlace(std::string_view k) : key(k), hash(hash_of(k)), plain_slot(key_slot(k)) {}
 };
 
 // Is told of each change of a keyspace before it is made, also of those that are undone later.
@@ -88,6 +89,16 @@ class Keyspace {
   Keyspace(Keyspace&&) noexcept;
   Keyspace& operator=(Keyspace&&) noexcept;
   ~Keyspace();
+
+  // The slot of a key under the prefix rules, whether or not the key is there.
+  uint16_t slot_of(std::string_view key) const { return slot_under(rules_.get(), key); }
+  uint16_t slot_of(const KeyPlace& place) const {
+    if (rules_ == nullptr) [[likely]]
+      return place.plain_slot;
+    return rules_->slot_of(place.key, place.plain_slot);
+  }
+  const SharedPrefixRules& prefix_rules() const { return rules_; }
+  void set_prefix_rules(SharedPrefixRules rules);  // REQUIRES: they give no stored key another slot
 
   // The record when it is there and not expired. Valid until the next change.
   const Record* find(uint8_t db, const KeyPlace& place, int64_t now_ms) const;
@@ -135,7 +146,8 @@ class Keyspace {
   Keyspace records_of(uint8_t db) const;
   // For slots that move between groups; neither tells the watcher. They exchange whole tables, and
   // read no key of a slot that has ever had `crowded_keys`, unless prefixes are measured.
-  // REQUIRES: the slots that `arrived` has ever used are empty here
+  // REQUIRES: the slots that `arrived` has ever used are empty here. It has the same prefix rules, or this
+  // keyspace is empty and takes them over
   static constexpr uint64_t crowded_keys = 16'384;
   void take_slots(const Keyspace& arrived);
   void drop_slots(std::span<const uint16_t> dropped);  // their memory is freed later
@@ -277,6 +289,7 @@ class Keyspace {
   Footprint footprint_;  // of all databases
   std::vector<RemovedStream> removed_streams_;
   std::shared_ptr<PrefixMeter> meter_;  // shared with copies until it changes
+  SharedPrefixRules rules_;
   KeyspaceWatcher* watcher_ = nullptr;
 };
 

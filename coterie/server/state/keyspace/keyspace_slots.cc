@@ -16,10 +16,11 @@ namespace {
 using DroppedTables = std::vector<Keyspace::SlotTable>;
 
 // `sign`: 1 for a table that arrives, and -1 for one that leaves.
-void measure_table(PrefixMeter& meter, uint8_t db, const Keyspace::SlotTable& table, int64_t sign) {
+void measure_table(PrefixMeter& meter, uint8_t db, uint16_t slot, const Keyspace::SlotTable& table,
+                   int64_t sign) {
   table.visit(0, [&](const SharedRecord& record) {
     const Footprint bytes = Keyspace::footprint_of(*record);
-    meter.change(db, record->key(), sign > 0 ? bytes : Footprint() - bytes);
+    meter.change(db, slot, record->key(), sign > 0 ? bytes : Footprint() - bytes);
     return true;
   });
 }
@@ -34,7 +35,17 @@ bool free_last_table(void* garbage) {
 
 }  // namespace
 
+void Keyspace::set_prefix_rules(SharedPrefixRules rules) {
+  rules_ = std::move(rules);
+  for (Database& database : databases_) {
+    for (DeadlineIndex* index : database.indexes()) index->set_prefix_rules(rules_);
+  }
+}
+
 void Keyspace::take_slots(const Keyspace& arrived) {
+  if (version_of(arrived.rules_) > version_of(rules_) &&
+      !COTERIE_MUTANT("shard-prefix-rules-stay-behind"))
+    set_prefix_rules(arrived.rules_);
   for (uint8_t db = 0; db < databases; ++db) {
     if (arrived.records(db) == 0) continue;
     for (uint16_t slot = 0; slot < slots; slot = arrived.next_used_slot(db, slot)) {
@@ -42,7 +53,7 @@ void Keyspace::take_slots(const Keyspace& arrived) {
       if (table == nullptr) continue;
       const SlotTable old = exchange_table(db, slot, *table, arrived.footprint(db, slot));
       COTERIE_ASSERT(old.empty());
-      if (meter_ != nullptr) measure_table(meter_for_write(), db, *table, 1);
+      if (meter_ != nullptr) measure_table(meter_for_write(), db, slot, *table, 1);
     }
     Database& own = databases_[db];
     const Database& other = arrived.databases_[db];
@@ -71,7 +82,7 @@ void Keyspace::drop_slots(std::span<const uint16_t> dropped) {
       }
       if (slot_table(db, slot) == nullptr) continue;
       tables.push_back(exchange_table(db, slot, {}, {}));
-      if (meter_ != nullptr) measure_table(meter_for_write(), db, tables.back(), -1);
+      if (meter_ != nullptr) measure_table(meter_for_write(), db, slot, tables.back(), -1);
     }
   }
   if (!tables.empty()) reclaim_in_steps(new DroppedTables(std::move(tables)), free_last_table);

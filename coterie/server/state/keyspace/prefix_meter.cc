@@ -13,8 +13,8 @@ namespace {
 
 constexpr uint64_t places_in_slot = uint64_t{1} << 32;
 
-uint64_t position_of_key(std::string_view key) {
-  return key_slot(key) * places_in_slot + RecordTraits::place({key});
+uint64_t position_of_key(uint16_t slot, std::string_view key) {
+  return slot * places_in_slot + RecordTraits::place({key});
 }
 
 }  // namespace
@@ -65,8 +65,8 @@ Footprint& PrefixMeter::counter(size_t number, uint8_t db) {
   return bytes_[db][number];
 }
 
-void PrefixMeter::change(uint8_t db, std::string_view key, Footprint growth) {
-  const bool passed = counting_ && (position_of_key(key) < pass_.position ||
+void PrefixMeter::change(uint8_t db, uint16_t slot, std::string_view key, Footprint growth) {
+  const bool passed = counting_ && (position_of_key(slot, key) < pass_.position ||
                                     COTERIE_MUTANT("quota-counts-key-twice"));
   each_prefix_of(key, [&](size_t i) {
     const Phase phase = prefix(i).phase;

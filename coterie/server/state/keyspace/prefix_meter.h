@@ -56,7 +56,7 @@ class PrefixMeter {
     return bytes_[db].empty() ? Footprint() : bytes_[db][number];
   }
 
-  void change(uint8_t db, std::string_view key, Footprint growth);
+  void change(uint8_t db, uint16_t slot, std::string_view key, Footprint growth);
   void swap(uint8_t db, uint8_t other);
   void flush(uint8_t db) { bytes_[db].clear(); }
 

@@ -10,10 +10,11 @@ Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_vi
   const ShardState& shard = *state.shard;
   Obstacle obstacle;
   for (const std::string_view key : keys) {
-    if (!shard.owned[key_slot(key)] && !COTERIE_MUTANT("shard-ownership-unchecked"))
+    if (!shard.owned[state.keyspace.slot_of(key)] && !COTERIE_MUTANT("shard-ownership-unchecked"))
       return {Refusal::moved};
     if (obstacle || !shard.locks.holds_any()) continue;
-    if (const GroupTransaction* holder = shard.locks.holder_of(lock_of_key(KeyPlace(key))))
+    if (const GroupTransaction* holder =
+            shard.locks.holder_of(lock_of_key(state.keyspace, KeyPlace(key))))
       obstacle = {Refusal::locked, holder};
   }
   return obstacle;

@@ -52,7 +52,7 @@ uint64_t tick_feed_clock(StateData& state, uint64_t least) {
 uint64_t clock_of_locked_key(const StateData& state, std::string_view key) {
   const LockTable& locks = state.shard->locks;
   if (!locks.holds_any() || COTERIE_MUTANT("shard-feed-expiry-after-holder")) return 0;
-  const GroupTransaction* holder = locks.holder_of(lock_of_key(KeyPlace(key)));
+  const GroupTransaction* holder = locks.holder_of(lock_of_key(state.keyspace, KeyPlace(key)));
   return holder == nullptr ? 0 : holder->clock;
 }
 

@@ -20,8 +20,8 @@ namespace coterie::state {
 
 // The slot in the upper 16 bits. Names that are no keys have a slot beyond the last.
 using LockName = uint64_t;
-inline LockName lock_of_key(const KeyPlace& place) {
-  return uint64_t{place.slot} << 48 | place.hash >> 16;
+inline LockName lock_of_key(const Keyspace& keyspace, const KeyPlace& place) {
+  return uint64_t{keyspace.slot_of(place)} << 48 | place.hash >> 16;
 }
 LockName lock_of_name(std::string_view name);
 inline constexpr SlotRange all_names{slots, slots};

@@ -56,7 +56,7 @@ inline const ShardMap* shard_map(const StateData& state) {
 // Whether a transaction holds the key. REQUIRES: state.shard != nullptr
 inline bool is_locked(const StateData& state, const KeyPlace& place) {
   const LockTable& locks = state.shard->locks;
-  return locks.holds_any() && locks.holder_of(lock_of_key(place)) != nullptr;
+  return locks.holds_any() && locks.holder_of(lock_of_key(state.keyspace, place)) != nullptr;
 }
 // nullptr: the view is older than the shards, or this is not the control group.
 const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string_view id);

@@ -9,11 +9,11 @@
 
 namespace coterie::state {
 
-// CRC16 maps the keys of two bytes onto all its values.
+// CRC16 maps two bytes onto all its values. As a hash tag they are exempt from prefix rules.
 std::string some_key_in(uint16_t slot) {
   for (unsigned bits = 0;; ++bits) {
-    const char key[] = {static_cast<char>(bits >> 8), static_cast<char>(bits)};
-    if (key_slot({key, 2}) == slot) return {key, 2};
+    const char key[] = {'{', static_cast<char>(bits >> 8), static_cast<char>(bits), '}'};
+    if (key_slot({key, 4}) == slot) return {key, 4};
   }
 }
 

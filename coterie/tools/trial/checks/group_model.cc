@@ -23,14 +23,14 @@ GroupModel::GroupModel(ModelsOfGroups& others, const state::State& state, model:
 }
 
 std::optional<state::TransactionId> GroupModel::holder_of(const std::string& key) const {
-  const auto* holder =
-      state_.data().shard->locks.holder_of(state::lock_of_key(state::KeyPlace(key)));
+  const auto* holder = state_.data().shard->locks.holder_of(
+      state::lock_of_key(state_.data().keyspace, state::KeyPlace(key)));
   return holder == nullptr ? std::nullopt : std::optional(holder->id);
 }
 
 bool GroupModel::is_obstructed(const std::string& key) const {
   const auto& shard = state_.data().shard;
-  return shard != nullptr && (!shard->owned[state::key_slot(key)] || holder_of(key));
+  return shard != nullptr && (!shard->owned[state_.data().keyspace.slot_of(key)] || holder_of(key));
 }
 
 void GroupModel::set_time(int64_t now_ms) {
@@ -143,7 +143,7 @@ void GroupModel::follow_command(const state::CommandStep& step, const Payload& r
 
 void GroupModel::follow_feed(const state::FeedRulesStep& step) {
   const auto& [db, name] = step.feed;
-  if (!state_.data().shard->owned[state::key_slot(name)]) return;
+  if (!state_.data().shard->owned[state_.data().keyspace.slot_of(name)]) return;
   if (!step.drops) return judge_.command({db, "feed|create", {name}}, as_received("+OK\r\n"));
   model_.data().feeds.erase({db, name});
   model_.data().keys[db].erase(name);
@@ -154,15 +154,15 @@ void GroupModel::copy_slots(const state::SlotSet& slots, ModelsOfGroups::Slots& 
   const model::Data& data = model_.data();
   for (size_t db = 0; db < data.keys.size(); ++db) {
     for (const auto& [key, item] : data.keys[db]) {
-      if (slots[state::key_slot(key)]) into.items[{db, key}] = item;
+      if (slots[state_.data().keyspace.slot_of(key)]) into.items[{db, key}] = item;
     }
   }
   for (const auto& [key, old] : expired_) {
-    if (slots[state::key_slot(key.second)] && holder_of(key.second) == old.holder)
+    if (slots[state_.data().keyspace.slot_of(key.second)] && holder_of(key.second) == old.holder)
       into.items[key] = old.item;
   }
   for (const model::Key& feed : data.feeds) {
-    if (slots[state::key_slot(feed.second)]) into.feeds.insert(feed);
+    if (slots[state_.data().keyspace.slot_of(feed.second)]) into.feeds.insert(feed);
   }
 }
 

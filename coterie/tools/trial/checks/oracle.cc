@@ -229,7 +229,9 @@ bool Oracle::can_answer(const Read& read) const {
   if (shard == nullptr) return this == shared_.oracles_[0];
   const auto is_free = [&](std::string_view key) {
     const state::KeyPlace place(key);
-    return shard->owned[place.slot] && shard->locks.holder_of(state::lock_of_key(place)) == nullptr;
+    const state::Keyspace& keys = state().data().keyspace;
+    return shard->owned[keys.slot_of(place)] &&
+           shard->locks.holder_of(state::lock_of_key(keys, place)) == nullptr;
   };
   const std::vector<std::string_view> words(read.words.begin(), read.words.end());
   const state::CommandDefinition& command = *state::command_table().find(words);
