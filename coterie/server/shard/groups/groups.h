@@ -73,6 +73,10 @@ class Groups {
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
   // The time of a sync on the cluster's slowest disk (slow_syncs.h). 0: no disk is slow.
   virtual Duration slow_sync() const { return {}; }
+  // The time so far in which this node or `peer` (0: any peer) has done long work. Time limits grow by
+  // as much as this does while they run.
+  virtual Duration busy_time(NodeId /*peer*/) const { return {}; }
+  Duration busy_time() const { return busy_time(NodeId()); }
   virtual node::MemoryPressure memory_pressure() const { return node::MemoryPressure::none; }
   // Tells this node's replica that a copy of it has been frozen. REQUIRES: local_state(group)
   virtual node::ApplyPace::Handle add_frozen_copy(GroupId /*group*/) {

@@ -293,7 +293,8 @@ std::vector<GroupId> NodeGroups::led_here() const {
 NodeId NodeGroups::leader(GroupId group) const {
   if (group == state::control_group) return control_.leader();
   const GroupLink* link = find_link(group);
-  return link == nullptr ? NodeId() : link->leader(world_.now().monotonic);
+  const Duration unexcused = world_.long_work() - own_work_;  // of this turn
+  return link == nullptr ? NodeId() : link->leader(world_.now().monotonic - unexcused);
 }
 
 bool NodeGroups::has_full_disks(GroupId group) const {
@@ -420,6 +421,7 @@ void NodeGroups::on_peer_busy(NodeId peer) {
   for (const auto& [group, replica] : replicas_.all()) replica->on_peer_busy(peer);
   const Now now = world_.now();
   for (const auto& [group, link] : links_) link->on_peer_busy(peer, now);
+  busy_.on_sign(peer, now.monotonic, control_.election_timeout());
 }
 
 // Turns ---------------------------------------------------------------------------------------------

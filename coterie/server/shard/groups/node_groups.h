@@ -12,6 +12,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "coterie/server/shard/groups/busy_times.h"
 #include "coterie/server/shard/groups/group_link.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/shard/groups/groups.h"
@@ -46,6 +47,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
+  Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
   node::MemoryPressure memory_pressure() const override;
   node::ApplyPace::Handle add_frozen_copy(GroupId group) override;
   void send(NodeId to, Topic topic, Payload message) override;
@@ -150,6 +152,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::vector<Received> inbox_;
   std::map<Topic, Listener> listeners_;
   std::optional<Now> calls_at_;  // of this turn
+  BusyTimes busy_;
   Duration own_work_ = world_.long_work();
   Instant tend_at_{INT64_MIN};
   bool control_was_called_ = false;  // since its last turn

@@ -47,7 +47,10 @@ class MemoryCluster {
     const state::ShardMap* map() const override {
       return state::shard_map(cluster_.state(state::control_group).data());
     }
-    const state::State* local_state(GroupId group) const override { return &cluster_.state(group); }
+    const state::State* local_state(GroupId group) const override {
+      return has_replicas || group == state::control_group ? &cluster_.state(group) : nullptr;
+    }
+    Duration busy_time(NodeId /*peer*/) const override { return cluster_.busy_for; }
     std::vector<GroupId> led_here() const override {
       std::vector<GroupId> led;
       for (const auto& [group, log] : cluster_.groups_) {
@@ -64,6 +67,7 @@ class MemoryCluster {
     Now now() const override { return {cluster_.now_ - paused_for_, {}}; }
 
     std::unique_ptr<Lanes> lanes;
+    bool has_replicas = true;  // of the data groups. Node 1 must have them
 
    private:
     friend class MemoryCluster;
@@ -134,7 +138,8 @@ class MemoryCluster {
   GroupId full;   // it refuses writes, as if its disks were full
   NodeId paused;  // it hears nothing, its clock stands, and its requests stay on their way
   uint64_t unanswered_entry =
-      0;  // as entries() counts. It is executed, but its sender hears UNKNOWN
+      0;              // as entries() counts. It is executed, but its sender hears UNKNOWN
+  Duration busy_for;  // Groups::busy_time()
   std::vector<std::string> published;
 
   Node& node(uint64_t id = 1) { return *nodes_.at(NodeId(id)); }
