@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -14,6 +15,13 @@
 #include "coterie/server/script/shebang.h"
 
 namespace coterie::script {
+
+struct PausedRun {
+  Run* run = nullptr;
+  uint64_t heap_bytes = 0;
+  std::vector<std::string_view> words;  // of the command that it has called
+  Heap::Image image;                    // once another run has needed the heap
+};
 
 namespace {
 
@@ -175,6 +183,7 @@ class Interpreter {
   // Valid until the next call. A program that was kept costs the steps that it cost to make.
   Result<Program*> load(bool is_library, std::string_view name, std::string_view source,
                         uint64_t& steps_left) {
+    vacate_heap();
     Programs& programs = is_library ? libraries_ : scripts_;
     auto kept = programs.find(name);
     // The name is not trusted: libraries are replaced, and collisions of SHA-1 can be made.
@@ -211,6 +220,24 @@ class Interpreter {
     release_heap();
     return {run.ending, run.ending == Ending::answered ? reply.take() : Reply(),
             invocation.steps_max - run.steps_left};
+  }
+
+  void pause(PausedRun& paused) {
+    paused.run = std::exchange(current, nullptr);
+    paused.heap_bytes = heap_.used_bytes();
+    paused.words.swap(words_);
+    in_heap_ = &paused;
+  }
+
+  void resume(PausedRun& paused) {
+    COTERIE_ASSERT(current == nullptr);
+    if (in_heap_ != &paused) {
+      vacate_heap();
+      heap_.restore(paused.image);
+    }
+    in_heap_ = nullptr;
+    words_.swap(paused.words);
+    current = paused.run;
   }
 
   bool reserve(size_t bytes) {
@@ -299,6 +326,12 @@ class Interpreter {
     programs.erase(program);
   }
 
+  void vacate_heap() {
+    if (in_heap_ == nullptr) return;
+    std::exchange(in_heap_, nullptr)->image = heap_.image();
+    release_heap();
+  }
+
   void release_heap() {
     heap_.release();
     memory.heap_bytes = heap_.used_bytes();
@@ -310,6 +343,7 @@ class Interpreter {
   Programs scripts_, libraries_;
   size_t images_room_ = images_bytes_max;  // only a single image may be larger
   std::vector<std::string_view> words_;
+  PausedRun* in_heap_ = nullptr;
 };
 
 Interpreter& interpreter() {
@@ -322,6 +356,18 @@ Interpreter& interpreter() {
 Outcome run(const Invocation& invocation, Host& host) {
   return interpreter().run(invocation, host);
 }
+
+Pause::Pause() {
+  if (current == nullptr) return;
+  paused_ = std::make_unique<PausedRun>();
+  interpreter().pause(*paused_);
+}
+
+Pause::~Pause() {
+  if (paused_ != nullptr) interpreter().resume(*paused_);
+}
+
+uint64_t Pause::heap_bytes() const { return paused_ != nullptr ? paused_->heap_bytes : 0; }
 
 Result<void> load_script(std::string_view sha1, std::string_view source, uint64_t& steps_left) {
   COTERIE_CHECK(interpreter().load(false, sha1, source, steps_left));

@@ -6,10 +6,11 @@
 // images of recent sources, which saves time and changes nothing else.
 // See docs/decisions/0015-scripts.md.
 //
-// No function of this header may be called from within a Host.
+// No function of this header may be called from within a Host, unless a Pause exists.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -85,6 +86,20 @@ struct Outcome {
   uint64_t steps = 0;  // used
 };
 Outcome run(const Invocation& invocation, Host& host);
+
+// Sets the run aside from whose Host it is made, so that the thread can run other scripts meanwhile. The
+// heap is copied only if it does. Pauses on different stacks may end in any order, but not within another
+// run that is not paused. Outside a run it does nothing.
+struct PausedRun;
+class Pause {
+ public:
+  Pause();
+  ~Pause();
+  uint64_t heap_bytes() const;
+
+ private:
+  std::unique_ptr<PausedRun> paused_;
+};
 
 struct Function {
   std::string name;

@@ -27,6 +27,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -311,6 +312,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   }
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
+  if (trials_ != nullptr) trials_->drop_ended(*impl_);
 }
 
 }  // namespace coterie::state

@@ -20,6 +20,7 @@
 namespace coterie::state {
 
 struct RoutedScratch;
+class TrialCopies;
 
 class GroupExecutor {
  public:
@@ -33,8 +34,8 @@ class GroupExecutor {
     return execute_in_group({session, number, request});
   }
 
-  // Serves number::rehearse.
-  static Reply rehearse(const StateData& state, std::string_view request);
+  // Serves number::rehearse and number::trial (group_executor_trials.cc).
+  static Reply rehearse(const StateData& state, const Rehearse& asked, TrialCopies& copies);
   // Likewise number::key_usage.
   static void tell_usage(const StateData& state, uint8_t db, std::string_view key,
                          ReplyBuilder& reply);
@@ -76,6 +77,9 @@ class GroupExecutor {
   void apply_part(const TransactionId& id, const Part& part);
   Reply run_step(const Step& step);
   Reply run_command_step(const CommandStep& step);
+  // On a copy of the state. Returns an error, or nothing.
+  Reply try_steps(const Rehearse& asked, TrialCopies& copies, Rehearsed& rehearsed);
+  Crossed try_crossing(const CommandStep& step, const Crossing& crossing);
   void run_result_step(const ResultStep& step);
   void run_feed_rules_step(const FeedRulesStep& step);
   void run_open_view_step(const OpenViewStep& step);

@@ -1,14 +1,14 @@
-// See group_executor.h: the steps of a committed transaction, and their rehearsal on a copy.
+// See group_executor.h: the steps of a committed transaction.
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
-#include "coterie/server/state/sharding/record_codec.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -132,73 +132,7 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
 void GroupExecutor::run_result_step(const ResultStep& step) {
   if (step.db >= databases) return;
   const StepConditions conditions(state_, step.time_ms, step.revision);
-  const CommandDefinition& command = *command_by_number(number::set);
-  const std::string_view args[] = {step.key, ""};
-  ReplyBuilder reply;
-  Execution x(executor_.context(command), command, step.db, args, reply);
-  if (step.record.empty()) x.erase(step.key);
-  decode_records(step.record.view(), [&](DecodedRecord&& record) {
-    if (step.replaces) x.erase(step.key);
-    x.put(step.key, std::move(record.value), record.deadline_ms);
-    x.pushed(step.key);
-  });
-  for (const StepEvent& event : step.events)
-    x.notify(static_cast<EventClass>(event.event_class), event.event, step.key);
-}
-
-Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string> keys,
-                             uint64_t key_bytes, int64_t time_ms) {
-  // Many small keys may take this much together. A key that is asked for by its size may take more.
-  const uint64_t bytes_max = std::max<uint64_t>(key_bytes, 4u << 20);
-  Fetched fetched;
-  PayloadBuilder out;
-  for (uint32_t i = 0; i < keys.size(); ++i) {
-    const KeyPlace place(keys[i]);
-    const Record* records[databases] = {};
-    uint64_t bytes = 0;
-    for (uint8_t db = 0; db < databases; ++db) {
-      if (state.keyspace.records(db) > 0) records[db] = state.keyspace.find(db, place, time_ms);
-      if (records[db] != nullptr) bytes += Keyspace::record_bytes(*records[db]);
-    }
-    if (bytes > 0 && (bytes > key_bytes || out.size() + bytes > bytes_max)) {
-      fetched.large.push_back(i);
-      continue;
-    }
-    for (uint8_t db = 0; db < databases; ++db) {
-      if (records[db] != nullptr) encode_record(out, db, *records[db]);
-    }
-  }
-  fetched.records = out.take();
-  return fetched;
-}
-
-Reply GroupExecutor::rehearse(const StateData& state, std::string_view request) {
-  const auto asked = decode_request<Rehearse>(Payload::copy_of(request));
-  if (asked && asked->lists_outboxes && state.shard != nullptr)
-    return encode_answer(Rehearsed{.outboxes = waiting_entries(state)});
-  const GroupTransaction* holder =
-      asked && state.shard != nullptr ? state.shard->locks.find(asked->id) : nullptr;
-  if (holder == nullptr || holder->stage != GroupTransaction::Stage::holding ||
-      holder->granted < asked->locks)
-    return encode_answer(Rehearsed{});
-  Rehearsed rehearsed{.holds_locks = true,
-                      .fetched = fetch(state, asked->keys, asked->fetch_bytes, holder->since_ms)};
-  if (asked->steps.empty()) return encode_answer(rehearsed);
-  StateData copy = state;
-  copy.activity = nullptr;
-  copy.observer = nullptr;
-  copy.view_copies = nullptr;
-  ApplyEffects effects;
-  Executor executor(copy, effects);
-  GroupExecutor group(copy, executor);
-  rehearsed.replies.reserve(asked->steps.size());
-  uint64_t reply_bytes = 0;
-  for (const Step& step : asked->steps) {
-    reply_bytes += rehearsed.replies.emplace_back(group.run_step(step)).size();
-    if (asked->divisible && reply_bytes > session_window_bytes(state))
-      return reply_error(reply_refused_error(session_window_bytes(state)));
-  }
-  return encode_answer(rehearsed);
+  apply_result(executor_.context(*command_by_number(number::set)), step);
 }
 
 }  // namespace coterie::state

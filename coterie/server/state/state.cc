@@ -19,6 +19,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/sharding/trial_copies.h"
 
 namespace coterie::state {
 
@@ -30,6 +31,7 @@ State::State(StateData data) : impl_(std::make_unique<StateData>(std::move(data)
 State::State(const State& other) : impl_(std::make_unique<StateData>(*other.impl_)) {}
 State& State::operator=(const State& other) {
   if (this != &other) impl_ = std::make_unique<StateData>(*other.impl_);
+  drop_trial_copies();
   return *this;
 }
 State::State(State&&) noexcept = default;
@@ -42,8 +44,10 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
   ReplyBuilder reply(0);  // its first element tells the size
   {
     const Observation observation(impl_->observer, definition, db, args, reply);
-    if (definition.number == number::rehearse && args.size() == 1) {
-      reply.share(GroupExecutor::rehearse(*impl_, args[0]));
+    if ((definition.number == number::rehearse || definition.number == number::trial) &&
+        args.size() == 1) {
+      const auto request = decode_request<Rehearse>(Payload::copy_of(args[0]));
+      reply.share(rehearse(request.value_or(Rehearse())));
     } else if (definition.number == number::key_usage && args.size() == 1) {
       GroupExecutor::tell_usage(*impl_, db, args[0], reply);
     } else {
@@ -101,6 +105,14 @@ void State::prefetch(std::span<const CommandView> commands) const {
   prefetch_inner_keys(impl_->keyspace, commands);
 }
 
+Reply State::rehearse(const Rehearse& request) const {
+  if (trials_ == nullptr) trials_ = std::make_unique<TrialCopies>();
+  return GroupExecutor::rehearse(*impl_, request, *trials_);
+}
+
+size_t State::trial_copies() const { return trials_ != nullptr ? trials_->size() : 0; }
+void State::drop_trial_copies() { trials_.reset(); }
+
 const StateData& State::data() const { return *impl_; }
 
 void State::report_to(Activity* activity) { impl_->activity = activity; }
@@ -126,6 +138,7 @@ void State::drop_pinning_views() {
 }
 
 void State::drop_keys() {
+  drop_trial_copies();
   if (impl_->view_copies != nullptr) {
     ViewCopies& copies = watch_for_views(*impl_);
     copies.note_new_state();

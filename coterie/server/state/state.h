@@ -34,8 +34,10 @@ namespace coterie::state {
 class Activity;
 class Observer;
 class SubscriberCounts;
+class TrialCopies;
 class Users;
 struct ClusterSettings;
+struct Rehearse;
 struct StateData;
 
 // Of a session, for its node: after a snapshot or a restart.
@@ -74,6 +76,10 @@ class State {
   // itself is checked by refuse_read() (access.h).
   Reply read(const CommandDefinition& definition, uint8_t db,
              std::span<const std::string_view> args, uint64_t chance = 0, uint32_t user = 0) const;
+  // Serves number::trial. The copies that it keeps (sharding/trial_copies.h) belong to this object alone.
+  Reply rehearse(const Rehearse& request) const;
+  size_t trial_copies() const;
+  void drop_trial_copies();
   // A hint that these commands are executed next: the cache misses of their keys then overlap.
   // REQUIRES: at most prefetch_commands_max
   static constexpr size_t prefetch_commands_max = 16;
@@ -139,6 +145,7 @@ class State {
   friend class Defragmenter;
 
   std::unique_ptr<StateData> impl_;
+  mutable std::unique_ptr<TrialCopies> trials_;  // nullptr: there are none
 };
 
 }  // namespace coterie::state

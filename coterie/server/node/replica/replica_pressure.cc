@@ -8,6 +8,7 @@ namespace coterie::node {
 // All but the snapshot, without which the log would grow. Their readers can begin again.
 void Replica::drop_copies() {
   if (!COTERIE_MUTANT("copy-of-view-outlives-pressure")) core_.state.drop_pinning_views();
+  core_.state.drop_trial_copies();
   state_checks_.drop_pending();
   backup_readers_.drop_copies();
 }

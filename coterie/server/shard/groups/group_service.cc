@@ -179,7 +179,8 @@ bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
     stream.paused_reads.push_back(std::move(read));
   } else {
     command->args(args_);
-    const bool stale = COTERIE_MUTANT("shard-leader-reads-unconfirmed");
+    const bool stale = command->command() == state::number::trial ||
+                       COTERIE_MUTANT("shard-leader-reads-unconfirmed");
     const node::Ticket ticket =
         group_.read(*definition, command->db(), args_, stale, command->caller());
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});

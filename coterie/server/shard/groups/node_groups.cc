@@ -20,7 +20,8 @@ constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link 
 
 // A group leaves the map only without slots, so the router may look for the keys elsewhere.
 Reply answer_of_removed_group(uint16_t command) {
-  if (command == state::number::shard_operation || command == state::number::rehearse)
+  if (command == state::number::shard_operation || command == state::number::rehearse ||
+      command == state::number::trial)
     return reply_error("UNBLOCKED not executed: the group was removed");
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }

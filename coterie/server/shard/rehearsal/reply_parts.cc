@@ -25,6 +25,12 @@ int64_t leading_number(const Reply& reply) { return number_after_type(reply.view
 
 std::string_view after_first_line(const Reply& reply) { return without_line(reply.view()); }
 
+Reply null_array() {
+  ReplyBuilder reply;
+  reply.null_array();
+  return reply.take();
+}
+
 bool is_null(const Reply& reply) { return reply.view() == "_\r\n" || reply.view() == "*-1\r\n"; }
 
 std::vector<std::string_view> bulk_strings(const Reply& reply) {

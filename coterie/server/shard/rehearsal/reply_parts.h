@@ -14,6 +14,7 @@ namespace coterie::shard {
 int64_t leading_number(const Reply& reply);
 // What follows that line: the elements of an aggregate.
 std::string_view after_first_line(const Reply& reply);
+Reply null_array();
 // Both kinds of null.
 bool is_null(const Reply& reply);
 // The bulk strings, in order, however they are nested.

@@ -10,6 +10,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/router_counters.h"
+#include "coterie/server/shard/rehearsal/waiting_room.h"
 #include "coterie/server/shard/router/coordinator.h"
 
 namespace coterie::shard {
@@ -60,6 +61,7 @@ class Routing {
   const RouterOptions options;
   Coordinator coordinator;
   RouterCounters counters;
+  WaitingRoom waiting_room;
 
  private:
   const std::vector<GroupId>& owners();

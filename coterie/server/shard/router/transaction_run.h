@@ -1,5 +1,5 @@
 // Carries requests through as one transaction across groups: attempts (coordinator.h) and rehearsals
-// (transaction_rehearsal.h), until one is committed or the time is over.
+// (resumable_rehearsal.h), until one is committed or the time is over.
 //
 // The first attempt tries all locks at once. After it has met a lock, the later ones wait in the queues,
 // for all the keys that are known by then. One that keeps finding further keys ends by locking all groups.
@@ -14,8 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/rehearsal/resumable_rehearsal.h"
 #include "coterie/server/shard/router/feed_collection.h"
+#include "coterie/server/shard/router/owner_queries.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/shard/router/run.h"
 #include "coterie/server/state/data/transaction.h"
@@ -24,10 +25,6 @@ namespace coterie::shard {
 
 class TransactionRun final : public Run {
  public:
-  // What one transaction may fetch from the groups, and what it may send them.
-  static constexpr uint64_t fetched_bytes_max = 32u << 20;
-  static constexpr uint64_t step_bytes_max = 44u << 20;
-
   // Destroying it before `done` is called aborts the transaction, if that is still possible.
   TransactionRun(Routing& routing, Plan plan, std::function<void(Outcome)> done,
                  std::function<void()> changed);
@@ -42,28 +39,41 @@ class TransactionRun final : public Run {
   bool unblock() override;
 
  private:
-  enum class Stage : uint8_t { pausing, probing, locking, trying, committing, awaiting };
+  enum class Stage : uint8_t { pausing, probing, locking, trying, early, committing, awaiting };
 
   Instant gives_up_at() const;
-  void begin_attempt();
+  Instant idle_clock() const;
+  void end_attempt();
   void restart(Duration pause = {});
   void restart_after(GroupId group);
+
+  // In transaction_run_locks.cc.
+  void begin_attempt();
   void lock(const std::set<std::string>& keys, bool first);
   std::map<GroupId, state::Lock> locks_for(const std::set<std::string>& keys, bool first);
   void on_locked(const std::map<GroupId, std::vector<std::string>>& keys,
                  Attempt::LockResult result);
+  void on_granted(const std::map<GroupId, std::vector<std::string>>& keys,
+                  const Attempt::LockResult& result);
   bool owns_all_slots() const;
   void lock_all_groups(std::map<GroupId, state::Lock>& locks) const;
   bool has_missed_a_group(const Attempt::LockResult& result) const;
-  void add_collection(Rehearsed& rehearsed);
-  void learn(GroupId group, const std::vector<std::string>& keys, const state::Fetched& fetched);
-  void rehearse_again();
-  void fetch(const std::set<std::string>& keys, uint64_t bytes, bool must_fit);
-  void ask_groups(std::map<GroupId, state::Rehearse> requests,
-                  std::function<void(GroupId, state::Rehearsed)> take);
-  void try_steps(std::map<GroupId, Trial> trials);
-  void commit(Rehearsed rehearsed);
+
+  // In transaction_run_rehearsal.cc.
+  const state::StateData& control_state() const;
+  void choose_time(bool has_new_keys);
+  void rehearse_locked_keys();
+  void continue_rehearsal();
+  bool has_all_keys() const { return !known_.whole_groups.empty() && plan_.shown.empty(); }
+  bool needs_locks(const Rehearsed& missing) const;
+  void lock_more(const Rehearsed& missing);
+  void ask_owners(const Rehearsed& missing);
+  void on_trouble(const OwnerQueries::Trouble& trouble);
+  void commit_in_time(Rehearsed rehearsed);
   Reporting reporting() const;
+
+  void add_collection(Rehearsed& rehearsed);
+  void commit(Rehearsed rehearsed);
   void report(const Rehearsed& rehearsed) const;
   void await_push(const std::vector<std::string>& wait_args);
   void cancel_calls();
@@ -92,7 +102,8 @@ class TransactionRun final : public Run {
   bool unblocked_ = false;
   unsigned moves_ = 0, widenings_ = 0, suspicions_ = 0;
   int64_t groups_to_lock_ = 0;
-  GroupId obstacle_;  // the group that it has last waited for
+  Duration busy_before_ = routing_.groups.busy_time();  // when the deadline was set
+  GroupId obstacle_;                                    // the group that it has last waited for
 
   Stage stage_ = Stage::pausing;
   Instant stage_ends_at_{0};
@@ -102,13 +113,18 @@ class TransactionRun final : public Run {
   std::unique_ptr<Attempt> attempt_;
   Knowledge known_;
   FeedCollection collection_;
-  std::map<GroupId, std::pair<int64_t, Revision>> locked_at_;
   std::map<std::string, uint64_t> seen_;
   std::map<GroupId, std::string> no_room_;
   bool guards_hold_ = true;
-  bool too_large_ = false;
-  unsigned lock_rounds_ = 0, trial_rounds_ = 0;
-  uint64_t fetched_bytes_ = 0;
+  unsigned lock_rounds_ = 0;
+  Duration busy_before_locks_;
+  Instant locked_since_{0};
+  std::pair<uint64_t, uint64_t>
+      rules_;             // the versions of the catalog and the feeds at the last lock
+  Instant commit_at_{0};  // when the time of the transaction has come
+  Rehearsed early_;       // waits for that
+  std::optional<OwnerQueries> queries_;
+  std::optional<ResumableRehearsal> rehearsal_;
 };
 
 }  // namespace coterie::shard

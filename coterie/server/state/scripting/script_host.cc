@@ -314,6 +314,41 @@ class StateHost final : public script::Host {
   Reply reply_;
 };
 
+// Tells a rehearsal what a script costs, and cuts the script short if it only runs on guesses.
+class RehearsedHost final : public script::Host {
+ public:
+  RehearsedHost(StateHost& host, Rehearsal& rehearsal) : host_(host), rehearsal_(rehearsal) {}
+
+  script::Outcome run(script::Invocation invocation) {
+    steps_left_ = invocation.steps_max = allowed_of(invocation.steps_max);
+    script::Outcome outcome = script::run(invocation, *this);
+    note(invocation.steps_max - outcome.steps);
+    return outcome;
+  }
+  Answer call(Words words, uint64_t steps_left) override {
+    note(steps_left);
+    Answer answer = host_.call(words, steps_left);
+    steps_left_ = allowed_of(steps_left);
+    if (answer.steps <= steps_left) answer.steps += steps_left - steps_left_;
+    return answer;
+  }
+  bool is_command(Words words) const override { return host_.is_command(words); }
+  Leave may_call(Words words) const override { return host_.may_call(words); }
+  void log(int level, std::string_view text) override { host_.log(level, text); }
+
+ private:
+  uint64_t allowed_of(uint64_t steps) const {
+    return std::min(steps, rehearsal_.steps_to_guess().value_or(steps));
+  }
+  void note(uint64_t steps_left) {
+    rehearsal_.note_script_steps(steps_left_ - std::min(steps_left_, steps_left));
+  }
+
+  StateHost& host_;
+  Rehearsal& rehearsal_;
+  uint64_t steps_left_ = 0;
+};
+
 std::string overrun_error(script::Ending ending, const script::Invocation& invocation,
                           uint64_t setting) {
   const uint64_t steps = invocation.steps_max;
@@ -371,9 +406,13 @@ void run_script(Execution& x, script::Invocation invocation, std::optional<uint8
   invocation.feature_level = x.feature_level();
   invocation.seed = x.chance().value_or(0);
   StateHost host(x, !read_only_command && !no_writes, allow_oom);
-  const script::Outcome outcome = script::run(invocation, host);
+  Rehearsal* rehearsal = x.context().rehearsal;
+  const script::Outcome outcome = rehearsal == nullptr
+                                      ? script::run(invocation, host)
+                                      : RehearsedHost(host, *rehearsal).run(invocation);
   const bool exceeded = outcome.ending != script::Ending::answered;
-  budget.note(outcome.steps, exceeded && !host.left_group());
+  if (rehearsal == nullptr || !rehearsal->steps_to_guess())
+    budget.note(outcome.steps, exceeded && !host.left_group());
   if (!exceeded) x.reply().share(outcome.reply);
   // In a transaction the reply may have less room than the script had for it.
   const bool refused = x.has(Feature::memory_limits) && x.reply().too_large();

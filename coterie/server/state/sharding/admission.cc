@@ -39,7 +39,7 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse) return std::nullopt;
+  if (command.number == number::rehearse || command.number == number::trial) return std::nullopt;
   Scope scope;
   scope.assign(table, command, args);
   Refusal refusal = obstacle_to(state, scope, false).refusal;

@@ -36,6 +36,7 @@ template Reply encode_answer(const RoutedOutcome&);
 template Reply encode_answer(const Locked&);
 template Reply encode_answer(const Decision&);
 template Reply encode_answer(const Rehearsed&);
+template Reply encode_answer(const Crossed&);
 
 template <class Answer>
 std::optional<Answer> decode_answer(const Reply& reply) {
@@ -45,6 +46,7 @@ std::optional<Answer> decode_answer(const Reply& reply) {
 template std::optional<RoutedOutcome> decode_answer(const Reply&);
 template std::optional<Locked> decode_answer(const Reply&);
 template std::optional<Decision> decode_answer(const Reply&);
+template std::optional<Crossed> decode_answer(const Reply&);
 template std::optional<Rehearsed> decode_answer(const Reply&);
 
 Payload encode_parts(const std::vector<Part>& parts) { return to_wire(parts); }

@@ -26,6 +26,8 @@ inline constexpr uint16_t rehearse = 1802;         // a read. Args: a Rehearse
 // A read that never stands in the log. Args: a key. The reply is null, or its idle seconds and its
 // frequency, as the leader has counted them.
 inline constexpr uint16_t key_usage = 1803;
+// As `rehearse`, but the leader answers without confirming that it still leads.
+inline constexpr uint16_t trial = 1840;
 }  // namespace number
 
 // --- Commands of clients.
@@ -137,7 +139,10 @@ struct Lock {
 
 struct Fetched {
   Payload records = {};  // record_codec.h. A key that is not there or in `large` is absent
-  std::vector<uint32_t> large = {};  // positions among the keys that were asked for
+  std::vector<uint32_t> large = {};        // positions among the keys that were asked for
+  std::vector<uint64_t> large_bytes = {};  // their sizes, from level 13 on
+
+  static constexpr size_t wire_fields_min = 2;
 };
 
 // In Locked::no_room, from level 12 on: the transaction is to give up its locks and begin again.
@@ -298,6 +303,20 @@ struct Forget {
   std::vector<TransactionId> ids = {};
 };
 
+// Makes a CommandStep of a trial a crossing (crossing.h), which changes nothing. Its reply is Crossed.
+struct Crossing {
+  uint32_t position = 0;  // among the steps
+  Payload lent = {};      // the records of its keys in other groups
+  // Not empty: the command runs elsewhere, and the reply is the records that these keys have by now.
+  std::vector<std::string> borrowed = {};
+  uint64_t bytes_max = 0;  // of the results, or of those records
+};
+struct Crossed {
+  Payload reply = {};
+  std::vector<ResultStep> results = {};
+  bool too_large = false;
+};
+
 // A read for a transaction that holds its locks. The answer is Rehearsed.
 struct Rehearse {
   TransactionId id;
@@ -308,6 +327,14 @@ struct Rehearse {
   bool lists_outboxes = false;   // it asks only for these, and needs no transaction
   // The steps are of separate commands, so large replies may be refused with an error.
   bool divisible = false;
+  // From level 13 on (trial_copies.h). The steps are tried on the copy of this name; 0: on a new one. If
+  // that copy is not there, no step is answered.
+  uint64_t continues = 0;
+  uint64_t keep_as =
+      0;  // not 0: the copy is kept under this name, as it is after the certain steps
+  uint32_t certain = 0;  // the later steps rest on guesses
+  uint32_t needed = 0;   // not 0: later steps are left out once the replies are large
+  std::vector<Crossing> crossings = {};  // by their positions
 };
 struct Rehearsed {
   bool holds_locks = false;  // false: not on this replica, or not any more

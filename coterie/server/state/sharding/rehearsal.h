@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -30,6 +32,10 @@ class Rehearsal {
   virtual void keep_steps(size_t count) = 0;
   // The rehearsal has to be repeated, and a script that goes on would reveal nothing more.
   virtual bool must_stop() const = 0;
+  // A script has used so many further steps.
+  virtual void note_script_steps(uint64_t /*count*/) {}
+  // How many more it may use, if the rehearsal has to be repeated anyway.
+  virtual std::optional<uint64_t> steps_to_guess() const { return std::nullopt; }
 
  protected:
   ~Rehearsal() = default;

@@ -1,0 +1,59 @@
+// What the groups have told one attempt of a transaction. It outlasts the passes of the rehearsal, so it
+// holds the keys as they were locked, without the transaction's own changes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/values/stream_id.h"
+
+namespace coterie::shard {
+
+// A copy that an owner keeps (state/sharding/trial_copies.h): it has had so many of the group's steps.
+struct KeptCopy {
+  size_t steps = 0;
+  uint64_t hash = 0;  // of those steps
+};
+
+struct Knowledge {
+  struct Key {
+    GroupId group;
+    Revision revision = {};  // of that group, when it locked the key
+    bool large = false;      // it is not in `values`
+    uint64_t bytes = 0;      // of a large one, if its group has said that
+  };
+  // `group_revision`: as in Key. A value that is known already stays.
+  void learn(GroupId group, Revision group_revision, std::span<const std::string> asked,
+             const state::Fetched& fetched);
+  void forget_trials();
+
+  std::map<std::string, Key, std::less<>> keys;
+  state::Keyspace values;
+  std::vector<std::string> arrivals;  // the keys that are not large, in the order of learning that
+  uint64_t fetched_bytes = 0;
+  // The slots of each group, if whole groups are locked.
+  std::map<GroupId, state::SlotRanges> whole_groups;
+  bool has_control = false;
+  // For feeds and views: every group, and the position of the feed that the transaction collects.
+  std::vector<GroupId> all_groups;
+  std::optional<state::FeedName> feed;
+  std::optional<state::StreamId> feed_position;
+  // The replies to tried steps, each under a hash of its step and of the group's steps before it.
+  std::map<uint64_t, Reply> tried;
+  uint64_t tried_bytes = 0;
+  // Whether the owners keep copies and execute crossings: they are asked with number::trial.
+  bool owners_keep_trials = false;
+  std::map<GroupId, KeptCopy> kept;
+  // The one time of the whole transaction. No key was locked at a later one.
+  int64_t time_ms = 0;
+  Revision revision;  // with which the rehearsal begins
+  uint64_t seed = 0;
+};
+
+}  // namespace coterie::shard

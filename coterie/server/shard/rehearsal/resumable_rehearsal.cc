@@ -1,0 +1,92 @@
+// See resumable_rehearsal.h.
+#include "coterie/server/shard/rehearsal/resumable_rehearsal.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/script/interpreter.h"
+#include "coterie/server/shard/rehearsal/fiber.h"
+#include "coterie/server/shard/rehearsal/rehearser.h"
+#include "coterie/server/state/data/memory_limits.h"
+
+namespace coterie::shard {
+
+namespace {
+
+// In the steps of scripts: the work that may be repeated in any case, for each reply of an owner or fetched
+// key, and for a round of locks, which takes a commit.
+constexpr uint64_t repeatable_work = 100'000, work_of_an_answer = 8'000;
+constexpr uint64_t work_of_a_lock_round = 5'000'000;
+// A pass that has waited for locks so often probably needs many more.
+constexpr unsigned lock_waits_max = 4;
+
+}  // namespace
+
+ResumableRehearsal::ResumableRehearsal(WaitingRoom& room, const Knowledge& knowledge,
+                                       std::span<const Payload> requests, Reporting reporting)
+    : room_(room), known_(knowledge), requests_(requests), reporting_(std::move(reporting)) {}
+
+ResumableRehearsal::~ResumableRehearsal() { abandon(); }
+
+Rehearsed ResumableRehearsal::advance(const state::StateData& control) {
+  has_waited_ = is_suspended();
+  if (!is_suspended()) {
+    fiber_ = Fiber::make([this] { result_ = pass_->run(requests_); });
+    if (fiber_ == nullptr) return rehearse(control, known_, requests_, reporting_);
+    pass_ = std::make_unique<Rehearser>(control, known_, reporting_, [this] { return suspend(); });
+  }
+  return resume(&control);
+}
+
+const state::StateData* ResumableRehearsal::suspend() {
+  const script::Pause pause;
+  heap_bytes_ = pause.heap_bytes();
+  fiber_->suspend();
+  return resumed_with_;
+}
+
+Rehearsed ResumableRehearsal::resume(const state::StateData* control) {
+  if (room_bytes_) room_.leave(*room_bytes_);
+  room_bytes_.reset();
+  resumed_with_ = control;
+  fiber_->resume();
+  replies_used_ = std::max(replies_used_, pass_->replies_used());
+  if (!result_) return pass_->missing();
+  wasted_work_ += pass_->work();
+  fiber_.reset();
+  pass_.reset();
+  lock_waits_ = 0;
+  Rehearsed ended = *std::move(result_);
+  result_.reset();
+  return ended;
+}
+
+bool ResumableRehearsal::decide_to_wait(const state::StateData& control, bool for_locks) {
+  const uint64_t affordable =
+      repeatable_work + work_of_an_answer * (replies_used_ + known_.keys.size());
+  const bool pays = for_locks
+                        ? pass_->work() > work_of_a_lock_round && ++lock_waits_ <= lock_waits_max
+                        : !can_replay_ || wasted_work_ + pass_->work() > affordable;
+  if (for_locks) wasted_work_ = 0;  // those rounds are few, and pay for themselves
+  if (!pays || COTERIE_MUTANT("shard-script-always-restarts") ||
+      !room_.enter(heap_bytes_, state::working_bytes(control)))
+    return false;
+  room_bytes_ = heap_bytes_;
+  return true;
+}
+
+Rehearsed ResumableRehearsal::guess() { return resume(nullptr); }
+
+void ResumableRehearsal::abandon() {
+  if (!is_suspended()) return;
+  pass_->stop();
+  guess();
+}
+
+void ResumableRehearsal::note_later_time() {
+  if (is_suspended() && pass_->depends_on_time() && !COTERIE_MUTANT("shard-script-sees-two-times"))
+    abandon();
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,66 @@
+// The passes of one attempt's rehearsal (rehearser.h). A pass runs on a fiber, and is suspended when it
+// lacks something. Then there are two ways to go on:
+//
+// - It waits, and continues where it has stopped. That takes a round for each thing that it lacks.
+// - It guesses. That finds many independent things in one round, but the next pass starts from the top.
+//
+// It guesses only while the repeated work stays in proportion to the rounds that waiting would take, as in
+// the ski rental problem (Karlin et al. 1988, "Competitive Snoopy Caching"). So the cost is linear.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/rehearsal/waiting_room.h"
+
+namespace coterie::shard {
+
+class Fiber;
+class Rehearser;
+
+class ResumableRehearsal {
+ public:
+  // The first three outlive it.
+  ResumableRehearsal(WaitingRoom& room, const Knowledge& knowledge,
+                     std::span<const Payload> requests, Reporting reporting);
+  ~ResumableRehearsal();
+
+  // Continues the suspended pass, or begins a new one, until it ends or lacks something.
+  Rehearsed advance(const state::StateData& control);
+  bool is_suspended() const { return pass_ != nullptr; }
+  bool has_waited() const { return has_waited_; }  // the present pass, with success
+  // Whether the suspended pass is to wait for a round of locks or of trials. If not, guess() is due.
+  bool decide_to_wait(const state::StateData& control, bool for_locks);
+  Rehearsed guess();  // ends the suspended pass, and returns all that it has found missing
+  // Ends the suspended pass, if there is one, because it rests on something that has changed.
+  void abandon();
+  void note_later_time();  // Knowledge::time_ms has risen
+  void note_forgotten_trials() { can_replay_ = false; }
+
+ private:
+  const state::StateData* suspend();
+  Rehearsed resume(const state::StateData* control);
+
+  WaitingRoom& room_;
+  const Knowledge& known_;
+  const std::span<const Payload> requests_;
+  const Reporting reporting_;
+  uint64_t wasted_work_ = 0;   // of the passes that have ended
+  uint64_t replies_used_ = 0;  // the most of any pass
+  bool can_replay_ = true;
+
+  // Of the present pass.
+  std::unique_ptr<Rehearser> pass_;
+  std::unique_ptr<Fiber> fiber_;
+  std::optional<Rehearsed> result_;
+  const state::StateData* resumed_with_ = nullptr;
+  uint64_t heap_bytes_ = 0;             // of its script
+  std::optional<uint64_t> room_bytes_;  // while it waits
+  bool has_waited_ = false;
+  unsigned lock_waits_ = 0;
+};
+
+}  // namespace coterie::shard

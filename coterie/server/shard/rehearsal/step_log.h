@@ -1,0 +1,63 @@
+// The steps that one pass of a rehearsal has noted for each group, and the questions to their owners.
+// A hash stands for each step together with those before it. So a reply that an owner has given, or a copy
+// that it has kept, is used only after exactly the same steps.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+
+namespace coterie::shard {
+
+class StepLog {
+ public:
+  struct Noted {
+    state::Step step;
+    uint64_t hash = 0;
+    uint64_t bytes = 0;
+    bool grows = false;
+  };
+  // Of a step that would come next. `bytes` and `salt` tell it from any other.
+  uint64_t hash_of_next(GroupId group, std::string_view bytes, uint64_t salt) const;
+  Noted& note(GroupId group, state::Step step, std::string_view bytes, uint64_t salt);
+  size_t size() const { return order_.size(); }
+  void keep(size_t count);  // drops the later ones. REQUIRES: there are no questions
+  uint64_t bytes() const { return bytes_; }
+
+  // The owner is to answer the group's last step, or else `read`, which is never committed.
+  struct Question {
+    uint64_t hash = 0;
+    std::optional<state::CommandStep> read = {};
+    std::optional<state::Crossing> crossing = {};
+  };
+  void ask(GroupId group, Question question);
+  void drop_questions() { questions_.clear(); }
+  void begin_guessing();  // the steps from here on may turn out wrong
+  // Each has the questions of a group, and the steps that its kept copy lacks.
+  std::map<GroupId, Trial> trials(const Knowledge& known) const;
+
+  void move_steps_to(Rehearsed& result, int64_t time_ms);  // they all get that time
+
+ private:
+  struct OfGroup {
+    std::vector<Noted> steps;
+    size_t certain = 0;  // while it guesses
+  };
+  struct Asked {
+    Question question;
+    size_t after = 0;  // so many steps come before it
+  };
+  Trial trial(const OfGroup& group, const std::vector<Asked>& questions, KeptCopy kept) const;
+
+  std::map<GroupId, OfGroup> groups_;
+  std::map<GroupId, std::vector<Asked>> questions_;
+  std::vector<GroupId> order_;
+  uint64_t bytes_ = 0;
+  bool guessing_ = false;
+};
+
+}  // namespace coterie::shard

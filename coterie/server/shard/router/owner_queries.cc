@@ -1,0 +1,148 @@
+// See owner_queries.h.
+#include "coterie/server/shard/router/owner_queries.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/sharding/trial_copies.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+OwnerQueries::~OwnerQueries() {
+  if (routing_.coordinator.is_closed()) return;
+  for (const auto& [group, call] : calls_) routing_.groups.cancel(call);
+}
+
+GroupId OwnerQueries::owner_of(const std::string& key) const {
+  if (const auto found = known_.keys.find(key); found != known_.keys.end())
+    return found->second.group;
+  const uint16_t slot = routing_.slot_of(key);
+  for (const auto& [group, ranges] : known_.whole_groups) {
+    if (state::has_slot(ranges, slot)) return group;
+  }
+  return {};
+}
+
+uint64_t OwnerQueries::bytes_left() const {
+  const uint64_t bytes_max =
+      fetched_bytes_max(routing_.groups.local_state(state::control_group)->data());
+  return bytes_max - std::min(bytes_max, known_.fetched_bytes);
+}
+
+std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed& missing) const {
+  std::map<GroupId, Query> queries;
+  const bool whole = missing.unknown_keys.empty();
+  // When half of the room is used, further small values stay with their owners too.
+  const uint64_t small_bytes = bytes_left() > known_.fetched_bytes ? small_key_bytes : 0;
+  for (const std::string& key : whole ? missing.whole_values : missing.unknown_keys) {
+    Query& query = queries[owner_of(key)];
+    query.request.keys.push_back(key);
+    query.request.fetch_bytes = whole ? bytes_left() : small_bytes;
+    query.must_fit = whole;
+  }
+  for (const auto& [group, trial] : missing.trials) {
+    Query& query = queries[group];
+    query.request.steps = trial.steps;
+    query.hashes = trial.hashes;
+    if (!known_.owners_keep_trials) continue;
+    query.keeps = trial.keeps;
+    query.request.continues = trial.continues;
+    query.request.keep_as = trial.keeps.hash;
+    query.request.certain = trial.certain;
+    query.request.needed = trial.needed;
+    query.request.crossings = trial.crossings;
+  }
+  for (auto& [group, query] : queries) {
+    query.request.id = attempt_.id();
+    query.request.locks = attempt_.locks_in(group);
+    query.request.divisible = divisible_;
+  }
+  return queries;
+}
+
+const state::State* OwnerQueries::replica_with_locks(GroupId group) const {
+  const state::State* replica = routing_.groups.local_state(group);
+  const bool has_them =
+      replica != nullptr && !replica->keys_dropped() &&
+      state::holds_locks(replica->data(), attempt_.id(), attempt_.locks_in(group));
+  return has_them ? replica : nullptr;
+}
+
+bool OwnerQueries::answer_here(const Rehearsed& missing) {
+  const std::map<GroupId, Query> queries = queries_for(missing);
+  for (const auto& [group, query] : queries) {
+    if (replica_with_locks(group) == nullptr) return false;
+  }
+  for (const auto& [group, query] : queries)
+    take(group, query, replica_with_locks(group)->rehearse(query.request));
+  return true;
+}
+
+// A value is fetched when the rounds have cost more than that would, so that a later pass needs none.
+void OwnerQueries::fetch_busy_values(std::map<GroupId, Query>& queries) {
+  constexpr uint64_t rounds_least = 8, bytes_of_a_round = 4'096;
+  const uint64_t bytes = ++rounds_ * bytes_of_a_round;
+  if (rounds_ < rounds_least || !std::has_single_bit(rounds_) ||
+      bytes_left() < known_.fetched_bytes + 2 * bytes)
+    return;
+  for (auto& [group, query] : queries) {
+    if (!query.request.keys.empty()) continue;
+    query.request.fetch_bytes = bytes;
+    for (const auto& [name, key] : known_.keys) {
+      if (key.large && key.group == group && key.bytes <= bytes) query.request.keys.push_back(name);
+    }
+  }
+}
+
+void OwnerQueries::ask(const Rehearsed& missing, const std::function<void()>& done) {
+  std::map<GroupId, Query> queries = queries_for(missing);
+  fetch_busy_values(queries);
+  const state::CommandDefinition* command = state::command_by_number(
+      known_.owners_keep_trials ? state::number::trial : state::number::rehearse);
+  for (auto& [group, query] : queries) {
+    const Payload bytes = state::encode(query.request);
+    const std::string_view argument = bytes.view();
+    calls_[group] = routing_.groups.read(
+        group, {.command = command, .args = {&argument, 1}},
+        [this, done, asked = group, sent = std::move(query)](const Reply& reply) {
+          calls_.erase(asked);
+          take(asked, sent, reply);
+          if (calls_.empty() || trouble_) done();
+        });
+  }
+}
+
+void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
+  using Kind = Trouble::Kind;
+  constexpr uint64_t bytes_of_any_reply = 192;
+  const GroupReply<state::Rehearsed> got(reply);
+  if (!got.answer) {
+    trouble_ = {got.failure == Failure::rejected ? Kind::refused : Kind::unreachable, group, reply};
+    return;
+  }
+  const state::Rehearsed& answer = *got.answer;
+  if (!answer.holds_locks) {
+    trouble_ = {Kind::locks_lost, group};
+    return;
+  }
+  if (query.must_fit &&
+      (!answer.fetched.large.empty() || answer.fetched.records.size() > bytes_left())) {
+    trouble_ = {Kind::too_large, group};
+    return;
+  }
+  known_.learn(group, attempt_.revision(), query.request.keys, answer.fetched);
+  routing_.counters.fetched_bytes += answer.fetched.records.size();
+  if (query.hashes.empty()) return;
+  // Without replies the copy was not there, and the rehearsal asks again with all steps.
+  known_.kept[group] = answer.replies.empty() ? KeptCopy() : query.keeps;
+  routing_.counters.tried_steps += answer.replies.size();
+  for (size_t i = 0; i < std::min(query.hashes.size(), answer.replies.size()); ++i) {
+    if (query.hashes[i] == 0) continue;
+    known_.tried[query.hashes[i]] = answer.replies[i];
+    known_.tried_bytes += answer.replies[i].size() + bytes_of_any_reply;
+  }
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,69 @@
+// Gets what a rehearsal lacks from the owners of its locked keys: values, and the replies to steps.
+//
+// Any replica that holds the transaction's locks can answer, and needs no confirmation by a majority,
+// because the decision proves later that the locks were never released. So this node's own replica answers
+// at once, and the leader is asked only where there is none, or it is behind.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "coterie/server/shard/rehearsal/transaction_rehearsal.h"
+#include "coterie/server/shard/router/routing.h"
+
+namespace coterie::shard {
+
+class OwnerQueries {
+ public:
+  static constexpr uint32_t small_key_bytes =
+      4'096;  // such keys are fetched when they are first used
+
+  // The references outlive it. `divisible`: as in state::Rehearse.
+  OwnerQueries(Routing& routing, const Attempt& attempt, Knowledge& knowledge, bool divisible)
+      : routing_(routing), attempt_(attempt), known_(knowledge), divisible_(divisible) {}
+  ~OwnerQueries();  // no callback follows
+  OwnerQueries(const OwnerQueries&) = delete;
+  OwnerQueries& operator=(const OwnerQueries&) = delete;
+
+  // Both add the answers to the knowledge. REQUIRES: something is missing, but no lock
+  // False: this node's replicas cannot answer all of it, and nothing was asked.
+  bool answer_here(const Rehearsed& missing);
+  // `done` is called in a later call, and may destroy this object.
+  void ask(const Rehearsed& missing, const std::function<void()>& done);
+
+  struct Trouble {
+    enum class Kind : uint8_t { too_large, refused, unreachable, locks_lost };
+    Kind kind = Kind::too_large;
+    GroupId group = {};
+    Reply error = {};  // if it is refused
+  };
+  const std::optional<Trouble>& trouble() const { return trouble_; }  // the attempt cannot go on
+  GroupId waits_for() const { return calls_.empty() ? GroupId() : calls_.begin()->first; }
+
+ private:
+  struct Query {
+    state::Rehearse request = {};
+    bool must_fit = false;  // all its keys are needed whole
+    std::vector<uint64_t> hashes = {};
+    KeptCopy keeps = {};
+  };
+  std::map<GroupId, Query> queries_for(const Rehearsed& missing) const;
+  GroupId owner_of(const std::string& key) const;
+  uint64_t bytes_left() const;
+  void fetch_busy_values(std::map<GroupId, Query>& queries);
+  const state::State* replica_with_locks(GroupId group) const;
+  void take(GroupId group, const Query& query, const Reply& reply);
+
+  Routing& routing_;
+  const Attempt& attempt_;
+  Knowledge& known_;
+  const bool divisible_;
+  std::map<GroupId, CallId> calls_;
+  std::optional<Trouble> trouble_;
+  uint64_t rounds_ = 0;
+};
+
+}  // namespace coterie::shard

@@ -1,0 +1,90 @@
+// See group_executor.h: what a rehearsal asks of the owner of its keys. It fetches them, and tries steps
+// on a copy. Nothing here changes the state.
+#include <algorithm>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/crossing.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/trial_copies.h"
+
+namespace coterie::state {
+
+Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string> keys,
+                             uint64_t key_bytes, int64_t time_ms) {
+  Fetched fetched = fetch_records(state.keyspace, keys, key_bytes, time_ms);
+  if (!state.has(Feature::kept_trials)) fetched.large_bytes.clear();
+  return fetched;
+}
+
+Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, TrialCopies& copies) {
+  if (asked.lists_outboxes && state.shard != nullptr)
+    return encode_answer(Rehearsed{.outboxes = waiting_entries(state)});
+  if (!holds_locks(state, asked.id, asked.locks)) return encode_answer(Rehearsed{});
+  const int64_t since_ms = state.shard->locks.find(asked.id)->since_ms;
+  Rehearsed rehearsed{.holds_locks = true,
+                      .fetched = fetch(state, asked.keys, asked.fetch_bytes, since_ms)};
+  if (asked.steps.empty()) return encode_answer(rehearsed);
+  StateData copy = state;
+  copy.activity = nullptr;
+  copy.observer = nullptr;
+  copy.view_copies = nullptr;
+  if (asked.continues != 0) {
+    std::optional<Keyspace> kept = copies.take(asked);
+    if (!kept && !COTERIE_MUTANT("shard-trial-continues-without-copy"))
+      return encode_answer(rehearsed);
+    if (kept) copy.keyspace = *std::move(kept);
+  }
+  ApplyEffects effects;
+  Executor executor(copy, effects);
+  const Reply error = GroupExecutor(copy, executor).try_steps(asked, copies, rehearsed);
+  return error.empty() ? encode_answer(rehearsed) : error;
+}
+
+Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehearsed& rehearsed) {
+  constexpr uint64_t guessed_reply_bytes_max = 4u << 20;
+  const size_t certain =
+      COTERIE_MUTANT("shard-trial-keeps-guesses") ? asked.steps.size() : asked.certain;
+  auto crossing = asked.crossings.begin();
+  uint64_t reply_bytes = 0;
+  for (size_t i = 0;; ++i) {
+    if (i == certain && asked.keep_as != 0) copies.keep(asked, state_.keyspace);
+    if (i == asked.steps.size()) return {};
+    if (asked.needed > 0 && i >= asked.needed && reply_bytes > guessed_reply_bytes_max) return {};
+    const auto* command = std::get_if<CommandStep>(&asked.steps[i]);
+    if (command != nullptr && crossing != asked.crossings.end() && crossing->position == i) {
+      rehearsed.replies.push_back(encode_answer(try_crossing(*command, *crossing)));
+      ++crossing;
+    } else {
+      rehearsed.replies.push_back(run_step(asked.steps[i]));
+    }
+    reply_bytes += rehearsed.replies.back().size();
+    if (asked.divisible && reply_bytes > session_window_bytes(state_))
+      return reply_error(reply_refused_error(session_window_bytes(state_)));
+  }
+}
+
+Crossed GroupExecutor::try_crossing(const CommandStep& step, const Crossing& crossing) {
+  if (!crossing.borrowed.empty()) {
+    const Fetched fetched = fetch(state_, crossing.borrowed, crossing.bytes_max, step.time_ms);
+    return {.reply = fetched.records, .too_large = !fetched.large.empty()};
+  }
+  const auto request = CommandView::check(step.command.view());
+  const CommandDefinition* command = request ? executor_.known(request->command()) : nullptr;
+  if (command == nullptr || command->reach != Reach::keys ||
+      !arity_fits(*command, request->argc() + command->name_words))
+    return {.reply = reply_error("ERR malformed step")};
+  Keyspace keys = state_.keyspace;
+  put_records(crossing.lent.view(), keys);
+  std::vector<std::string_view> args;
+  request->args(args);
+  Revision revision = step.revision;
+  ReplyBuilder reply(64, working_bytes(state_));
+  Execution x(executor_.context(*command), *command, request->db(), args, reply);
+  x.context().now_ms = step.time_ms;
+  x.context().chance = step.chance;
+  x.context().revision = &revision;
+  return cross(x, std::move(keys), crossing.bytes_max);
+}
+
+}  // namespace coterie::state
