@@ -64,6 +64,22 @@ class Commit(ModelTest, unittest.TestCase):
     }
 
 
+class StagedCommit(ModelTest, unittest.TestCase):
+    model = "staged_commit.pml"
+    options = ["-a"]
+    anomalies = {
+        "no-epoch": "stale_read",
+        "poll-leaves-waiter": "stale_read",
+        "applies-and-forgets": "stale_read",
+        "forgets-early": "stale_read",
+        "withdraws-counted-vote": "stale_read",
+        "commits-while-withdrawing": "stale_read",
+        "absent-means-withdrawn": "failed_but_applied",
+        "aborts-when-in-doubt": "failed_but_applied",
+        "waits-for-any-rank": "deadlock",
+    }
+
+
 class Handover(ModelTest, unittest.TestCase):
     model = "handover.pml"
     anomalies = {
