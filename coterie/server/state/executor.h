@@ -113,6 +113,8 @@ class Executor {
   const CommandDefinition* nested_command(const CommandDefinition& outer,
                                           std::span<const std::string_view> words,
                                           ReplyBuilder& reply) const;
+  // EXEC, ONCE and FENCE then take back what they have done, and pass the script's refusal on.
+  bool has_left_group() const { return script_left_group_ && state_.shard != nullptr; }
   bool guards_hold(std::string_view encoded, ReplyBuilder& reply) const;
   void run_eventual(std::span<const std::string_view> args, ReplyBuilder& reply);
   std::optional<uint64_t> next_chance();

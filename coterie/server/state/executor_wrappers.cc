@@ -91,18 +91,6 @@ struct SavedTables {
   std::shared_ptr<const ViewLeases> views;
 };
 
-// The name under which the table of ONCE keeps a client, so that no user gets the replies of another.
-// The default user's clients keep the names that they have always had, unless one looks like this.
-std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
-                              std::string& room) {
-  if (user == 0 &&
-      (!level_has(feature_level, Feature::users) || !client.starts_with(once_user_mark)))
-    return client;
-  if (COTERIE_MUTANT("acl-once-shared-by-users")) return client;
-  room = fmt::format("{}{}:{}", once_user_mark, user, client);
-  return room;
-}
-
 // Of the command that is carried out in the end, within ONCE and FENCE. REQUIRES: state.quotas
 std::string innermost_quota_refusal(const StateData& state, const CommandDefinition& command,
                                     uint8_t db, std::span<const std::string_view> args,
@@ -123,6 +111,17 @@ std::string queued_quota_refusal(const StateData& state, const CommandView& queu
   std::vector<std::string_view> args;
   queued.args(args);
   return innermost_quota_refusal(state, *command, queued.db(), args, QuotaMargin::none);
+}
+
+bool holds_a_script(const CommandView& queued) {
+  const CommandDefinition* command = command_by_number(queued.command());
+  if (command != nullptr && holds_a_command(*command)) {
+    std::vector<std::string_view> words;
+    queued.args(words);
+    words.insert(words.begin(), command->name);
+    command = innermost_request(command_table(), {command, words}).command;
+  }
+  return command != nullptr && command->reach == Reach::script;
 }
 
 // What one command of a transaction may answer if `others` come behind it.
@@ -174,6 +173,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
                                std::span<const std::string_view> args, ReplyBuilder& reply) {
   const bool out_of_memory = is_out_of_memory(state_);
   size_t count = 0;
+  bool may_leave_group = false;
   for (std::string_view rest = args[1]; !rest.empty(); ++count) {
     const auto queued = CommandView::check(rest);
     if (!queued) {
@@ -186,6 +186,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     }
     if (const std::string error = queued_quota_refusal(state_, *queued); !error.empty())
       return reply.error("EXECABORT Transaction discarded because of: " + error);
+    may_leave_group |= state_.shard != nullptr && holds_a_script(*queued);
     rest.remove_prefix(queued->size_bytes());
   }
   if (!guards_hold(args[0], reply)) return;
@@ -196,7 +197,7 @@ void Executor::run_transaction(const CommandDefinition& transaction,
   // Without a reserve the array itself can overflow. What the commands took must not be lost with it.
   std::optional<Undo> undo;
   std::optional<SavedTables> tables;
-  if (reserve == 0 && state_.has(Feature::memory_limits)) {
+  if ((reserve == 0 || may_leave_group) && state_.has(Feature::memory_limits)) {
     begin_undo(undo);
     undo->save_all();
     tables.emplace(state_);
@@ -215,10 +216,11 @@ void Executor::run_transaction(const CommandDefinition& transaction,
     ReplyBuilder own(64, share_of(reply, --count, reserve));
     run_queued(transaction, *queued, queued_args, counted_before, own);
     reply.raw(own.view());
-    if (undo && reply.too_large()) {
-      roll_back(*undo);
+    if (undo && (reply.too_large() || has_left_group())) {
+      if (!COTERIE_MUTANT("shard-transaction-left-half-done")) roll_back(*undo);
       tables->restore(state_);
       reply.take();
+      if (has_left_group()) return reply.raw(own.view());
       return reply.error(reply_refused_error(reply.bytes_max()));
     }
   }
@@ -248,9 +250,10 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
       own.take();
       own.error(reply_refused_error(replies.bytes_max()));
     }
-    if (has_failed(own.view()) && !own.too_large()) {
+    if (has_left_group() || (has_failed(own.view()) && !own.too_large())) {
       roll_back(*undo);
       if (!COTERIE_MUTANT("rollback-keeps-tables")) tables.restore(state_);
+      if (has_left_group()) return reply.raw(own.view());
       return reply.error(
           fmt::format("EXECABORT Transaction rolled back because command {} failed: {}", place,
                       error_text(own.view())));
@@ -301,9 +304,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
       return reply.raw(answer.reply.view());
     case OnceTable::Fate::expired:
       COTERIE_COVERAGE_MARK("once: a number that is no longer kept");
-      return reply.error(
-          "ONCEEXPIRED the reply of this number is no longer kept: whether it was applied is not "
-          "known");
+      return reply.error(once_expired_error);
     case OnceTable::Fate::fresh:
       break;
   }
@@ -319,14 +320,12 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   std::optional<OnceRetention> retention;
   if (state_.has(Feature::fingerprints))
     retention = once_retention(state_, count_users(state_.users));
-  if (retention && !state_.once.has_room_for(client, state_.steady_ms(), *retention)) {
-    return reply.error(
-        "ONCEFULL not executed: the table of client names is full, and none of them may be "
-        "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention");
-  }
+  if (retention && !state_.once.has_room_for(client, state_.steady_ms(), *retention))
+    return reply.error(once_full_error);
   // From feature level 5 on `reply` is this command's alone, and whatever fits there is answered.
   ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
+  if (has_left_group() && !COTERIE_MUTANT("shard-once-keeps-refusal")) return;
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
   if (rehearsal_ != nullptr)
@@ -355,6 +354,8 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
                                  "fence-memory): take the lock again"));
   }
   if (is_out_of_memory_for_names(state_)) return reply.error(out_of_memory_error(state_));
+  std::optional<FenceTable> before;
+  if (state_.shard != nullptr && command->reach == Reach::script) before = state_.fences;
   if (state_.has(Feature::fingerprints)) {
     state_.fences.raise(resource, std::max(*token, least.token), fence_table_bytes(state_));
   } else if (least.seen || !state_.fences.full()) {
@@ -368,6 +369,7 @@ void Executor::run_fence(const CommandDefinition& fence, uint8_t db,
   if (rehearsal_ != nullptr)
     rehearsal_->note_control_step(FenceStep{std::string(resource), *token});
   run(*command, db, words.subspan(command->name_words), reply);
+  if (before && has_left_group()) state_.fences = *std::move(before);
 }
 
 namespace {

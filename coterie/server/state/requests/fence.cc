@@ -15,13 +15,8 @@ namespace coterie::state {
 
 namespace {
 
-constexpr uint32_t shared_family = 0;  // of all that found no room; no name has this id
 constexpr uint64_t named_overhead_bytes = 64;
 constexpr uint64_t family_bytes = 768;
-
-uint32_t family_of(std::string_view resource) {
-  return static_cast<uint32_t>(hash_of(fence_family_name(resource))) | 1u;
-}
 
 bool is_separator(char byte) {
   const bool letter = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z');
@@ -44,7 +39,16 @@ uint64_t FenceFamilyTraits::digest(const FenceFamily& family) {
     digest.add(dropped.fingerprint);
     digest.add(dropped.token);
   }
+  if (family.merged_floor > 0) digest.add(family.merged_floor);
   return digest.value();
+}
+
+uint32_t FenceTable::family_of(std::string_view resource) {
+  return static_cast<uint32_t>(hash_of(fence_family_name(resource))) | 1u;
+}
+
+FingerprintRecord FenceTable::record_of(std::string_view resource, uint64_t token) {
+  return {FingerprintTable::fingerprint_of(resource), family_of(resource), token};
 }
 
 // Families are never removed, so one that had to use the shared floor once always does.
@@ -54,11 +58,15 @@ uint32_t FenceTable::family_in_use(uint32_t id) const {
 
 FenceTable::Threshold FenceTable::threshold(std::string_view resource) const {
   if (const Fence* fence = named_.find(resource)) return {fence->token, true};
-  const uint64_t fingerprint = FingerprintTable::fingerprint_of(resource);
-  const uint32_t id = family_of(resource);
-  if (const auto record = recent_.find(fingerprint); record && record->tag == id)
-    return {record->number, true};
+  return threshold(FingerprintTable::fingerprint_of(resource), family_of(resource));
+}
+
+FenceTable::Threshold FenceTable::threshold(uint64_t fingerprint, uint32_t id) const {
   const FenceFamily* family = families_.find(family_in_use(id));
+  if (const auto record = recent_.find(fingerprint); record && record->tag == id) {
+    if (family == nullptr || record->number >= family->merged_floor) return {record->number, true};
+    return {family->merged_floor, false};
+  }
   if (family == nullptr) return {};
   for (const FenceFamily::Dropped& dropped : std::span(family->highest).first(family->count)) {
     if (dropped.fingerprint == fingerprint) return {dropped.token, true};
@@ -68,8 +76,7 @@ FenceTable::Threshold FenceTable::threshold(std::string_view resource) const {
 
 void FenceTable::raise(std::string_view resource, uint64_t token, uint64_t table_bytes) {
   if (named_.find(resource) != nullptr) return raise_by_name(resource, token);
-  const FingerprintRecord record{FingerprintTable::fingerprint_of(resource), family_of(resource),
-                                 token};
+  const FingerprintRecord record = record_of(resource, token);
   // A name of another family with the same fingerprint was checked against another floor.
   if (const auto replaced = recent_.put(record); replaced && replaced->tag != record.tag)
     drop(*replaced);
@@ -147,6 +154,7 @@ void FenceTable::write(uint64_t rank, snapshot::FrameWriter& frame) const {
       frame.put(dropped.fingerprint);
       frame.put(dropped.token);
     }
+    if (family.merged_floor > 0) frame.put(family.merged_floor);
   }
   frame.end();
 }
@@ -163,9 +171,16 @@ bool FenceTable::read_family(snapshot::FrameReader& in) {
   FenceFamily family;
   family.id = in.get<uint32_t>();
   family.floor = in.get<uint64_t>();
-  while (in.ok() && !in.at_end() && family.count < FenceFamily::highest_max) {
+  while (in.ok() && !in.at_end()) {
+    const auto next = in.get<uint64_t>();
+    if (in.at_end()) {
+      family.merged_floor = next;
+      if (next == 0 || next > family.floor) return false;
+      break;
+    }
+    if (family.count == FenceFamily::highest_max) return false;
     FenceFamily::Dropped& dropped = family.highest[family.count++];
-    dropped.fingerprint = in.get<uint64_t>();
+    dropped.fingerprint = next;
     dropped.token = in.get<uint64_t>();
     if (dropped.token < family.floor) return false;
   }

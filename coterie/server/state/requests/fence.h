@@ -17,6 +17,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "coterie/base/digest.h"
@@ -25,6 +26,8 @@
 #include "coterie/server/state/requests/fingerprint_table.h"
 
 namespace coterie::state {
+
+struct FamilyRecord;  // name_records.h
 
 struct Fence {
   Bytes resource;
@@ -51,6 +54,9 @@ struct FenceFamily {
   uint32_t count = 0;  // of `highest`
   uint64_t floor = 0;  // no dropped resource outside `highest` has seen a higher token
   std::array<Dropped, highest_max> highest{};  // none is below the floor
+  // The highest floor of another group. It also holds for the resources that are kept here, because that
+  // group may have raised and dropped any of them. It is not above `floor`.
+  uint64_t merged_floor = 0;
 };
 struct FenceFamilyTraits {
   using Element = FenceFamily;
@@ -69,6 +75,7 @@ std::string_view fence_family_name(std::string_view resource);
 class FenceTable {
  public:
   static constexpr uint64_t families_max = 4'096;  // all further ones share one floor
+  static constexpr uint32_t shared_family = 0;     // of those; no name has this id
 
   // The lowest token that a resource accepts.
   struct Threshold {
@@ -87,6 +94,15 @@ class FenceTable {
   // Once for each entry, with its index: see FingerprintTable::shrink.
   void shrink(uint64_t step, uint64_t table_bytes);
 
+  // For the groups of a sharded cluster, whose tables are merged (name_records.h).
+  void merge(std::span<const FingerprintRecord> records, uint64_t table_bytes);
+  void merge(const FamilyRecord& record, uint64_t table_bytes);
+  void assume(std::string_view resource, Threshold least);  // what another table has said
+  static FingerprintRecord record_of(std::string_view resource, uint64_t token);
+  const CowTree<FenceTraits>& named() const { return named_; }
+  const FingerprintTable& recent() const { return recent_; }
+  const CowTree<FenceFamilyTraits>& families() const { return families_; }
+
   uint64_t size() const { return named_.size() + recent_.size(); }  // resources that are kept
   uint64_t memory_bytes() const;  // an estimate that is the same on every replica
   void add_to(Digest& digest) const;
@@ -101,6 +117,10 @@ class FenceTable {
   bool read_family(snapshot::FrameReader& in);
 
  private:
+  static uint32_t family_of(std::string_view resource);
+  Threshold threshold(uint64_t fingerprint, uint32_t id) const;
+  FenceFamily& raise_floor(uint32_t id, uint64_t floor);
+  void forget_names(uint64_t table_bytes);
   uint32_t family_in_use(uint32_t id) const;
   void drop(const FingerprintRecord& record);
 

@@ -140,6 +140,53 @@ void FingerprintTable::shrink(uint64_t step, uint64_t table_bytes, const MayDrop
     trim(static_cast<uint16_t>(step * buckets_shrunk_per_step + i), table_bytes, may_drop);
 }
 
+std::vector<FingerprintRecord> FingerprintTable::records_in(uint16_t bucket) const {
+  std::vector<FingerprintRecord> all;
+  for (auto rest = records_of(bucket); !rest.empty(); rest.remove_prefix(size_of(rest.data())))
+    all.push_back(decode(bucket, rest.data()));
+  return all;
+}
+
+void FingerprintTable::replace(uint16_t bucket, std::span<const FingerprintRecord> records) {
+  for (const FingerprintRecord& old : records_in(bucket)) {
+    digest_ -= record_digest(old);
+    --records_;
+  }
+  std::string bytes;
+  for (const FingerprintRecord& record : records) {
+    encode(record, bytes);
+    digest_ += record_digest(record);
+    ++records_;
+  }
+  record_bytes_ = record_bytes_ - bucket_bytes(bucket) + bytes.size();
+  buckets_.insert({bucket, Bytes()}).first->records.assign(bytes);
+}
+
+void FingerprintTable::merge(std::span<const FingerprintRecord> records,
+                             uint64_t (*rank)(const FingerprintRecord&), uint64_t table_bytes,
+                             const MayDrop& may_drop) {
+  for (auto next = records.begin(); next != records.end();) {
+    const uint16_t bucket = bucket_of(next->fingerprint);
+    std::vector<FingerprintRecord> all = records_in(bucket);
+    bool changed = false;
+    for (; next != records.end() && bucket_of(next->fingerprint) == bucket; ++next) {
+      const auto known = std::ranges::find(all, next->fingerprint, &FingerprintRecord::fingerprint);
+      if (next->number <= (known == all.end() ? 0 : known->number)) continue;
+      changed = true;
+      if (known == all.end()) {
+        all.push_back(*next);
+      } else {
+        if (rank(*next) > rank(*known)) known->tag = next->tag;
+        known->number = next->number;
+      }
+    }
+    if (!changed) continue;
+    std::ranges::stable_sort(all, {}, rank);
+    replace(bucket, all);
+    trim(bucket, table_bytes, may_drop);
+  }
+}
+
 uint64_t FingerprintTable::memory_bytes() const {
   return record_bytes_ + buckets_.size() * bucket_overhead_bytes;
 }

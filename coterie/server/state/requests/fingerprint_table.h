@@ -12,7 +12,9 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include "coterie/server/state/containers/bytes.h"
 #include "coterie/server/state/containers/cow_tree.h"
@@ -28,6 +30,8 @@ struct FingerprintRecord {
   uint64_t fingerprint = 0;
   uint32_t tag = 0;  // its meaning is up to the owner of the table
   uint64_t number = 0;
+
+  auto operator<=>(const FingerprintRecord&) const = default;
 };
 
 class FingerprintTable {
@@ -56,6 +60,12 @@ class FingerprintTable {
   // buckets. Consecutive values of `step` visit all of them in turn.
   void shrink(uint64_t step, uint64_t table_bytes, const MayDrop& may_drop);
 
+  // Adds the records whose numbers are higher than those here. Each bucket that changes is sorted by
+  // `rank`, the lowest counting as the oldest, and then trimmed. Records of one bucket should be adjacent.
+  void merge(std::span<const FingerprintRecord> records, uint64_t (*rank)(const FingerprintRecord&),
+             uint64_t table_bytes, const MayDrop& may_drop);
+  std::vector<FingerprintRecord> records_in(uint16_t bucket) const;
+
   uint64_t size() const { return records_; }
   bool empty() const { return records_ == 0; }
   uint64_t memory_bytes() const;  // an estimate that is the same on every replica
@@ -67,7 +77,7 @@ class FingerprintTable {
   void write(uint64_t rank, snapshot::FrameWriter& frame) const;
   bool read(snapshot::FrameReader& in);  // false: malformed, or out of order
 
- private:
+  // For comparing two copies.
   struct Bucket {
     uint16_t number = 0;
     Bytes records;
@@ -82,7 +92,11 @@ class FingerprintTable {
     static uint64_t digest(const Bucket&) { return 0; }
   };
 
+  const CowTree<BucketTraits>& all_buckets() const { return buckets_; }
+
+ private:
   std::string_view records_of(uint16_t bucket) const;
+  void replace(uint16_t bucket, std::span<const FingerprintRecord> records);
 
   CowTree<BucketTraits> buckets_;
   uint64_t records_ = 0;

@@ -6,8 +6,11 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
+#include "coterie/base/features.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/containers/defragment.h"
 #include "coterie/server/state/format/limits.h"
@@ -17,17 +20,8 @@ namespace coterie::state {
 
 namespace {
 
-constexpr int64_t minute_ms = 60'000;
 constexpr uint64_t client_overhead_bytes = 256;
 constexpr uint64_t reply_overhead_bytes = 48;
-
-bool may_forget(const FingerprintRecord& retired, int64_t now_ms, const OnceRetention& retention) {
-  return add_ms(int64_t{retired.tag} * minute_ms, retention.least_ms) <= now_ms;
-}
-
-uint32_t next_minute(int64_t now_ms) {
-  return static_cast<uint32_t>(std::min<int64_t>(now_ms / minute_ms + 1, UINT32_MAX));
-}
 
 uint64_t user_of_client(std::string_view name) {
   uint64_t user = 0;
@@ -52,6 +46,26 @@ const OnceShare& largest_share(const CowTree<OnceShareTraits>& shares, const Siz
 }
 
 }  // namespace
+
+// The default user's clients keep the names that they have always had, unless one looks like this.
+std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
+                              std::string& room) {
+  if (user == 0 &&
+      (!level_has(feature_level, Feature::users) || !client.starts_with(once_user_mark)))
+    return client;
+  if (COTERIE_MUTANT("acl-once-shared-by-users")) return client;
+  room = fmt::format("{}{}:{}", once_user_mark, user, client);
+  return room;
+}
+
+bool OnceTable::may_forget(const FingerprintRecord& retired, int64_t now_ms,
+                           const OnceRetention& retention) {
+  return add_ms(int64_t{retired.tag} * minute_ms, retention.least_ms) <= now_ms;
+}
+
+uint32_t OnceTable::next_minute(int64_t now_ms) {
+  return static_cast<uint32_t>(std::min<int64_t>(now_ms / minute_ms + 1, UINT32_MAX));
+}
 
 uint64_t OnceClientTraits::digest(const OnceClient& client) {
   Digest digest;
@@ -116,10 +130,7 @@ void OnceTable::keep(std::string_view name, uint64_t number, Reply reply, int64_
     OnceClient made;
     made.name = Bytes(name);
     if (!COTERIE_MUTANT("replay-of-returned-name-runs")) made.expired_below = retired_below(name);
-    if (clients_.size() >= Limits::once_clients_max) make_room(now_ms, retention);
-    // Two for one, so that the clients come down to a bound that was lowered.
-    for (int i = 0; i < 2 && retention && clients_bytes() > retention->clients_bytes; ++i)
-      make_room(now_ms, retention);
+    make_room_for_one(now_ms, retention);
     name_bytes_ += name.size();
     client = clients_.insert(std::move(made)).first;
     client->use = ++uses_;
@@ -222,6 +233,13 @@ void OnceTable::drop_lowest_reply(OnceClient& client) {
   --share.replies;
 }
 
+void OnceTable::make_room_for_one(int64_t now_ms, const std::optional<OnceRetention>& retention) {
+  if (clients_.size() >= Limits::once_clients_max) make_room(now_ms, retention);
+  // Two for one, so that the clients come down to a bound that was lowered.
+  for (int i = 0; i < 2 && retention && clients_bytes() > retention->clients_bytes; ++i)
+    make_room(now_ms, retention);
+}
+
 void OnceTable::make_room(int64_t now_ms, const std::optional<OnceRetention>& retention) {
   COTERIE_COVERAGE_MARK("once: a client forgotten for a new one");
   const auto count = [](const OnceShare& share) { return share.clients.size(); };
@@ -233,6 +251,11 @@ void OnceTable::make_room(int64_t now_ms, const std::optional<OnceRetention>& re
   OnceClient& client = *clients_.find_for_write(name.view());
   forget_replies(client);
   if (retention) retire(client, now_ms, *retention);
+  remove(client);
+}
+
+void OnceTable::remove(const OnceClient& client) {
+  const Bytes name = client.name;
   without_replies_.erase(client.use);
   name_bytes_ -= name.size();
   clients_.erase(name.view());

@@ -22,6 +22,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "coterie/base/digest.h"
@@ -34,6 +36,19 @@ namespace coterie::state {
 
 // The name of a user's client is this mark, the user's id, a colon, and the name that it has sent.
 inline constexpr std::string_view once_user_mark = "\xff\xfeuser\xfe\xff";
+
+// The name under which the table keeps a client, so that no user gets the replies of another. It may
+// point into `room`.
+std::string_view once_name_of(uint32_t user, std::string_view client, uint16_t feature_level,
+                              std::string& room);
+
+inline constexpr std::string_view once_expired_error =
+    "ONCEEXPIRED the reply of this number is no longer kept: whether it was applied is not known";
+inline constexpr std::string_view once_full_error =
+    "ONCEFULL not executed: the table of client names is full, and none of them may be "
+    "forgotten yet. Try again later, reuse names, raise once-memory or lower once-retention";
+
+struct ClientRecord;  // name_records.h
 
 struct OnceReply {
   uint64_t number = 0;
@@ -127,6 +142,17 @@ class OnceTable {
   // Once for each entry, with its index: see FingerprintTable::shrink.
   void shrink(uint64_t step, int64_t now_ms, const OnceRetention& retention);
 
+  // For the groups of a sharded cluster, whose tables are merged (name_records.h). The times of the
+  // records are this table's.
+  void merge(const ClientRecord& record, int64_t now_ms, const OnceRetention& retention);
+  void merge_retired(std::span<const FingerprintRecord> records, int64_t now_ms,
+                     const OnceRetention& retention);
+  // Lets the numbers of uses grow with time, so that a merged client gets its place among the others.
+  void follow_time(int64_t now_ms);
+  const CowTree<OnceClientTraits>& all_clients() const { return clients_; }
+  static constexpr int64_t minute_ms = 60'000;
+  static uint32_t next_minute(int64_t now_ms);  // the tag of a client that is retired then
+
   uint64_t memory_bytes() const;  // an estimate that is the same on every replica
   uint64_t clients() const { return clients_.size(); }
   uint64_t kept_bytes() const { return bytes_; }
@@ -155,7 +181,12 @@ class OnceTable {
   void forget_replies(OnceClient& client);
   void drop_lowest_reply(OnceClient& client);
   void bound_replies(OnceClient& newest, const std::optional<OnceRetention>& retention);
+  static bool may_forget(const FingerprintRecord& retired, int64_t now_ms,
+                         const OnceRetention& retention);
+  uint64_t free_use_at(int64_t time_ms, std::string_view name);
+  void remove(const OnceClient& client);  // REQUIRES: it has no replies
   uint64_t clients_bytes() const;
+  void make_room_for_one(int64_t now_ms, const std::optional<OnceRetention>& retention);
   void make_room(int64_t now_ms, const std::optional<OnceRetention>& retention);
 
   CowTree<OnceClientTraits> clients_;

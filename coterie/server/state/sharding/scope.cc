@@ -2,13 +2,16 @@
 #include "coterie/server/state/sharding/scope.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
+#include "coterie/server/state/requests/name_records.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
 
@@ -21,7 +24,32 @@ std::string once_lock_name(std::string_view client, std::string_view number) {
   return fmt::format("once {} {}", number, client);
 }
 
+// Empty: these are not the arguments of a seal.
+std::string_view reply_of_seal(std::span<const std::string_view> args) {
+  uint64_t number = 0;
+  if (args[0].empty() || args[0].size() > Limits::once_client_bytes_max ||
+      !parse_unsigned(args[1], number) || number > INT64_MAX)
+    return {};
+  if (args.size() == 4 && same_word(args[2], "onerror")) return reply_of_onerror_seal;
+  const bool calls_nothing = args.size() == 5 && same_word(args[2], "fcall") &&
+                             args[3] == "coterie_no_such_function" && args[4] == "0";
+  return calls_nothing ? reply_of_fcall_seal : std::string_view();
+}
+
 }  // namespace
+
+std::string lock_name_of_number(std::string_view client, uint64_t number) {
+  if (client.starts_with(once_user_mark)) client.remove_prefix(client.find(':') + 1);
+  return once_lock_name(client, std::to_string(number));
+}
+
+std::string lock_name_of_resource(std::string_view resource) {
+  return fmt::format("fence {}", resource);
+}
+
+bool is_lock_name_of_wrapper(std::string_view name) {
+  return name.starts_with("once ") || name.starts_with("fence ");
+}
 
 std::string unsupported_error(const CommandDefinition& command) {
   return fmt::format("ERR '{}' cannot be used in a sharded cluster", command.name);
@@ -49,7 +77,10 @@ std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args) {
 }
 
 void Scope::assign(const CommandTable& table, const CommandDefinition& command,
-                   std::span<const std::string_view> args) {
+                   std::span<const std::string_view> args, bool names_in_slots) {
+  names_in_slots_ = names_in_slots;
+  wrappers.clear();
+  seal = {};
   keys.clear();
   guards.clear();
   names.clear();
@@ -59,9 +90,12 @@ void Scope::assign(const CommandTable& table, const CommandDefinition& command,
   feed.reset();
   all_groups = false;
   unsupported = nullptr;
-  control = everything = needs_transaction = false;
+  control = everything = needs_transaction = publishes = nests_scripts = false;
   add(table, command, args, 0);
-  needs_transaction |= everything || !names.empty() || (control && !keys.empty());
+  if (publishes && keys.empty()) keys.push_back(first_channel_);
+  needs_transaction |= everything || !seal.empty() ||
+                       (control && (nests_scripts || !keys.empty())) ||
+                       (!names_in_slots && (nests_scripts || !names.empty()));
 }
 
 void Scope::add(const CommandTable& table, const CommandDefinition& command,
@@ -72,14 +106,17 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
     case Reach::script:
       if (command.has(trait_names_source)) sources.push_back(args[0]);
       if (command.has(trait_names_digest)) digests.push_back(args[0]);
-      // A group can undo a script that reaches beyond it, but not what came before the script.
-      needs_transaction |= depth > 0;
+      nests_scripts |= depth > 0;
       return add_named_keys(command, args, keys);
     case Reach::keys:
       needs_transaction |= looks_keys_up(command, args);
       return add_named_keys(command, args, keys);
     case Reach::control:
-      control = true;
+      if (!names_in_slots_ || !is_publication(command)) {
+        control = true;
+      } else if (!std::exchange(publishes, true)) {
+        first_channel_ = args[0];
+      }
       return;
     case Reach::cursor:
       if (depth == 0) cursor_slot = slot_of_cursor(args);
@@ -102,12 +139,27 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
     if (depth == 0) add_transaction(table, args);
     return;
   }
-  control = true;
-  names.push_back(command.number == number::once ? once_lock_name(args[0], args[1])
-                                                 : fmt::format("fence {}", args[0]));
+  add_wrapper(table, command.number == number::once, args, depth);
+}
+
+// The key of ONCE depends on its own command alone, because a client may repeat it outside of its MULTI.
+void Scope::add_wrapper(const CommandTable& table, bool is_once,
+                        std::span<const std::string_view> args, unsigned depth) {
+  names.push_back(is_once ? once_lock_name(args[0], args[1]) : lock_name_of_resource(args[0]));
   const auto words = args.subspan(arguments_before_nested);
-  if (const CommandDefinition* inner = table.find(words))
-    add(table, *inner, words.subspan(inner->name_words), depth + 1);
+  const CommandDefinition* inner = table.find(words);
+  const size_t first_key = keys.size(), place = wrappers.size();
+  control |= !names_in_slots_;
+  if (names_in_slots_) wrappers.push_back({is_once, args[0], args[1], {}});
+  if (names_in_slots_ && !is_once) keys.push_back(args[0]);
+  if (inner != nullptr) add(table, *inner, words.subspan(inner->name_words), depth + 1);
+  if (!names_in_slots_) return;
+  if (keys.size() == first_key) {
+    const bool has_channel = inner != nullptr && is_publication(*inner) && words.size() > 1;
+    keys.push_back(has_channel ? words[1] : args[0]);
+    if (depth == 0) seal = reply_of_seal(args);
+  }
+  wrappers[place].key = keys[first_key];
 }
 
 void Scope::add_for_all_groups(const CommandDefinition& command,
