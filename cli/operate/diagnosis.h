@@ -43,12 +43,19 @@ struct CertificateFacts {
   WallTime expires;
 };
 
+struct ReplicaDigest {
+  uint64_t group = 0;
+  std::string identity;
+  uint64_t applied = 0;
+  std::string digest;
+};
+
 // All but the first group are known only of a node that has answered.
 struct NodeReport {
   uint64_t id = 0;
   std::string zone;
   std::string machine;  // the host of its peer address
-  bool voter = true, read_replica = false, draining = false;
+  bool voter = true, read_replica = false, draining = false, standby = false;
   std::string failure;  // why it could not be asked; empty: it has answered
   bool runs = false;    // even so: it has refused the request, or another node has a link to it
   server::Protection protection;  // as it says, or else as the others do
@@ -59,7 +66,8 @@ struct NodeReport {
   std::string not_ready_reason, divergence;
   std::vector<uint64_t> unreachable;  // the members to which its link is down
   uint64_t term = 0, commit = 0, applied = 0;
-  std::string digest;  // at `applied`; empty: not asked for
+  std::string digest;                        // at `applied`; empty: not asked for
+  std::vector<ReplicaDigest> group_digests;  // of its data groups
   Duration recent_sync{};
   // Its clock minus ours, give or take `clock_error`.
   Duration clock_offset{}, clock_error{};

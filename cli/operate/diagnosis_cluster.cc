@@ -75,6 +75,13 @@ class ClusterJudge {
              return other->ready && std::ranges::count(other->unreachable, node.id) == 0;
            });
   }
+  // The nodes of a sharded cluster are ready without one.
+  bool control_has_leader() const {
+    return leader_ != nullptr ||
+           std::ranges::any_of(cluster_.shards->groups, [](const auto& group) {
+             return group.is_control() && group.leader != 0;
+           });
+  }
   size_t needed() const { return voters_.size() / 2 + 1; }
   // Times from other machines may be absurd, and a Duration holds less than 300 years.
   Duration since(WallTime time) const {
@@ -116,7 +123,7 @@ class ClusterJudge {
       return alarm(node.id, "is not ready: " + node.not_ready_reason,
                    "docs/operate/monitoring.md explains each reason");
     }
-    if (!node.voter && !node.read_replica) {
+    if (!node.voter && !node.standby && !node.read_replica) {
       warn(node.id, "does not vote yet", "Wait until it has caught up before you stop a node");
     }
     if (node.draining) {
@@ -157,12 +164,15 @@ class ClusterJudge {
   std::string majority() {
     const auto serving = static_cast<size_t>(
         std::ranges::count_if(voters_, [&](const NodeReport* node) { return serves(*node); }));
-    const std::string count = fmt::format("{} of {} voters are ready, and {} are needed", serving,
-                                          voters_.size(), needed());
+    const std::string count =
+        fmt::format("{} of {} voters{} are ready, and {} are needed", serving, voters_.size(),
+                    cluster_.shards ? " of the control group" : "", needed());
     if (serving < needed()) {
       alarm(0, count, advice_without_majority());
+    } else if (cluster_.shards && !control_has_leader()) {
+      alarm(0, "the control group has no leader", advice_without_majority());
     } else if (serving == needed() && serving < voters_.size()) {
-      alarm(0, count + ": one more failure stops the cluster",
+      alarm(0, count + ": one more failure stops " + (cluster_.shards ? "it" : "the cluster"),
             "Bring the missing voters back, or replace them, before you stop any other node");
     } else if (voters_.size() == 1) {
       warn(0, "the cluster has one voter, so it survives no failure", "Add two nodes with --join");
@@ -228,17 +238,24 @@ class ClusterJudge {
 
   std::string digests() {
     std::set<std::string> differences;
-    std::map<uint64_t, const NodeReport*> first_at;
+    std::map<std::pair<std::string, uint64_t>, std::pair<uint64_t, std::string>> first_at;
+    std::set<uint64_t> groups;  // that were compared
     size_t compared = 0;
+    const auto compare = [&](uint64_t node, const ReplicaDigest& own) {
+      const auto& first =
+          first_at.try_emplace({own.identity, own.applied}, node, own.digest).first->second;
+      if (first.first == node) return;
+      ++compared;
+      groups.insert(own.group);
+      if (first.second == own.digest) return;
+      differences.insert(
+          fmt::format("nodes {} and {} hold different data at index {}{}", first.first, node,
+                      own.applied, cluster_.shards ? fmt::format(" of group {}", own.group) : ""));
+    };
     for (const NodeReport* node : answered_) {
       if (!node->divergence.empty()) differences.insert(node->divergence);
-      if (node->digest.empty()) continue;
-      const NodeReport* first = first_at.emplace(node->applied, node).first->second;
-      if (first == node || first->cluster != node->cluster) continue;
-      ++compared;
-      if (first->digest == node->digest) continue;
-      differences.insert(fmt::format("nodes {} and {} hold different data at index {}", first->id,
-                                     node->id, node->applied));
+      if (!node->digest.empty()) compare(node->id, {1, node->cluster, node->applied, node->digest});
+      for (const ReplicaDigest& one : node->group_digests) compare(node->id, one);
     }
     for (const std::string& difference : differences)
       alarm(0, difference, "Follow \"Replicas that differ\" in docs/operate/troubleshooting.md");
@@ -247,7 +264,9 @@ class ClusterJudge {
     if (first_at.empty()) return background;
     if (compared == 0) return background + "; no two nodes were at the same index just now";
     return fmt::format("{}, nor have {} comparisons of full digests{}", background, compared,
-                       cluster_.shards ? ", which cover only the control group" : "");
+                       cluster_.shards ? fmt::format(", in {} of {} groups", groups.size(),
+                                                     cluster_.shards->groups.size())
+                                       : "");
   }
 
   std::string disks() {

@@ -72,10 +72,20 @@ class ReportedFields {
 struct NodeAnswer {
   client::RedisUrl url;
   ReportedFields fields;
-  std::vector<ReportedFields> members;
+  std::vector<ReportedFields> members, group_digests;
   std::optional<ShardFacts> shards;
   WallTime asked_at, answered_at;  // of INFO, by our clock
 };
+
+std::vector<ReportedFields> reported_list(const boost::json::object& status, const char* name) {
+  std::vector<ReportedFields> list;
+  if (const auto* items = status.if_contains(name); items != nullptr && items->is_array()) {
+    for (const boost::json::value& item : items->get_array()) {
+      if (item.is_object()) list.emplace_back().add_json(item.get_object());
+    }
+  }
+  return list;
+}
 
 WallTime our_wall_clock() {
   return {std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1)};
@@ -105,12 +115,8 @@ Result<NodeAnswer> question_node(const std::vector<client::RedisUrl>& urls,
   if (answer.fields.number("id") == 0)
     return fail(Fault::corrupt,
                 answer.url.address() + " does not answer as a node of Coterie does");
-  if (const auto* members = status.get_object().if_contains("members");
-      members != nullptr && members->is_array()) {
-    for (const boost::json::value& member : members->get_array()) {
-      if (member.is_object()) answer.members.emplace_back().add_json(member.get_object());
-    }
-  }
+  answer.members = reported_list(status.get_object(), "members");
+  answer.group_digests = reported_list(status.get_object(), "group_digests");
   if (const auto* shards = status.get_object().if_contains("shards"))
     answer.shards = read_shard_facts(boost::json::serialize(*shards));
   answer.asked_at = our_wall_clock();
@@ -176,6 +182,10 @@ void read_answer(const NodeAnswer& answer, NodeReport& node) {
   node.commit = fields.number("commit");
   node.applied = fields.number("applied");
   node.digest = fields.text("state_digest");
+  for (const ReportedFields& one : answer.group_digests) {
+    node.group_digests.push_back({one.number("group"), one.text("identity"), one.number("applied"),
+                                  one.text("state_digest")});
+  }
   const double sync_ms = std::min(1e9, fields.number<double>("recent_sync_ms"));
   node.recent_sync = microseconds(static_cast<int64_t>(std::max(0.0, sync_ms) * 1e3));
   if (const auto clock = fields.time("server_time_usec", 1'000'000)) {
@@ -269,6 +279,7 @@ Result<ClusterFacts> examine_once(const std::vector<client::RedisUrl>& urls,
     node.machine = member.text("peer").substr(0, member.text("peer").rfind(':'));
     node.voter = member.flag("voter");
     node.read_replica = member.flag("read_replica");
+    node.standby = member.flag("standby");
     node.draining = member.flag("draining");
     progress.show(fmt::format("asking node {}", node.id));
     const Result<NodeAnswer> answer = answers.contains(node.id) ? answers.at(node.id)

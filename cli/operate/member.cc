@@ -114,6 +114,8 @@ std::string member_table(const MemberList& list) {
   }
   text +=
       fmt::format("Voters: {}. Needed for a majority: {}. Up: {}.\n", voters, list.majority, up);
+  if (std::ranges::count(list.members, "standby", &ListedMember::role) > 0)
+    text += "These votes are in the control group. Standbys hold data groups like the others.\n";
   if (list.leader == 0)
     text += "The node that was asked knows no leader, so this may be out of date.\n";
   return text;
@@ -152,7 +154,7 @@ class MemberRun {
       return change({"UPDATE", order_.address}, node, "recorded at " + order_.address);
     if (order_.action == "promote") {
       const ListedMember* member = before.find(node);
-      if (member != nullptr && !member->votes && member->state == "up")
+      if (member != nullptr && !member->is_full_member() && member->state == "up")
         COTERIE_CHECK(await_log(node, before.commit));
       return change({"PROMOTE"}, node, "promoted");
     }
@@ -229,7 +231,7 @@ class MemberRun {
 
   Result<void> await_caught_up(uint64_t node, uint64_t index) {
     COTERIE_CHECK(await(node, [&](const ListedMember& one) {
-      return one.role == "read-replica" ? one.log >= index : one.votes;
+      return one.role == "read-replica" ? one.log >= index : one.is_full_member();
     }));
     if (!order_.dry_run) say(fmt::format("node {} has caught up", node));
     return {};
@@ -267,7 +269,7 @@ class MemberRun {
   Result<void> check_voters_that_stay(const MemberList& before) const {
     size_t leave = 0, stay = 0, up = 0;
     for (const ListedMember& one : before.members) {
-      if (!one.votes) continue;
+      if (!one.is_full_member()) continue;  // standbys take the votes of those that leave
       const bool stays = order_.wanted.contains(NodeId(one.node));
       leave += stays ? 0 : 1;
       stay += stays ? 1 : 0;

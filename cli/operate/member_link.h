@@ -16,6 +16,8 @@ struct ListedMember {
   std::string role, state, peer, resp;
   bool votes = false;
   uint64_t log = 0;
+
+  bool is_full_member() const { return votes || role == "standby"; }  // which has caught up
 };
 
 struct MemberList {

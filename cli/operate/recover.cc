@@ -1,6 +1,8 @@
 // coterie recover: what one survivor of a lost majority holds, and how to go on with it.
 #include <cstdio>
 #include <filesystem>
+#include <functional>
+#include <set>
 #include <string>
 
 #include <fmt/format.h>
@@ -13,8 +15,10 @@
 #include "coterie/base/written_number.h"
 #include "coterie/server/audit/audit_log.h"
 #include "coterie/server/compression/zstd_codec.h"
+#include "coterie/server/log/recovery.h"
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/shard/groups/group_files.h"
 
 namespace coterie::cli {
 
@@ -39,9 +43,10 @@ int refuse_to_recover(const Error& error, int if_invalid = exit_data) {
   }
 }
 
-void print(const node::DirectoryReport& report) {
-  fmt::print("node {} of cluster {} (members: {})\n", report.node, report.cluster.text(),
-             report.members);
+void print(const node::DirectoryReport& report, GroupId group) {
+  if (group) fmt::print("group {}: ", group);
+  fmt::print("node {} of {}{} (members: {})\n", report.node, group ? "" : "cluster ",
+             report.cluster.text(), report.members);
   fmt::print("its log ends at index {} of term {}; newest snapshot at {}\n", report.last,
              report.last_term, report.snapshot);
   if (report.damaged) fmt::print("its log is damaged: it holds less than it once acknowledged\n");
@@ -101,20 +106,25 @@ int force(world::NetWorld& world, node::ForceNewCluster& survivor) {
   return exit_done;
 }
 
-// `audit_path` and `skipped` may be empty.
-int accept_loss(world::NetWorld& world, node::ForceNewCluster& survivor,
-                const node::DirectoryReport& report, const std::string& audit_path,
-                std::string_view skipped) {
-  if (audit_path.empty()) return force(world, survivor);
-  const auto log = audit::AuditLog::open(audit_path, report.node);
-  if (!log) return refuse_to_recover(log.error());
+// What is to be done with one replica of a data directory.
+struct RecoverOrder {
+  std::string data, skip, audit_path;
+  bool accept = false, give_up = false;
+  std::shared_ptr<const store::Keyring> keys;
+  GroupId group;  // 0: the cluster is not sharded
+};
+
+// Carries out `change`, which returns the exit code and may add to the record.
+int with_audit(world::NetWorld& world, const node::DirectoryReport& report,
+               const RecoverOrder& order, const std::function<int(audit::Record&)>& change) {
   audit::Record record{"recover", audit::Outcome::unknown, fmt::format("uid {}", ::getuid())};
-  record.fields.text("before", report.cluster.text()).text("skipped_entry", skipped);
-  const int code = force(world, survivor);
-  if (code == exit_done) {
-    record.outcome = audit::Outcome::ok;
-    record.fields.text("cluster", survivor.new_cluster().text());
-  }
+  if (order.audit_path.empty()) return change(record);
+  const auto log = audit::AuditLog::open(order.audit_path, report.node);
+  if (!log) return refuse_to_recover(log.error());
+  record.fields.text("before", report.cluster.text()).text("skipped_entry", order.skip);
+  if (order.group) record.fields.text("group", std::to_string(order.group.value));
+  const int code = change(record);
+  if (code == exit_done) record.outcome = audit::Outcome::ok;
   (*log)->write(record, world.now().wall);
   // The exit code stays that of the recovery, which must not be repeated.
   if (const Result<void> closed = (*log)->close(); !closed)
@@ -122,65 +132,175 @@ int accept_loss(world::NetWorld& world, node::ForceNewCluster& survivor,
   return code;
 }
 
-}  // namespace
+// A replica without its term and vote never runs again, but keeps its data until it is replaced.
+int give_replica_up(const RecoverOrder& order) {
+  const std::string file = order.group > node::only_group
+                               ? node::file_of_group(order.group, store::state_file)
+                               : std::string(store::state_file);
+  std::error_code error;
+  std::filesystem::remove(std::filesystem::path(order.data) / file, error);
+  if (error) return refuse_to_recover({Fault::io, file + " cannot be removed: " + error.message()});
+  fmt::print("given up: this node will get a new copy from the group's leader\n");
+  return exit_done;
+}
 
-int recover(Arguments arguments) {
-  std::string data;
-  bool accept = false;
-  std::string skip, audit_path;
-  Flags flags("coterie recover",
-              "For a cluster that has lost a majority of its disks. Shows what a surviving data "
-              "directory holds, and with --accept-loss turns it into a new cluster.");
-  flags.text("--data", "FOLDER", data, "the data directory of a node that is stopped");
-  flags.on("--accept-loss", accept,
-           "continue from this replica alone; writes that only the lost disks held are gone");
-  flags.text(
-      "--skip-entry", "INDEX", skip,
-      "also remove the requests of this entry from the log; for an entry that crashes every node");
-  ServeSettings key_settings;
-  declare_key_flags(flags, key_settings);
-  flags.text("--audit-log", "FILE", audit_path, "record the recovery in the node's audit log");
-  flags.epilogue(
-      "Without --accept-loss nothing is changed. Choose the node whose last entry has the highest "
-      "term; among equal terms, the highest index. Keep a copy of all directories.");
-  if (const auto code = flags.parse(arguments)) return *code;
-  if (data.empty()) {
-    fmt::print(stderr, "coterie recover: name the data directory with --data\n");
-    return exit_usage;
+void print_next_steps(const node::ForceNewCluster& survivor, NodeId node, GroupId group) {
+  if (group) {
+    fmt::print("accepted: group {} goes on from this replica alone, as {}\n", group,
+               survivor.new_cluster().text());
+  } else {
+    fmt::print("accepted: this replica is now cluster {}, alone\n", survivor.new_cluster().text());
+    fmt::print(
+        "start node {} with the same --cluster, then the others with empty data directories\n",
+        node);
   }
-  server::ServeOptions with_keys;
-  if (const Result<void> read = parse_encryption(key_settings, with_keys); !read)
-    return refuse_to_recover(read.error(), exit_usage);
-  if (const Result<void> fits = check_survivor(data, with_keys.keys.get()); !fits)
-    return refuse_to_recover(fits.error());
+  fmt::print("new fencing tokens are above {}\n", survivor.revision_floor().value);
+}
+
+int recover_replica(const RecoverOrder& order) {
   world::NetOptions options;
   options.self = NodeId(1);
-  options.data_dir = data;
+  options.data_dir = order.data;
   options.log.level = world::LogLevel::error;
   auto opened = world::NetWorld::open(options);
   if (!opened) return refuse_to_recover(opened.error());
   world::NetWorld& world = **opened;
-  node::ForceNewCluster survivor(world, with_keys.keys, &compression::zstd_codec());
+  shard::GroupFiles files(world, order.group);
+  node::ForceNewCluster survivor(world, order.keys, &compression::zstd_codec());
+  if (order.group > node::only_group) survivor.choose(order.group, files);
   const auto report = survivor.look();
-  if (!report) return refuse_to_recover(report.error());
-  print(*report);
-  if (const int code = skip.empty() ? exit_done : skip_entry(survivor, skip); code != exit_done)
-    return code;
-  if (!accept) {
-    fmt::print(
-        "nothing was changed; with --accept-loss this replica alone becomes a new cluster\n");
-    return exit_done;
+  if (!report) {
+    const std::string where = order.group ? fmt::format("group {}: ", order.group) : "";
+    return refuse_to_recover({report.error().fault, where + report.error().message});
   }
-  if (const int code = accept_loss(world, survivor, *report, audit_path, skip); code != exit_done)
+  print(*report, order.group);
+  if (const int code = order.skip.empty() ? exit_done : skip_entry(survivor, order.skip);
+      code != exit_done || (!order.accept && !order.give_up))
     return code;
-  fmt::print("accepted: this replica is now cluster {}, alone\n", survivor.new_cluster().text());
-  fmt::print("start node {} with the same --cluster, then the others with empty data directories\n",
-             report->node);
-  fmt::print("new fencing tokens are above {}\n", survivor.revision_floor().value);
-  fmt::print(
-      "empty the data directories of all former members before they start again: a majority of "
-      "them would go on as a second cluster\n");
+  return with_audit(world, *report, order, [&](audit::Record& record) {
+    if (order.give_up) return give_replica_up(order);
+    const int code = force(world, survivor);
+    if (code != exit_done) return code;
+    record.fields.text("cluster", survivor.new_cluster().text());
+    print_next_steps(survivor, report->node, order.group);
+    return code;
+  });
+}
+
+// Empty: the cluster is not sharded.
+std::set<GroupId> groups_in_directory(const std::string& data) {
+  std::set<GroupId> groups;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(data, error), end; !error && file != end;
+       file.increment(error)) {
+    const std::string name = file->path().filename();
+    const auto parsed = shard::parse_file_of_group(name);
+    if (parsed) groups.insert(parsed->first);
+    if (parsed || name == node::shard_map_file) groups.insert(node::only_group);
+  }
+  return groups;
+}
+
+// `list`: the value of --group.
+Result<std::set<GroupId>> groups_to_recover(std::string_view list, const std::set<GroupId>& held,
+                                            const RecoverOrder& order) {
+  const auto wrong = [&](std::string_view why) {
+    return fail(Fault::invalid,
+                fmt::format("{}. This directory holds the groups {}", why, fmt::join(held, ", ")));
+  };
+  if (list.empty() && (order.accept || order.give_up || !order.skip.empty()))
+    return wrong("a sharded cluster is recovered group by group: name the groups with --group");
+  std::set<GroupId> chosen;
+  for (size_t at = 0; !list.empty() && list != "all" && at <= list.size();) {
+    const std::string_view word = list.substr(at, list.find(',', at) - at);
+    const Result<uint64_t> number = read_whole_number(word);
+    if (!number) return wrong("--group: " + number.error().message);
+    if (!held.contains(GroupId(*number)))
+      return wrong(fmt::format("group {} is not here", *number));
+    chosen.emplace(*number);
+    at += word.size() + 1;
+  }
+  if (!order.skip.empty() && chosen.size() != 1)
+    return wrong("each group has its own log, so --skip-entry needs exactly one");
+  return chosen.empty() ? held : chosen;
+}
+
+int recover_groups(RecoverOrder order, std::string_view list, const std::set<GroupId>& held) {
+  const Result<std::set<GroupId>> groups = groups_to_recover(list, held, order);
+  if (!groups) return refuse_to_recover(groups.error(), list.empty() ? exit_data : exit_usage);
+  int failure = exit_done;
+  for (const GroupId group : *groups) {
+    order.group = group;
+    const int code = recover_replica(order);
+    if (code == exit_unavailable) return code;  // the node is running
+    if (code != exit_done) failure = code;
+  }
+  if (failure != exit_done || order.give_up) return failure;
+  fmt::print("{}\n",
+             order.accept
+                 ? "recover these groups on no other node. Start all nodes as usual, with this "
+                   "version, and keep their data directories: they replace only these groups"
+                 : "nothing was changed; with --group and --accept-loss a group goes on from this "
+                   "replica alone");
   return exit_done;
+}
+
+int recover_cluster(const RecoverOrder& order) {
+  if (const int code = recover_replica(order); code != exit_done) return code;
+  fmt::print(
+      "{}\n",
+      order.accept
+          ? "empty the data directories of all former members before they start again: a "
+            "majority of them would go on as a second cluster"
+          : "nothing was changed; with --accept-loss this replica alone becomes a new cluster");
+  return exit_done;
+}
+
+}  // namespace
+
+int recover(Arguments arguments) {
+  RecoverOrder order;
+  std::string groups;
+  Flags flags("coterie recover",
+              "For a cluster that has lost a majority of its disks. Shows what a surviving data "
+              "directory holds, and with --accept-loss turns it into a new cluster.");
+  flags.text("--data", "FOLDER", order.data, "the data directory of a node that is stopped");
+  flags.on("--accept-loss", order.accept,
+           "continue from this replica alone; writes that only the lost disks held are gone");
+  flags.text(
+      "--skip-entry", "INDEX", order.skip,
+      "also remove the requests of this entry from the log; for an entry that crashes every node");
+  flags.text("--group", "N,M", groups,
+             "in a sharded cluster: the groups to recover, or 'all'; 1 is the control group");
+  flags.on("--give-up", order.give_up,
+           "in a sharded cluster: never run this replica again, as another one is recovered");
+  ServeSettings key_settings;
+  declare_key_flags(flags, key_settings);
+  flags.text("--audit-log", "FILE", order.audit_path,
+             "record the recovery in the node's audit log");
+  flags.epilogue(
+      "Without --accept-loss or --give-up nothing is changed. Choose the node whose last entry has "
+      "the "
+      "highest term; among equal terms, the highest index. Keep a copy of all directories.");
+  if (const auto code = flags.parse(arguments)) return *code;
+  const auto misused = [](const char* why) {
+    return refuse_to_recover({Fault::invalid, why}, exit_usage);
+  };
+  if (order.data.empty()) return misused("name the data directory with --data");
+  if (order.give_up && (order.accept || !order.skip.empty()))
+    return misused(
+        "--give-up is for the other replicas: give it without --accept-loss and --skip-entry");
+  server::ServeOptions with_keys;
+  if (const Result<void> read = parse_encryption(key_settings, with_keys); !read)
+    return refuse_to_recover(read.error(), exit_usage);
+  order.keys = with_keys.keys;
+  if (const Result<void> fits = check_survivor(order.data, order.keys.get()); !fits)
+    return refuse_to_recover(fits.error());
+  if (const std::set<GroupId> held = groups_in_directory(order.data); !held.empty())
+    return recover_groups(order, groups, held);
+  if (flags.given("--group") || order.give_up)
+    return misused("--group and --give-up are for a sharded cluster, and this one is not sharded");
+  return recover_cluster(order);
 }
 
 }  // namespace coterie::cli

@@ -47,6 +47,7 @@ struct ShardOrder {
   std::string copies, zones, rate, replace_after, timeout;
   bool pinned_only = false, all_keys = false, total = false, dry_run = false, no_wait = false;
   bool end_backup = false;
+  bool accept_loss = false;
   // What follows from those.
   std::vector<std::string> options;
   std::optional<Duration> patience;
@@ -80,6 +81,9 @@ Result<void> take_shard_options(ShardOrder& order) {
   if (order.total && order.action != "add") return wrong("--total is only for add");
   if (order.end_backup && order.action != "add") return wrong("--end-backup is only for add");
   if (order.end_backup) order.options.emplace_back("ENDBACKUP");
+  if (order.accept_loss && order.action != "remove")
+    return wrong("--accept-loss is only for remove");
+  if (order.accept_loss) order.options.emplace_back("ACCEPTLOSS");
   add("RATE", order.rate);
   if (!order.replace_after.empty()) {
     if (order.action != "set" || sets_group)
@@ -280,6 +284,10 @@ Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& orde
   COTERIE_TRY(words, repeatable_shard_words(link, order, json));
   COTERIE_TRY(change, parsed_shard_words(words));
   COTERIE_TRY(plan, link.change(words));
+  if (change.accepts_loss && plan.changed) {
+    plan.steps.insert(plan.steps.begin(),
+                      fmt::format("drop group {} and all its keys", change.group.value));
+  }
   const bool waits = !order.dry_run && !order.no_wait;
   if (!json) {
     for (const std::string& step : plan.steps)
@@ -322,6 +330,8 @@ int manage_shards(Arguments arguments) {
            "add: only as many as are missing from COUNT; for deployment tools");
   flags.on("--end-backup", order.end_backup,
            "add: shard the cluster although that ends a running continuous backup");
+  flags.on("--accept-loss", order.accept_loss,
+           "remove: the group has no copy left; its keys are lost, and its slots begin empty");
   flags.text("--rate", "BYTES", order.rate,
              "from now on each group sends data at this rate a second at most, such as 20mb; 0: "
              "no limit");

@@ -48,7 +48,8 @@ NodeView view_from(const json::object& object) {
   view.http = text(object, "http");
   view.ready = flag(object, "ready");
   view.voter = flag(object, "voter");
-  view.counts = view.voter || !object.contains("read_replica");
+  view.standby = flag(object, "standby");
+  view.counts = view.voter || (!view.standby && !object.contains("read_replica"));
   view.not_ready_reason = text(object, "not_ready_reason");
   view.divergence = text(object, "divergence");
   view.zone = text(object, "zone");

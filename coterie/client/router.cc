@@ -207,7 +207,7 @@ void Router::learn_member(const RedisUrl& source, const NodeView& member, bool i
     if (route.member != member.id || !is_current) continue;
     // A node that has not heard from a peer knows neither its address nor its zone.
     if (!member.resp.empty()) route.own_zone = !member.zone.empty() && member.zone == options_.zone;
-    route.read_replica = !member.counts;
+    route.read_replica = !member.counts && !member.standby;
     route.draining = member.draining;
     route.reported_down = !member.connected;
     route.retired |= !route.given && (is_given || (url && !is_there(route)));

@@ -46,6 +46,7 @@ std::string json_microseconds(std::optional<Duration> duration) {
 std::string_view role_of(const node::MemberStatus& member, const node::NodeStatus& status) {
   if (member.node == status.leader) return "leader";
   if (member.read_replica) return "read replica";
+  if (member.standby) return "standby";
   if (member.node == status.node) return status.role;
   if (status.role == "starting") return "unknown";
   if (!member.voter) return "learner";

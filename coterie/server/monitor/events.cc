@@ -107,8 +107,11 @@ void Events::compare_member(const node::MemberStatus& before, const node::Member
   };
   if (is_reachable(after) != is_reachable(before))
     is_reachable(after) ? say(info, "is reachable") : say(error, "cannot be reached");
-  if (after.voter != before.voter)
-    say(warning, after.voter ? "has become a voter" : "has stopped voting");
+  if (after.voter != before.voter) {
+    const char* without_vote = after.standby ? "has become a standby" : "has stopped voting";
+    say(before.standby || after.standby ? info : warning,
+        after.voter ? "has become a voter" : without_vote);
+  }
   if (after.peer_address != before.peer_address) say(info, "has moved to " + after.peer_address);
   if (after.draining != before.draining)
     after.draining ? say(warning, "is being drained") : say(info, "is back in service");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coterie/server/node/memory/governor.h"
+#include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/placement/placement.h"
 #include "coterie/server/shard/sharding.h"
 
@@ -49,7 +50,8 @@ Result<std::unique_ptr<Node>> Node::start(world::World& world, NodeOptions optio
 void Node::start_sharding(bool was_running) {
   if (sharding_ || groups_->map() == nullptr) return;
   sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, was_running);
-  router_.use(sharding_->lanes);
+  copies_ = std::make_unique<shard::ClusterCopies>(*groups_, control_, held_);
+  router_.use(sharding_->lanes, *copies_);
 }
 
 void Node::follow_map() {
@@ -69,27 +71,14 @@ void Node::set_keys(const std::shared_ptr<const store::Keyring>& keys) {
 
 // Copies of the data ------------------------------------------------------------------------------
 
-// What holds for every acknowledged write, in whichever group: a majority has written it. They have synced
-// it only under --fsync always.
 Reply Node::copies(bool synced) const {
-  if (!sharding_) return control_.copies(synced);
-  size_t others = control_.cluster_size().nodes / 2;
-  for (const state::GroupRecord& group : groups_->map()->groups) {
-    if (group.id != state::control_group && !group.slots.empty())
-      others = std::min(others, group.members.size() / 2);
-  }
-  if (synced && control_.options().log.fsync != store::FsyncMode::always) return no_copies(synced);
-  ReplyBuilder reply;
-  if (synced) {
-    reply.array(2);
-    reply.integer(1);
-  }
-  reply.integer(static_cast<int64_t>(others));
-  return reply.take();
+  return copies_ ? copies_->count(synced) : control_.copies(synced);
 }
 
 Ticket Node::await_copies(const CopiesWanted& wanted) {
-  return sharding_ ? 0 : control_.await_copies(wanted);
+  if (!copies_) return control_.await_copies(wanted);
+  world_.want_turn();
+  return copies_->await(wanted);
 }
 
 std::optional<Ticket> Node::save() {
@@ -159,15 +148,17 @@ void Node::end_turn() {
     end_turn_of_control();
     groups_->take_replies();
   }
-  if (!caught_up_ && control_.freshness().complete_at)
-    caught_up_ = !sharding_ || !first_replica_behind(*groups_);
+  if (!caught_up_) {
+    if (!first_turn_at_) first_turn_at_ = world_.now().monotonic;
+    caught_up_ = !first_group_behind();
+  }
   if (only_control_works()) return wake_at(control_.wakes_at());
   work_across_groups();  // what the replies lead to leaves in this turn
   answer_clients();
   drive_shut_down();
   Instant next = groups_->finish_turn();
   next = std::min(next, placement_->next_deadline());
-  if (sharding_) next = std::min(next, sharding_->next_deadline());
+  if (sharding_) next = std::min({next, sharding_->next_deadline(), copies_->next_deadline()});
   if (stop_ == Stop::draining) next = std::min(next, drain_until_);
   if (next <= world_.now().monotonic) return world_.want_turn();
   wake_at(std::min(next, control_.wakes_at()));
@@ -199,6 +190,7 @@ void Node::end_turn_of_control() {
 
 void Node::answer_clients() {
   if (sharding_) sharding_->take_answers(answers_);
+  if (copies_) copies_->take_answers(answers_);
   for (auto& answer : placement_->take_answers()) answers_.push_back(std::move(answer));
   clients_.on_key_accesses();
   auto answers = std::exchange(answers_, {});

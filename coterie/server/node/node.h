@@ -14,6 +14,7 @@
 #include "coterie/server/shard/router/router.h"
 
 namespace coterie::shard {
+class ClusterCopies;
 class NodeGroups;
 class Placement;
 struct Sharding;
@@ -44,8 +45,9 @@ class Node final : public world::Process,
   shard::Router& router() { return router_; }
   size_t frozen_copies() const;  // of its replicas, for backups of a sharded cluster
 
-  // As the control group's. After a start it also waits, once, until its replicas of data groups have
-  // caught up, so that a rolling restart takes no second copy from a group.
+  // As the control group's, but a sharded node that reaches a data group needs no majority there. After a
+  // start it also waits, once, until its replicas have caught up, so that a rolling restart takes no
+  // second copy from a group.
   std::string not_ready_reason() const;
   std::string full_disk_warning() const;  // empty: no disk that it depends on is full
   // As in Group, for all groups.
@@ -72,6 +74,7 @@ class Node final : public world::Process,
   MemoryPressure memory_pressure() const override;
   NodeStatus status() const override;
   std::optional<uint64_t> state_digest() const override;
+  std::vector<GroupDigest> group_digests() const override;
 
   // Administration
   void set_parameters(const NodeParameters& parameters) override;
@@ -98,6 +101,8 @@ class Node final : public world::Process,
 
   void follow_map();
   void start_sharding(bool was_running);
+  bool reaches_data_group() const;
+  GroupId first_group_behind() const;  // 0: all its replicas have caught up as far as they can
   bool only_control_works() const;
   void work_across_groups();
   void end_turn_of_control();
@@ -112,11 +117,13 @@ class Node final : public world::Process,
   shard::Router router_{control_};
   std::unique_ptr<shard::NodeGroups> groups_;
   std::unique_ptr<shard::Placement> placement_;
-  std::unique_ptr<shard::Sharding> sharding_;  // null: the cluster is not sharded
-  std::unique_ptr<Governor> governor_;         // null: NodeOptions names no allocator
+  std::unique_ptr<shard::Sharding> sharding_;     // null: the cluster is not sharded
+  std::unique_ptr<shard::ClusterCopies> copies_;  // likewise
+  std::unique_ptr<Governor> governor_;            // null: NodeOptions names no allocator
   Group::Answers answers_;
   Stop stop_ = Stop::none;
   Instant drain_until_;
+  std::optional<Instant> first_turn_at_;
   bool caught_up_ = false;  // all its replicas have, since the start
   bool hurried_ = false;
   std::function<void()> shut_down_done_;

@@ -3,14 +3,18 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/node/memory/governor.h"
 #include "coterie/server/node/node.h"
+#include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/sharding.h"
 #include "coterie/server/state/data/import_record.h"
 
 namespace coterie::node {
 
 namespace {
+constexpr Duration usual_wait_for_leaders = seconds(3);  // after a start
+
 void add_encryption(EncryptionStatus& all, const EncryptionStatus& one) {
   all.plaintext_files += one.plaintext_files;
   all.old_key_files += one.old_key_files;
@@ -35,10 +39,30 @@ void add_group(NodeStatus& status, const shard::GroupStatus& group) {
 }
 }  // namespace
 
+bool Node::reaches_data_group() const {
+  if (!sharding_ || !control_.is_off_the_request_path() || !control_.own_trouble().empty() ||
+      control_.freshness().users_pending || COTERIE_MUTANT("shard-ready-needs-control"))
+    return false;
+  return std::ranges::any_of(groups_->map()->groups, [this](const state::GroupRecord& group) {
+    return !group.slots.empty() && groups_->leader(group.id);
+  });
+}
+
+// A replica cannot catch up with a group that has no majority, and the other groups need not wait for it.
+GroupId Node::first_group_behind() const {
+  const Duration patience = in_proportion(usual_wait_for_leaders, control_.election_timeout());
+  const bool skips_leaderless = reaches_data_group() && first_turn_at_ &&
+                                world_.now().monotonic - *first_turn_at_ >= patience;
+  if (!control_.freshness().complete_at && (!skips_leaderless || control_.leader()))
+    return state::control_group;
+  return sharding_ ? first_replica_behind(*groups_, skips_leaderless) : GroupId();
+}
+
 std::string Node::not_ready_reason() const {
   std::string reason = control_.not_ready_reason();
+  if (!reason.empty() && caught_up_ && reaches_data_group()) return {};
   if (!reason.empty() || !sharding_ || caught_up_) return reason;
-  const GroupId behind = first_replica_behind(*groups_);
+  const GroupId behind = first_group_behind();
   const Group* replica = groups_->replicas().find(behind);
   const bool is_full = replica != nullptr && replica->disk_is_full();
   return fmt::format("its replica of group {} is catching up{}",
@@ -74,7 +98,7 @@ NodeStatus Node::status() const {
   if (!sharding_) return status;
   status.not_ready_reason = not_ready_reason();
   status.ready = status.not_ready_reason.empty();
-  status.waiting += sharding_->lanes.waiting();
+  status.waiting += sharding_->lanes.waiting() + copies_->waiting();
   for (const state::GroupRecord& record : groups_->map()->groups) {
     if (const shard::HeardStatus* heard = groups_->status_of(record.id))
       add_group(status, heard->status);
@@ -90,8 +114,9 @@ NodeStatus Node::status() const {
     if (replica->replica() != nullptr) add_saves(status.saves, own.saves);
     status.disk_full = status.disk_full || own.disk_full;
     if (status.encryption && own.encryption) add_encryption(*status.encryption, *own.encryption);
-    if (status.divergence.empty() && !own.divergence.empty())
-      status.divergence = fmt::format("group {}: {}", group, own.divergence);
+    if (own.divergence.empty()) continue;
+    status.divergence +=
+        fmt::format("{}group {}: {}", status.divergence.empty() ? "" : "; ", group, own.divergence);
   }
   return status;
 }
@@ -99,6 +124,16 @@ NodeStatus Node::status() const {
 std::optional<uint64_t> Node::state_digest() const {
   const state::State* state = local_state();
   return state == nullptr || state->keys_dropped() ? std::nullopt : std::optional(state->digest());
+}
+
+std::vector<GroupDigest> Node::group_digests() const {
+  std::vector<GroupDigest> digests;
+  for (const auto& [group, replica] : groups_->replicas().all()) {
+    const state::State* state = replica->local_state();
+    if (state != nullptr && !state->keys_dropped())
+      digests.push_back({group, replica->cluster(), state->applied(), state->digest()});
+  }
+  return digests;
 }
 
 bool Node::misplaced() const {

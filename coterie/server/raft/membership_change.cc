@@ -11,6 +11,7 @@
 //   4. A leader does not remove itself. It hands over, and its successor removes it.
 //   5. A removed member is sent the entry that removes it only after that entry is committed. If it
 //      had the entry earlier and the others lost it, they might need a vote that it no longer gives.
+//      The same goes for a demoted member, which would refuse their shorter logs and not stand itself.
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -39,7 +40,7 @@ std::string objection(const Membership& members, const MembershipChange& change)
   if (change.kind == ChangeKind::set_context) return {};
   if (!change.node) return "0 is not a node id";
   const Member* member = members.find(change.node);
-  if (change.kind == ChangeKind::promote)
+  if (change.kind == ChangeKind::promote || change.kind == ChangeKind::demote)
     return member != nullptr ? "" : fmt::format("node {} is not a member", change.node);
   if (change.kind == ChangeKind::remove) {
     if (member == nullptr || !member->voter || members.voters() > 1) return {};
@@ -76,7 +77,11 @@ Membership changed(Membership next, const MembershipChange& change) {
       break;
     case ChangeKind::promote:
       at->voter = true;
-      at->read_replica = false;
+      at->read_replica = at->standby = false;
+      break;
+    case ChangeKind::demote:
+      at->standby = at->standby || at->voter;
+      at->voter = false;
       break;
     case ChangeKind::remove:
       if (!is_member && next.was_removed(change.node)) break;
@@ -98,6 +103,8 @@ std::string change_text(const MembershipChange& change) {
       return fmt::format("node {} is added as a read replica", change.node);
     case ChangeKind::promote:
       return fmt::format("node {} is promoted: it votes from now on", change.node);
+    case ChangeKind::demote:
+      return fmt::format("node {} becomes a standby: it follows without a vote", change.node);
     case ChangeKind::remove:
       return fmt::format("node {} is removed", change.node);
     case ChangeKind::set_context:
@@ -172,6 +179,8 @@ ChangeVerdict Raft::check_change(const MembershipChange& change, Now now) const 
   if (const char* why = why_changes_wait()) return {ChangeOutcome::wait, Index(), why};
   if (std::string why = objection(membership(), change); !why.empty())
     return {ChangeOutcome::refused, Index(), std::move(why)};
+  if (change.kind == ChangeKind::demote && change.node == options_.node)
+    return verdict_of(ChangeOutcome::refused, "node {} leads: hand over first", change.node);
   const Membership next = changed(membership(), change);
   if (next == membership()) return {ChangeOutcome::unchanged, Index(), "nothing is to be changed"};
   if (next.voters() == membership().voters()) return {ChangeOutcome::accepted};
@@ -210,7 +219,11 @@ bool Raft::removed() const { return told_removed_ || membership().was_removed(op
 
 // Rule 5. Until then heartbeats keep it from standing for election.
 bool Raft::awaits_its_removal(const Progress& peer) const {
-  return peer.removed_at > commit_ && !COTERIE_MUTANT("member-removal-sent-before-commit");
+  if (COTERIE_MUTANT("member-removal-sent-before-commit")) return false;
+  if (peer.removed_at > commit_) return true;
+  if (!peer.member.standby || memberships_.latest_index() <= commit_) return false;
+  const Member* before = memberships_.at(commit_).find(peer.member.replica);
+  return before != nullptr && before->voter;
 }
 
 // A removed member that has not taken the news by now hears it when it asks for votes.

@@ -14,11 +14,12 @@ struct MembershipChange {
   enum class Kind : uint8_t {
     add_learner,       // the leader promotes it by itself once it has caught up
     add_read_replica,  // it stays a learner until it is promoted
-    promote,           // a learner or read replica that has caught up
+    promote,           // a member without a vote that has caught up
     // For good: see Membership::removed. A node that is no member is only recorded as removed, so
     // the owner should refuse nodes that it has never heard of.
     remove,
     set_context,  // nothing else changes
+    demote,       // a voter other than the leader becomes a standby
   };
   Kind kind = Kind::set_context;
   NodeId node = {};

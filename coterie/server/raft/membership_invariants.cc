@@ -94,6 +94,8 @@ Result<void> MembershipInvariants::check_successor(const Membership& next) const
       return wrong_members("node {} was removed, and is back with its old data", member.node);
     if (member.voter && member.read_replica)
       return wrong_members("node {} is a read replica, and votes", member.node);
+    if (member.standby && (member.voter || member.read_replica))
+      return wrong_members("node {} is a standby, and has another role too", member.node);
     const Member* before = committed_.find(member.node);
     if (before != nullptr && before->read_replica && !member.read_replica &&
         !may_be_promoted_.contains(member.node)) {

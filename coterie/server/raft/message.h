@@ -22,6 +22,7 @@ struct Member {
   ReplicaId replica;          // zero: a learner whose node has not been heard yet
   bool voter = true;          // a learner receives the log and counts for nothing
   bool read_replica = false;  // a learner that is promoted only on request
+  bool standby = false;  // likewise, but it has caught up, and was a voter until it was demoted
 
   static constexpr size_t wire_fields_min = 3;
   bool operator==(const Member&) const = default;

@@ -102,6 +102,11 @@ Raft::Raft(const Options& options, Recovered recovered, Now now)
   }
 }
 
+void Raft::recall_commit(Index index) {
+  COTERIE_ASSERT(index <= log_.last());
+  commit_ = std::max(commit_, index);
+}
+
 void Raft::step(Input&& input, Now now, Effects& out) {
   Turn turn{now, out};
   std::visit([&](auto&& one) { on(std::move(one), turn); }, std::move(input));

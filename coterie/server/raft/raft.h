@@ -61,6 +61,8 @@ class Raft {
   void set_copy_rate(uint64_t bytes_per_second) { copy_pace_.set_rate(bytes_per_second); }
   // A leader commits nothing beyond this index, whatever a majority holds. None: there is no limit.
   void set_commit_limit(std::optional<Index> limit) { commit_limit_ = limit; }
+  // The owner knows from an earlier run that this entry of the log is committed. Before the first step.
+  void recall_commit(Index index);
 
   // Like a step, but answered at once. Any change may be asked of any replica at any time. Versions
   // without this function ignore read replicas, removals and the context: the owner must not call

@@ -68,6 +68,7 @@ bool Raft::replace_member(NodeId node, ReplicaId replica, Turn& turn) {
     note(turn, false, fmt::format("node {} is taken in as a learner", node));
   } else if (!member->voter) {
     at->replica = replica;  // learners count for nothing: it is one step
+    at->standby = false;
     if (COTERIE_MUTANT("member-wiped-read-replica-votes")) at->read_replica = false;
     note(turn, false,
          member->replica ? fmt::format("node {} was wiped again: it stays a learner", node)
@@ -96,7 +97,8 @@ bool Raft::replace_member(NodeId node, ReplicaId replica, Turn& turn) {
 
 bool Raft::promote_learner(Turn& turn) {
   for (const auto& [node, peer] : progress_) {
-    if (peer.member.voter || peer.removed_at || !may_be_promoted(peer)) continue;
+    if (peer.member.voter || peer.member.standby || peer.removed_at || !may_be_promoted(peer))
+      continue;
     if (peer.member.read_replica && !COTERIE_MUTANT("member-read-replica-promoted")) continue;
     Membership next = membership();
     for (Member& member : next.members) {

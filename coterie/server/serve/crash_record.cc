@@ -113,8 +113,9 @@ std::string describe(const CrashRecord::Death& death) {
   if (group != 0) {
     return fmt::format(
         "this node has died {} times while it applied {}. Give it more memory. If no replica of "
-        "the group gets past the entry, restore a backup (docs/operate/recovery.md)",
-        death.times, what);
+        "the group gets past the entry, stop their nodes and run `coterie recover --group {} "
+        "--skip-entry {}` on one (docs/operate/recovery-shards.md)",
+        death.times, what, group, index);
   }
   return fmt::format(
       "this node has died {} times while it applied {}. Give it more memory. If no node gets past "

@@ -48,10 +48,10 @@ TEST_F(GuardedNode, FollowsEachEntryOnlyForAWhileAfterEveryStart) {
   }
 }
 
-TEST(CrashRecord, NamesADataGroupAndDoesNotAdviseToSkipItsEntry) {
+TEST(CrashRecord, NamesTheDataGroupWhoseEntryIsToBeSkipped) {
   const std::string line = describe({(uint64_t{3} << node::Applying::index_bits) + 7, 0, 2});
   EXPECT_NE(line.find("entry 7 of group 3 "), std::string::npos) << line;
-  EXPECT_EQ(line.find("--skip-entry"), std::string::npos) << line;
+  EXPECT_NE(line.find("--group 3 --skip-entry 7`"), std::string::npos) << line;
   EXPECT_NE(describe({7, 0, 2}).find("--skip-entry 7`"), std::string::npos);
 }
 

@@ -97,6 +97,7 @@ void NodeAudit::watch_members(const node::ControlGroup& node) {
   for (const raft::Member& member : raft.membership().members) {
     members.push_back(fmt::format("{} {} {}", member.node,
                                   member.voter          ? "voter"
+                                  : member.standby      ? "standby"
                                   : member.read_replica ? "read-replica"
                                                         : "learner",
                                   member.replica.text()));

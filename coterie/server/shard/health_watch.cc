@@ -38,7 +38,7 @@ void HealthWatch::turn(Instant now) {
   sources_ = std::move(sources);
 }
 
-// Its copies are the voters of the cluster.
+// Its copies are its voters. The standbys do not count.
 node::GroupHealth HealthWatch::health_of_control(const node::Shards& shards) const {
   node::GroupHealth control{groups_.map()->groups.front(),
                             shards.group_status(state::control_group)};
@@ -87,12 +87,14 @@ node::ShardHealth HealthWatch::health(const node::Shards& shards) const {
   return health;
 }
 
-GroupId first_replica_behind(const NodeGroups& groups) {
+GroupId first_replica_behind(const NodeGroups& groups, bool skips_leaderless) {
   for (const state::GroupRecord& record : groups.map()->groups) {
     if (std::ranges::count(record.members, groups.self()) == 0 ||
         std::ranges::count(record.nodes, groups.self()) == 0)
       continue;
     const node::Group* group = groups.find(record.id);
+    if (skips_leaderless && !groups.leader(record.id) && (group == nullptr || !group->leader()))
+      continue;
     if (group == nullptr || !group->not_ready_reason().empty() || !group->freshness().complete_at)
       return record.id;
     const raft::Member* own = group->replica()->raft().membership().find(groups.self());

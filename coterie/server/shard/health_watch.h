@@ -39,6 +39,6 @@ class HealthWatch {
 
 // The first group of the map whose replica on this node does not vote, or has not caught up with a
 // leader. 0: there is none.
-GroupId first_replica_behind(const NodeGroups& groups);
+GroupId first_replica_behind(const NodeGroups& groups, bool skips_leaderless);
 
 }  // namespace coterie::shard

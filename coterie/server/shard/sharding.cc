@@ -34,6 +34,17 @@ Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
   return {log, nodes,
           node::in_proportion(RouterOptions().patience, replica.raft.election_timeout_min), limits};
 }
+
+SlotRepair::Options repair_options(world::World& world, const NodeGroups& groups,
+                                   Duration patience) {
+  const auto warn = [&world](std::string_view line) { world.log(world::LogLevel::warning, line); };
+  const auto all_nodes_are_up = [&groups] {
+    return std::ranges::all_of(groups.control().status().members, [](const auto& member) {
+      return member.read_replica || ((member.voter || member.standby) && !member.silent);
+    });
+  };
+  return {warn, all_nodes_are_up, patience};
+}
 }  // namespace
 
 Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& clients,
@@ -43,12 +54,14 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
       mover(groups, lanes.coordinator(), mover_options(world, groups)),
       backups(groups, lanes.coordinator(), options,
               groups.control().options().replica.snapshot_step_bytes_max),
-      watch(groups, lanes, mover) {}
+      watch(groups, lanes, mover),
+      repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)) {}
 
 void Sharding::turn(Instant now) {
   mover.turn();
   backups.turn();
   watch.turn(now);
+  repair.turn(now);
   lanes.turn();
 }
 

@@ -5,6 +5,7 @@
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/shard/health_watch.h"
 #include "coterie/server/shard/moves/mover.h"
+#include "coterie/server/shard/moves/slot_repair.h"
 #include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
@@ -24,6 +25,7 @@ struct Sharding {
   Mover mover;
   ClusterBackups backups;
   HealthWatch watch;
+  SlotRepair repair;
 };
 
 }  // namespace coterie::shard

@@ -26,6 +26,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/numbers.h"
@@ -197,6 +198,8 @@ class Application {
         return set_ceiling(command);
       case skip_revisions_number:
         return skip_revisions(command);
+      case control_recovered_number:
+        return note_control_recovered(state_, command);
       case reset_time_number:
         return reset_time(state_, command, stamp_ms_);
       default:

@@ -9,6 +9,7 @@
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -94,6 +95,7 @@ Reply GroupExecutor::run_step(const Step& step) {
     if (state_.activity != nullptr) state_.activity->list(KeyAccess::Kind::all_changed);
   } else if (const auto* arriving = std::get_if<AdoptStep>(&step)) {
     adopt_slots(state_, arriving->import);
+    claim_slots(state_, arriving->claimed);
     if (!COTERIE_MUTANT("shard-feed-rules-stay-behind"))
       install_feed_rules(state_, arriving->feed_rules);
     shard_for_write(state_).data_groups = arriving->data_groups;

@@ -230,8 +230,9 @@ Result<void> FaultInjector::whole() const {
     if (!view) return not_whole(view.error().message);
     if (!view->ready) return not_whole(view->not_ready_reason);
     if (!is_member(*view)) return not_whole("it is a " + view->role);
-    const auto voters = std::count_if(view->members.begin(), view->members.end(),
-                                      [](const client::NodeView& one) { return one.voter; });
+    const auto voters =
+        std::count_if(view->members.begin(), view->members.end(),
+                      [](const client::NodeView& one) { return one.voter || one.standby; });
     if (static_cast<uint64_t>(voters) != cluster_.nodes())
       return not_whole(fmt::format("knows {} voters", voters));
     if (!view->leader || (leader && leader != view->leader))

@@ -29,7 +29,10 @@ Outcome run_coterie_status(LocalCall& call) {
   if (call.words.size() > 2 && !with_digest) return call.refuse(syntax_error);
   const node::NodeView& view = call.services.view();
   node::NodeStatus status = view.status();
-  if (with_digest) status.state_digest = view.state_digest();
+  if (with_digest) {
+    status.state_digest = view.state_digest();
+    status.group_digests = view.group_digests();
+  }
   call.reply.bulk(status_json(status, call.services.administration().shards(),
                               call.services.settings().protections));
   return Outcome::done;

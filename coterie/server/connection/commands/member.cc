@@ -18,6 +18,7 @@ namespace {
 std::string_view member_role(const node::MemberStatus& member, NodeId leader) {
   if (member.node == leader) return "leader";
   if (member.voter) return "voter";
+  if (member.standby) return "standby";
   return member.read_replica ? "read-replica" : "learner";
 }
 

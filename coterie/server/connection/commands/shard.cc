@@ -172,6 +172,10 @@ Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup)
       may_end_backup = true;
       continue;
     }
+    if (same_word(words[at], "acceptloss") && change.kind == ShardAction::remove) {
+      change.accepts_loss = true;
+      continue;
+    }
     if (++at == words.size())
       return fail(Fault::invalid, fmt::format("syntax error at '{}'", readable(words.back(), 40)));
     COTERIE_CHECK(parse_shard_option(words[at - 1], words[at], change));

@@ -57,6 +57,17 @@ boost::json::object eventual_json(const node::EventualStatus& eventual) {
           {"waits_for", eventual.waits_for}};
 }
 
+boost::json::array digests_json(const std::vector<node::GroupDigest>& digests) {
+  boost::json::array out;
+  for (const node::GroupDigest& one : digests) {
+    out.push_back(boost::json::object{{"group", one.group.value},
+                                      {"identity", one.identity.text()},
+                                      {"applied", one.applied.value},
+                                      {"state_digest", fmt::format("{:016x}", one.digest)}});
+  }
+  return out;
+}
+
 boost::json::object drained_node_json(const node::MemberStatus& member) {
   boost::json::object out{{"id", member.node.value},
                           {"zone", member.zone},
@@ -106,6 +117,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
     add_protection(protections, member.node, members.back().as_object());
     if (status.roster_version != 0)
       members.back().as_object()["read_replica"] = member.read_replica;
+    if (member.standby) members.back().as_object()["standby"] = true;
     if (member.node == status.node) own = &member;
   }
   boost::json::object out{
@@ -148,6 +160,7 @@ std::string status_json(const node::NodeStatus& status, const node::Shards* shar
   if (status.import_silent_ms) out["import_silent_ms"] = *status.import_silent_ms;
   if (!status.preferred_zone.empty()) out["preferred_zone"] = status.preferred_zone;
   if (status.state_digest) out["state_digest"] = fmt::format("{:016x}", *status.state_digest);
+  if (!status.group_digests.empty()) out["group_digests"] = digests_json(status.group_digests);
   if (const auto health = shards == nullptr ? nullptr : shards->health()) {
     boost::system::error_code error;
     out["shards"] = boost::json::parse(node::shard_health_json(*health), error);

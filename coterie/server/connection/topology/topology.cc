@@ -81,7 +81,7 @@ Topology::Topology(const NodeContext& context, const Client* asker) {
   shard_id = id_of(status, NodeId(0));
   epoch = static_cast<int64_t>(status.term.value);
   const auto counts = [&](const node::MemberStatus& one) {
-    return status.roster_version == 0 || one.voter;
+    return (status.roster_version == 0 && !one.standby) || one.voter;
   };
   majority = static_cast<size_t>(std::ranges::count_if(status.members, counts)) / 2 + 1;
   const NodeId leader = context.view().leader();

@@ -72,7 +72,7 @@ function findings(node) {
   const lessProtected = node.members.filter(member => member.protection?.gap);
   const isOpen = member => member.protection.lacks.includes("login");
   for (const member of lessProtected) note(isOpen(member), "error", `Node ${member.id} ${member.protection.gap}`);
-  note(node.votersReachable === majority && majority < node.voters, "warning", `One more failure would stop the cluster: this node reaches ${reached}`);
+  note(node.votersReachable === majority && majority < node.voters, "warning", `One more failure would stop the ${node.shards ? "control group" : "cluster"}: this node reaches ${reached}`);
   for (const member of node.members) {
     note(!member.reachable, "warning", `Node ${member.id} cannot be reached`);
     note(member.reachable && isBehind(member), "warning", `Node ${member.id} is ${span(member.lag?.ms)} behind`);

@@ -17,6 +17,8 @@
 
 namespace coterie::node {
 
+struct VoterCandidate;
+
 class ControlGroup final : public Group, public EventualGateway {
  public:
   // Reads the directory. Errors tell the user what to do (another node's directory, an unknown
@@ -60,6 +62,11 @@ class ControlGroup final : public Group, public EventualGateway {
   // Of all its groups together, for this node or a peer. 0: it is not known.
   uint64_t memory_ceiling_of(NodeId node) const;
 
+  // The cluster is sharded, and ordinary requests need only the data groups.
+  bool is_off_the_request_path() const;
+  // A few times a second, before its turn. As the leader, it takes the next step of control_voters.h.
+  void tend_voters();
+
  private:
   ControlGroup(world::World& world, NodeOptions options, ClientSink& clients);
 
@@ -73,9 +80,11 @@ class ControlGroup final : public Group, public EventualGateway {
   NodeId successor() const override { return zones_.successor(replica_->raft()); }
   bool is_ready_to_leave(NodeId node) override { return notices_.is_ready_to_leave(node); }
   void on_removed() override;
+  void on_successor(NodeId from, const BootstrapRecord& record) override;
   bool may_close(bool late) override;
 
   void listen_for_peers();
+  VoterCandidate candidate_of(const MemberStatus& member) const;
 
   EventualWrites eventual_;
   RemovalNotices notices_;
@@ -83,6 +92,8 @@ class ControlGroup final : public Group, public EventualGateway {
   Zones zones_;
   bool is_sharded_ = false;
   bool leaving_ = false;
+  Instant successor_heard_at_{INT64_MIN / 2};
+  Instant follow_successor_at_ = Instant::never();
 };
 
 }  // namespace coterie::node

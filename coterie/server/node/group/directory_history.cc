@@ -102,11 +102,16 @@ void DirectoryHistory::heard(const Hello& hello, const raft::Raft& raft) {
             fmt::format("this data directory went back in time: node {} has seen it in a later "
                         "state (start {}, entry {}). Was a backup put in its place?",
                         hello.node, hello.mark_of_receiver.run, hello.mark_of_receiver.index));
-    record_.went_back = sync_wanted_ = true;
-    return;
+    return give_up("its data directory went back in time");
   }
   if (checked_.insert(hello.node).second && run_is_durable_) news_ = true;
   if (hello.mark.run != 0) remember(hello.node, hello.mark, raft);
+}
+
+void DirectoryHistory::give_up(std::string because) {
+  if (record_.went_back) return;
+  given_up_because_ = std::move(because);
+  record_.went_back = sync_wanted_ = true;
 }
 
 bool DirectoryHistory::contradicts(const DirectoryMark& shown, const raft::Raft& raft) const {
@@ -260,21 +265,21 @@ void DirectoryHistory::write() {
 void DirectoryHistory::write_slot(uint64_t slot, const Payload& bytes, bool synced,
                                   bool went_back) {
   const bool last = slot + 1 == history_slots;
-  io_.disk().write(
-      history_file, slot * history_slot_bytes, {bytes}, last ? world::Sync::no : world::Sync::yes,
-      [=, this, alive = std::weak_ptr(alive_)](const Result<void>& result) {
-        if (alive.expired()) return;
-        if (result && !last) return write_slot(slot + 1, bytes, synced, went_back);
-        writing_ = false;
-        if (!succeeded(result)) {
-          sync_wanted_ |= synced;
-          return;
-        }
-        if (synced && !std::exchange(run_is_durable_, true)) news_ = true;
-        stopped_to_rejoin_ = synced && went_back;
-        if (stopped_to_rejoin_)
-          io_.stop("this replica is given up, because its data directory went back in time");
-      });
+  io_.disk().write(history_file, slot * history_slot_bytes, {bytes},
+                   last ? world::Sync::no : world::Sync::yes,
+                   [=, this, alive = std::weak_ptr(alive_)](const Result<void>& result) {
+                     if (alive.expired()) return;
+                     if (result && !last) return write_slot(slot + 1, bytes, synced, went_back);
+                     writing_ = false;
+                     if (!succeeded(result)) {
+                       sync_wanted_ |= synced;
+                       return;
+                     }
+                     if (synced && !std::exchange(run_is_durable_, true)) news_ = true;
+                     stopped_to_rejoin_ = synced && went_back;
+                     if (stopped_to_rejoin_)
+                       io_.stop("this replica is given up, because " + given_up_because_);
+                   });
 }
 
 bool DirectoryHistory::succeeded(const Result<void>& result) {

@@ -46,8 +46,11 @@ class DirectoryHistory {
   // The replica must do nothing more. When that is durable, this class stops the process; the next
   // one gives the replica up.
   bool went_back() const { return running_ && record_.went_back; }
+  void give_up(std::string because);  // the same for another reason
   bool stopped_to_rejoin() const { return stopped_to_rejoin_; }
 
+  // The newest entry of the log that this run or an earlier one has known to be committed.
+  Index known_commit(const raft::Raft& raft) const;
   // Why following the sender of this message would discard committed entries; none: it would not.
   std::optional<std::string> conflict(const raft::Message& message, const raft::Raft& raft) const;
   // The same for a peer that has committed another entry than this log holds at that place.
@@ -62,7 +65,6 @@ class DirectoryHistory {
 
  private:
   bool contradicts(const DirectoryMark& shown, const raft::Raft& raft) const;
-  Index known_commit(const raft::Raft& raft) const;
   bool makes_room_for(NodeId peer, const raft::Raft& raft);
   void remember(NodeId peer, const DirectoryMark& mark, const raft::Raft& raft);
   void write();
@@ -80,6 +82,7 @@ class DirectoryHistory {
   Index held_;                // the newest committed entry on the disk, as of the last take_mark()
   bool news_ = false;
   bool stopped_to_rejoin_ = false;
+  std::string given_up_because_;
   bool changed_ = false;  // since the last write began
   bool sync_wanted_ = false;
   bool writing_ = false;

@@ -46,6 +46,7 @@ DiskRoom DiskWatch::room_of_majority(const Replica& replica, bool members_may_ch
   const auto count = [&](NodeId node, const DiskRoom& room) {
     const raft::Member* member = membership.find(node);
     if (members_may_change && (member == nullptr || !member->voter)) return;
+    if (member != nullptr && member->standby) return;
     log_bytes.push_back(room.log_bytes);
     if (!room.full) ++not_full;
   };

@@ -1,6 +1,8 @@
 // See enrollment.h.
 #include "coterie/server/node/group/enrollment.h"
 
+#include <algorithm>
+
 #include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/node/group/force_new_cluster.h"
@@ -30,6 +32,7 @@ Result<std::optional<BootstrapRecord>> Enrollment::open(const store::Recovery& r
     return std::nullopt;
   }
   auto record = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap));
+  if (record) replaces_ = record->replaces;
   if (identity_.cluster) members_.belong_to(identity_.cluster, record ? record->generation : 0);
   if (members_.removed())
     return std::nullopt;  // it starts no replica, and leaves in its first turn
@@ -43,7 +46,7 @@ Result<std::optional<BootstrapRecord>> Enrollment::open(const store::Recovery& r
     return std::nullopt;
   }
   if (history.found_earlier(identity_.cluster, identity_.replica)) {
-    give_up(identity_.cluster, "this data directory went back in time");
+    give_up(identity_.cluster, "this data directory went back in time, or its group was recovered");
     return std::nullopt;
   }
   if (!record) return fail(Fault::corrupt, "the identity file's bootstrap record is malformed");
@@ -113,6 +116,18 @@ bool Enrollment::takes(NodeId from, const raft::Message& message) {
   return true;
 }
 
+bool Enrollment::await_successor(const BootstrapRecord& record) {
+  if (phase_ != Phase::given_up) return false;
+  former_ = record.cluster;
+  replaces_ = record.replaces;
+  members_.await_roster_of(record.cluster);
+  return true;
+}
+
+bool Enrollment::replaces(ClusterId identity) const {
+  return std::ranges::count(replaces_, identity) > 0;
+}
+
 void Enrollment::try_bootstrap(uint16_t level_max) {
   if (!bootstrap_) return;
   const bool belongs_elsewhere = !options_.may_found || members_.committed().version != 0 ||
@@ -133,6 +148,7 @@ void Enrollment::try_bootstrap(uint16_t level_max) {
 void Enrollment::adopt(const BootstrapRecord& record) {
   phase_ = Phase::bootstrap;
   former_ = {};
+  replaces_ = record.replaces;
   identity_.cluster = record.cluster;
   io_.set_identity(record.cluster);
   BootstrapRecord own = record;

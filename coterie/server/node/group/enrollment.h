@@ -48,7 +48,10 @@ class Enrollment {
   bool takes(NodeId from, const raft::Message& message);
   // In each turn while is_empty(). `level_max`: as in NodeParameters.
   void try_bootstrap(uint16_t level_max);
+  // From now on only the group with this record may take it in. False: its replica is not given up.
+  bool await_successor(const BootstrapRecord& record);
 
+  bool replaces(ClusterId identity) const;  // see BootstrapRecord
   const store::ReplicaIdentity& identity() const { return identity_; }
   // Zero: the files are empty, and no cluster has taken this replica in yet.
   ClusterId belongs_to() const { return identity_.cluster ? identity_.cluster : former_; }
@@ -76,6 +79,7 @@ class Enrollment {
   Phase phase_ = Phase::empty;
   store::ReplicaIdentity identity_;
   ClusterId former_;  // whose data the files hold, if they were given up
+  std::vector<ClusterId> replaces_;
   std::unique_ptr<Bootstrap> bootstrap_;
 };
 

@@ -13,6 +13,8 @@
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/snapshots.h"
 #include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/format/leader_block.h"
+#include "coterie/server/state/sharding/after_loss.h"
 
 namespace coterie::node {
 
@@ -49,9 +51,14 @@ ForceNewCluster::ForceNewCluster(world::World& world, std::shared_ptr<const stor
     : world_(world), keys_(std::move(keys)), codec_(codec) {}
 ForceNewCluster::~ForceNewCluster() = default;
 
+void ForceNewCluster::choose(GroupId group, world::Disk& files) {
+  group_ = group;
+  files_ = &files;
+}
+
 Result<void> ForceNewCluster::open() {
   log_ = std::make_unique<store::Log>(
-      world_.disk(), store::LogOptions{.keys = keys_},
+      *files_, store::LogOptions{.keys = keys_},
       [this](uint64_t) { log_->close([this] { std::exchange(done_, nullptr)({}); }); },
       [this](Error error) { std::exchange(done_, nullptr)(tl::unexpected(std::move(error))); });
   StateTaker taker(codec_);  // a snapshot that a start could not use is none
@@ -61,13 +68,8 @@ Result<void> ForceNewCluster::open() {
 }
 
 Result<DirectoryReport> ForceNewCluster::look() {
-  if (const auto map = world_.disk().load(shard_map_file);
-      map || map.error().fault != Fault::not_found) {
-    return fail(Fault::invalid,
-                "this directory belongs to a sharded cluster, whose data are spread over several "
-                "groups: one node cannot stand for them all. Bring a majority of each group back, "
-                "or restore a backup");
-  }
+  const Result<Payload> map = world_.disk().load(shard_map_file);
+  is_sharded_ = group_ != only_group || map || map.error().fault != Fault::not_found;
   COTERIE_CHECK(open());
   DirectoryReport report;
   report.lost_term = !recovery_.identity && recovery_.former;
@@ -141,6 +143,14 @@ void ForceNewCluster::write_identity() {
   record.cluster.high = world_.entropy();
   record.cluster.low = world_.entropy();
   record.membership.members = {{identity_.node, identity_.replica, true}};
+  if (is_sharded_) {
+    const auto former = from_wire<BootstrapRecord>(Payload::copy_of(identity_.bootstrap))
+                            .value_or(BootstrapRecord());
+    replaces_ = former.replaces;
+    replaces_.push_back(identity_.cluster);
+    record.replaces = replaces_;
+    if (group_ == only_group) record.generation = former.generation;  // it keeps its seat
+  }
   identity_.cluster = record.cluster;
   identity_.bootstrap = to_wire(record).text();
   log_->write_identity(identity_, [this](Result<void> written) {
@@ -149,12 +159,36 @@ void ForceNewCluster::write_identity() {
   });
 }
 
+// The other nodes of a sharded cluster still hold data groups, so the control group keeps their seats.
+raft::Membership ForceNewCluster::new_membership() const {
+  raft::Membership next{{{identity_.node, identity_.replica, true}}};
+  if (group_ != only_group) return next;
+  const raft::Membership former = newest_membership(recovery_, identity_);
+  Roster roster;
+  for (const ClusterId identity : replaces_) {  // an earlier attempt may have been interrupted
+    if (roster.version == 0) roster = roster_in(former.context, identity);
+  }
+  Seat* own = roster.find(identity_.node);
+  if (own == nullptr) return next;
+  own->read_replica = false;
+  roster.cluster = identity_.cluster;
+  ++roster.version;
+  for (const Seat& seat : roster.seats) {
+    if (&seat != own) next.members.push_back({seat.node, {}, false, seat.read_replica});
+  }
+  std::ranges::sort(next.members, {}, &raft::Member::node);
+  next.removed = former.removed;
+  next.context = encode_roster(roster);
+  return next;
+}
+
 // The membership comes last: whatever part of the write survives a crash, this replica is not alone
 // with its old revision.
 void ForceNewCluster::write_membership() {
   Index last = recovery_.snapshot ? recovery_.snapshot->index : Index(0);
   Term term = recovery_.hard_state.term;
-  uint16_t feature_level = first_level_of(Feature::revision_skips);
+  uint16_t feature_level =
+      first_level_of(is_sharded_ ? Feature::group_recovery : Feature::revision_skips);
   for (const Entry& entry : recovery_.entries) {
     feature_level = std::max(feature_level, entry.feature_level);
     last = std::max(last, entry.index);
@@ -164,7 +198,7 @@ void ForceNewCluster::write_membership() {
   std::vector<Entry> entries = std::move(rewritten_);
   const auto append = [&](EntryKind kind, std::string_view body) {
     last = last.next();
-    entries.push_back(make_entry({.group = only_group,
+    entries.push_back(make_entry({.group = group_,
                                   .kind = kind,
                                   .feature_level = feature_level,
                                   .term = term.next(),
@@ -175,10 +209,16 @@ void ForceNewCluster::write_membership() {
   };
   PayloadBuilder skip;
   state::encode_revision_skip(revision_floor_, skip);
-  const raft::Membership alone{{{identity_.node, identity_.replica, true}}};
   append(EntryKind::level_raised, {});
   append(EntryKind::commands, skip.view());
-  append(EntryKind::membership, to_wire(alone).view());
+  if (is_sharded_ && group_ == only_group) {
+    PayloadBuilder note;
+    state::encode_leader_block(
+        note, state::control_recovered_number,
+        static_cast<uint64_t>(state::time_of_revision_floor(revision_floor_)));
+    append(EntryKind::commands, note.view());
+  }
+  append(EntryKind::membership, to_wire(new_membership()).view());
   log_->write(1, HardState{term.next(), {}, false}, entries);
   world_.want_turn();
 }

@@ -10,6 +10,9 @@
 // All entries of its log count from then on, committed or not: what it holds may have been
 // acknowledged. The other nodes return with empty directories and are taken in as after any loss of
 // a disk.
+//
+// In a sharded cluster it works on one group, whose record then names the identities that it replaces. By
+// these the other nodes know to give their replicas of that group up, and to keep the rest.
 #pragma once
 
 #include <functional>
@@ -57,6 +60,8 @@ class ForceNewCluster final : public world::Process {
   explicit ForceNewCluster(world::World& world, std::shared_ptr<const store::Keyring> keys = {},
                            const world::BlockCodec* codec = nullptr);
   ~ForceNewCluster() override;
+  // Works on this data group instead of the control group. Before look(); `files` outlive it.
+  void choose(GroupId group, world::Disk& files);
 
   // Reads the directory; changes nothing. Before the first turn.
   Result<DirectoryReport> look();
@@ -76,9 +81,14 @@ class ForceNewCluster final : public world::Process {
  private:
   Result<void> open();
   void write_identity();
+  raft::Membership new_membership() const;
   void write_membership();
 
   world::World& world_;
+  GroupId group_{1};
+  world::Disk* files_ = &world_.disk();
+  bool is_sharded_ = false;
+  std::vector<ClusterId> replaces_;
   std::shared_ptr<const store::Keyring> keys_;
   const world::BlockCodec* codec_;
   std::unique_ptr<store::Log> log_;

@@ -100,6 +100,10 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
   ask_early_requests();
 }
 
+void Group::apply_known_commits() {
+  if (replica_) replica_->recall_commit(history_->known_commit(replica_->raft()));
+}
+
 // What the directory held may not be durable yet, when the process before was killed: until it is,
 // this replica says nothing that depends on it.
 bool Group::awake() const {

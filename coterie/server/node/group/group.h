@@ -77,6 +77,14 @@ class Group {
   ClusterId belongs_to() const { return enrollment_->belongs_to(); }
   // Why linearizable reads cannot be served now; empty: they can.
   std::string not_ready_reason() const;
+  std::string own_trouble() const;  // those of the reasons that do not concern the majority
+  // Whether `coterie recover` has made this group from the one with that identity.
+  bool replaces(ClusterId identity) const { return enrollment_->replaces(identity); }
+  // Applies the log as far as an earlier run knew it to be committed, without waiting for a leader.
+  // Before the first turn.
+  void apply_known_commits();
+  // Stops the process, as misplaced().
+  void stop_as_misplaced(const std::string& reason);
   // It knows that the group has removed this node, and serves nobody.
   bool removed() const { return removed_; }
   bool has_diverged() const { return !divergence_.refusal().empty(); }
@@ -115,6 +123,8 @@ class Group {
   virtual NodeId successor() const { return {}; }  // of this leader; 0: Raft may choose
   virtual bool is_ready_to_leave(NodeId /*node*/) { return true; }
   virtual void on_removed() {}
+  // With each Hello of a peer whose group replaces this one.
+  virtual void on_successor(NodeId /*from*/, const BootstrapRecord& /*record*/) {}
   // Asked in each turn of the shutdown until it is true. `late`: the time for waiting is over.
   virtual bool may_close(bool late);
 
@@ -123,6 +133,8 @@ class Group {
   // 0: it is sure enough to be a member. `outcome` says what has not happened.
   Ticket refuse_in_doubt(const std::string& outcome);
   void on_busy(NodeId from, const Busy& busy);
+  // Gives this replica up, which takes a restart, and then waits to be taken in by that group.
+  void join_successor(const BootstrapRecord& record);
   void say_hello_soon() { hello_at_ = {0}; }
   bool awake() const;
   bool same_cluster(NodeId from) const;
@@ -154,6 +166,7 @@ class Group {
   // group_peers.cc
   void on_message(NodeId from, NodeMessage&& message);
   void on_hello(NodeId from, const Hello& hello);
+  void on_hello_of_other_cluster(Peer& peer, const Hello& hello);
   void say_hello(NodeId to);
   void say_hello_to_all();
   bool introduces_itself() const { return !closing_ && enrollment_->is_durable(); }

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/codec.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/base/features.h"
 #include "coterie/server/node/group/group.h"
@@ -13,8 +14,16 @@ namespace coterie::node {
 namespace {
 constexpr Duration redial_interval = seconds(5);
 constexpr Duration take_in_patience = seconds(5);
+constexpr Duration follow_patience = seconds(30);  // for a peer to join a recovered control group
 
 std::string name(NodeId node) { return "node " + std::to_string(node.value); }
+
+// The record of the sender's group, if that replaces the group with this identity.
+std::optional<BootstrapRecord> successor_in(const Hello& hello, ClusterId identity) {
+  auto record = from_wire<BootstrapRecord>(Payload::copy_of(hello.bootstrap));
+  if (!record || std::ranges::count(record->replaces, identity) == 0) return std::nullopt;
+  return *std::move(record);
+}
 }  // namespace
 
 void Group::on_frame(NodeId from, const Payload& frame) {
@@ -89,18 +98,8 @@ void Group::on_hello(NodeId from, const Hello& hello) {
     return;
   }
   const ClusterId mine = belongs_to();
-  if (mine && hello.belongs_to() && hello.belongs_to() != mine) {
-    if (!std::exchange(peer.warned, true)) {
-      io_.log(world::LogLevel::error,
-              name(from) + " belongs to another cluster (" + hello.belongs_to().text() +
-                  ", this one is " + mine.text() +
-                  "): start it with its own cluster's addresses or an empty --data");
-    }
-    peer.hello = hello;
-    peer.heard = true;
-    peer.heard_at = now;
-    return stop_if_misplaced();
-  }
+  if (mine && hello.belongs_to() && hello.belongs_to() != mine)
+    return on_hello_of_other_cluster(peer, hello);
   // Replicas of data groups come and go while the link stays up, so this one may have missed ours.
   if (io_.group() != only_group && (!peer.heard || another)) say_hello_soon();
   peer.hello = hello;
@@ -117,29 +116,67 @@ void Group::on_hello(NodeId from, const Hello& hello) {
   if (awake() && !members_->is_leaving(from)) member_changes_->tend(hello);
 }
 
+void Group::on_hello_of_other_cluster(Peer& peer, const Hello& hello) {
+  const Instant now = io_.now().monotonic;
+  if (silent(peer)) peer.follows_by = now + in_proportion(follow_patience, election_timeout());
+  peer.hello = hello;
+  peer.heard = true;
+  peer.heard_at = now;
+  if (const auto record = successor_in(hello, belongs_to()))
+    return on_successor(hello.node, *record);
+  if (replaces(hello.belongs_to())) {
+    const bool is_alone = replica_ && replica_->raft().membership().voters() == 1;
+    if (!is_alone || now < peer.follows_by) return;
+    return stop_as_misplaced(
+        "the control group was recovered from this node, but the other nodes still have a majority "
+        "and do not follow it: start this node from a copy of its former directory, or with an "
+        "empty --data");
+  }
+  if (!std::exchange(peer.warned, true)) {
+    io_.log(world::LogLevel::error,
+            name(hello.node) + " belongs to another cluster (" + hello.belongs_to().text() +
+                ", this one is " + belongs_to().text() +
+                "): start it with its own cluster's addresses or an empty --data");
+  }
+  stop_if_misplaced();
+}
+
+void Group::join_successor(const BootstrapRecord& record) {
+  io_.want_turn();
+  if (replica_) return history_->give_up("its group was recovered from another node");
+  if (!enrollment_->await_successor(record)) return;
+  follow_members();
+  say_hello_soon();
+}
+
 // When a majority of the named nodes is one cluster and this directory is of another, it is this
 // one that is wrong.
 void Group::stop_if_misplaced() {
   const ClusterId mine = belongs_to();
   std::map<ClusterId, size_t> others;
   for (const auto& [node, peer] : peers_) {
-    if (peer.heard && peer.hello.cluster && peer.hello.cluster != mine)
-      ++others[peer.hello.cluster];
+    const ClusterId theirs = peer.hello.cluster;
+    if (peer.heard && theirs && theirs != mine && !replaces(theirs) &&
+        !successor_in(peer.hello, mine))
+      ++others[theirs];
   }
   for (const auto& [cluster, count] : others) {
     if (count < size_.nodes / 2 + 1) continue;
-    misplaced_ = true;
-    io_.stop("the data directory belongs to another cluster (" + mine.text() + ", the others are " +
-             cluster.text() + "): use an empty --data, or this directory's own --cluster");
+    stop_as_misplaced("the data directory belongs to another cluster (" + mine.text() +
+                      ", the others are " + cluster.text() +
+                      "): use an empty --data, or this directory's own --cluster");
   }
 }
 
 // Going on would discard committed entries, here or on another node.
 bool Group::stops_for(const std::optional<std::string>& conflict) {
-  if (!conflict) return false;
+  if (conflict) stop_as_misplaced(*conflict);
+  return conflict.has_value();
+}
+
+void Group::stop_as_misplaced(const std::string& reason) {
   misplaced_ = true;
-  io_.stop(*conflict);
-  return true;
+  io_.stop(reason);
 }
 
 void Group::on_link(NodeId peer, world::LinkChange change) {
@@ -219,11 +256,14 @@ void Group::send_notice(NodeId to) {
 }
 
 void Group::on_notice(NodeId from, const Roster& roster) {
-  if (!is_well_formed(roster)) return;
+  if (!is_well_formed(roster) || replaces(roster.cluster)) return;
   // Whoever has answered at the address of another node may be of any cluster (see notices.h).
   const bool by_chance = from == options_.node;
   if (by_chance && roster.cluster != belongs_to()) return;
   if (!by_chance && roster.version < members_->committed().version) send_notice(from);
+  if (const auto peer = peers_.find(from); peer != peers_.end() && roster.cluster != belongs_to() &&
+                                           successor_in(peer->second.hello, belongs_to()))
+    return;
   // A node that serves gets the roster from its leader, and need not believe a stranger.
   if (!peers_.contains(from) && not_ready_reason().empty() && size_.nodes > 1) return;
   if (belongs_to() && roster.cluster != belongs_to() && roster.find(options_.node) != nullptr &&

@@ -45,18 +45,23 @@ std::string Group::role_text() const {
   if (raft.hard_state().damaged) return "damaged";
   if (raft.role() == raft::Role::leader) return "leader";
   const raft::Member* self = raft.membership().find(enrollment_->identity().replica);
-  if (self == nullptr || !self->voter) return "learner";
+  if (self == nullptr || (!self->voter && !self->standby)) return "learner";
   return raft.role() == raft::Role::follower ? "follower" : "candidate";
 }
 
-std::string Group::not_ready_reason() const {
+std::string Group::own_trouble() const {
   if (removed_) return "this node was removed from the cluster";
   if (!replica_) return enrollment_->waiting_for();
   if (has_diverged()) return divergence_.refusal();
   if (replica_->state().keys_dropped()) return "it is loading a snapshot from the leader";
   if (!disks_.recovery_refusal().empty())
     return "the disk is full, and the log needs room to recover from an unclean stop: make room";
-  std::string reason;
+  return {};
+}
+
+std::string Group::not_ready_reason() const {
+  std::string reason = own_trouble();
+  if (!reason.empty()) return reason;
   if (!replica_->raft().leader()) {
     reason = "no leader is known: a majority may be unreachable";
   } else if (io_.now().monotonic - replica_->last_read_granted() >
@@ -99,6 +104,7 @@ NodeStatus Group::status() const {
     member.peer_address = address;
     const raft::Member* known = raft == nullptr ? nullptr : raft->membership().find(node);
     member.voter = known != nullptr && known->voter;
+    member.standby = known != nullptr && known->standby;
     member.awaited = known == nullptr || !known->replica;
     const Seat* seat = members_->newest().find(node);
     member.read_replica = seat != nullptr && seat->read_replica;

@@ -260,7 +260,7 @@ Result<MemberChanges::Plan> MemberChanges::plan(const MemberChange& change) {
   }
   if (change.kind == promote) {
     const raft::Member* member = replica_.raft().membership().find(change.node);
-    if (member != nullptr && member->voter) return Plan();
+    if (member != nullptr && (member->voter || member->standby)) return Plan();
     seat->read_replica = false;
     return Plan(with_roster(RaftChange::Kind::promote, change.node, next));
   }

@@ -39,6 +39,14 @@ void Members::belong_to(ClusterId cluster, uint64_t generation) {
   if (committed_.bars(self_, generation_)) mark_removed();
 }
 
+void Members::await_roster_of(ClusterId cluster) {
+  for (const Seat& seat : committed_.seats) suggested_[seat.node] = seat.address;
+  cluster_ = {};
+  committed_ = {.cluster = cluster};
+  version_heard_of_ = 0;
+  news_ = true;
+}
+
 void Members::follow(const raft::Raft& raft) {
   // A leader speaks only to its members, and to a node that it has just removed.
   if (raft.leader() && committed_.version >= version_heard_of_) in_doubt_ = unlisted_ = false;

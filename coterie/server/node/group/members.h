@@ -33,6 +33,8 @@ class Members {
 
   // The data directory belongs to this cluster, and was made for this generation of its node.
   void belong_to(ClusterId cluster, uint64_t generation);
+  // It is like an empty directory again, which only that cluster may take in. It keeps the addresses.
+  void await_roster_of(ClusterId cluster);
   // Cheap enough for every turn.
   void follow(const raft::Raft& raft);
   // A committed roster, as a peer has told it.

@@ -12,9 +12,10 @@ struct Peer {
   Hello hello;
   bool heard = false;
   Instant heard_at;
-  bool linked = false;                   // our link to it is up
-  bool warned = false;                   // of another cluster or a second holder of its id
-  Instant redial_at = Instant::never();  // if what answers at its address stays silent
+  bool linked = false;                    // our link to it is up
+  bool warned = false;                    // of another cluster or a second holder of its id
+  Instant redial_at = Instant::never();   // if what answers at its address stays silent
+  Instant follows_by = Instant::never();  // if it is still in the cluster that this one replaces
 
   // It has said nothing for so long that it may have been replaced.
   bool is_silent(Instant now, Duration election_timeout) const {

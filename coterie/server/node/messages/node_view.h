@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/time.h"
@@ -60,6 +61,8 @@ class NodeView {
   // Of the state at `applied`; none: it is in no cluster yet, or loading. Costs what has changed since it was
   // last asked, which can be all keys.
   virtual std::optional<uint64_t> state_digest() const = 0;
+  // The same for this node's replicas of data groups.
+  virtual std::vector<GroupDigest> group_digests() const { return {}; }
 };
 
 }  // namespace coterie::node

@@ -90,7 +90,8 @@ struct ShardChange {
   std::optional<uint64_t> move_bytes_per_second = {};
   std::optional<uint32_t> replace_after_seconds = {};
   bool dry_run = false;
-  std::string words = {};  // for ShardMap::cause
+  std::string words = {};     // for ShardMap::cause
+  bool accepts_loss = false;  // remove: the group has no copy left, and its keys are given up
 };
 
 struct ShardHealth;  // shard_health.h

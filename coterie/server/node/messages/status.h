@@ -47,6 +47,15 @@ struct MemberStatus {
   uint64_t frame_bytes = 0;
   uint64_t frame_bytes_sent = 0;
   uint16_t cluster_port = 0;  // on the host of `resp_address`; 0: it has none
+  bool standby = false;  // a full member of a sharded cluster, without a vote in the control group
+};
+
+// Of one node's replica of a data group. Replicas with the same identity and index hold the same data.
+struct GroupDigest {
+  GroupId group;
+  ClusterId identity;
+  Index applied;
+  uint64_t digest = 0;
 };
 
 // What the node's process takes of the machine's memory. In the simulator there is no process of
@@ -150,6 +159,7 @@ struct NodeStatus {
   WallTime log_time = {};           // the latest of this node's replicas; 0: not known
   std::optional<int64_t> import_silent_ms =
       {};  // since its last step; none: no import is unfinished
+  std::vector<GroupDigest> group_digests = {};  // only filled in with `state_digest`
 };
 
 }  // namespace coterie::node

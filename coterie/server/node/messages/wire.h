@@ -30,6 +30,8 @@ struct BootstrapRecord {
   raft::Membership membership;
   uint16_t feature_level = 0;  // that all of them knew then; 0: not recorded
   uint64_t generation = 0;     // of the directory that holds this copy: see Seat
+  // The identities that this group of a sharded cluster had before each `coterie recover`.
+  std::vector<ClusterId> replaces = {};
 
   static constexpr size_t wire_fields_min = 3;
 };

@@ -24,19 +24,35 @@ int64_t Copies::others_with(const Committed& entry, bool synced) const {
   return synced ? reported : std::max(reported, static_cast<int64_t>(entry.majority) - 1);
 }
 
-Reply Copies::count(const Committed& entry, bool synced) const {
-  ReplyBuilder reply;
+Reply CopyCount::reply(bool synced) const {
+  ReplyBuilder out;
   if (synced) {
-    reply.array(2);
-    reply.integer(own_.synced >= entry.index ? 1 : 0);
+    out.array(2);
+    out.integer(synced_here ? 1 : 0);
   }
-  reply.integer(others_with(entry, synced));
-  return reply.take();
+  out.integer(others);
+  return out.take();
+}
+
+Reply Copies::count(const Committed& entry, bool synced) const {
+  return count_of(entry, synced).reply(synced);
 }
 
 bool Copies::enough(const Committed& entry, const CopiesWanted& wanted) const {
-  return (!wanted.synced_here || own_.synced >= entry.index) &&
-         others_with(entry, wanted.synced) >= wanted.others;
+  return count_of(entry, wanted.synced).satisfies(wanted);
+}
+
+CopyCount Copies::poll(const Committed& entry, const CopiesWanted& wanted) {
+  const CopyCount known = count_of(entry, wanted.synced);
+  if (known.satisfies(wanted)) return known;
+  if (wanted.synced_here) sync_wanted_ = std::max(sync_wanted_, entry.index);
+  LogProgress missing;
+  if (known.others < wanted.others)
+    (wanted.synced ? missing.synced : missing.written) = entry.index;
+  ask_for(missing);
+  asked_ = true;
+  io_.want_turn();
+  return known;
 }
 
 bool Copies::await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted) {
@@ -122,8 +138,12 @@ void Copies::serve_waits() {
     look_at_ = std::min(look_at_, deadline);
     return false;
   });
+  if (asks) ask_for(missing);
+}
+
+void Copies::ask_for(const LogProgress& missing) {
   for (const auto& [node, peer] : peers_) {
-    if (asks && !reaches(peer.has, missing))
+    if (!reaches(peer.has, missing))
       io_.send(node, encode_frame(NodeMessage{ProgressWanted{missing}}));
   }
 }

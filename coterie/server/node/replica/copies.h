@@ -17,6 +17,16 @@
 
 namespace coterie::node {
 
+struct CopyCount {
+  bool synced_here = false;
+  int64_t others = 0;
+
+  bool satisfies(const CopiesWanted& wanted) const {
+    return (synced_here || !wanted.synced_here) && others >= wanted.others;
+  }
+  Reply reply(bool synced) const;  // of WAITAOF, or else of WAIT
+};
+
 class Copies {
  public:
   // `io` and `log` outlive it.
@@ -29,6 +39,8 @@ class Copies {
   // See Durability::copies and Durability::await_copies. False: there are enough already.
   Reply count(const Committed& entry, bool synced) const;
   bool await(Ticket ticket, const Committed& entry, const CopiesWanted& wanted);
+  // For a caller that does the waiting itself: counts, and asks for what is missing.
+  CopyCount poll(const Committed& entry, const CopiesWanted& wanted);
   bool cancel(Ticket ticket) { return waits_.erase(ticket) > 0; }
   // Its time is over now. False: it does not wait here.
   bool unblock(Ticket ticket);
@@ -63,6 +75,10 @@ class Copies {
   };
 
   int64_t others_with(const Committed& entry, bool synced) const;
+  CopyCount count_of(const Committed& entry, bool synced) const {
+    return {own_.synced >= entry.index, others_with(entry, synced)};
+  }
+  void ask_for(const LogProgress& missing);
   bool enough(const Committed& entry, const CopiesWanted& wanted) const;
   void follow_syncs();
   void report();

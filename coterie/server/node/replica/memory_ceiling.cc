@@ -44,8 +44,9 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
   uint64_t smallest = none;
   for (const raft::Member& member : raft.membership().members) {
     const auto known = ceilings_.find(member.node);
-    const bool ignored = !member.voter || (COTERIE_MUTANT("ceiling-of-first-node-only") &&
-                                           member.node != ceilings_.begin()->first);
+    const bool ignored =
+        (!member.voter && !member.standby) ||
+        (COTERIE_MUTANT("ceiling-of-first-node-only") && member.node != ceilings_.begin()->first);
     if (!ignored)
       smallest =
           std::min(smallest, known == ceilings_.end()

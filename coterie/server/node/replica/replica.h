@@ -93,6 +93,7 @@ class Replica {
   }
   MemoryPressure pressure() const { return core_.pressure; }
   ApplyPace& apply_pace() { return core_.apply_pace; }
+  void recall_commit(Index index) { core_.raft.recall_commit(index); }
   void set_replicas_of_node(uint64_t count) { core_.replicas_of_node = count; }
   CeilingProposer& ceiling() { return proposer_.ceiling(); }
   // It leads, and has applied all that earlier leaders have committed.

@@ -36,6 +36,26 @@ GroupFiles::GroupFiles(world::World& world, GroupId group, std::vector<world::Fi
   if (was_removed || files_ == std::set{full_name(deleted_file)}) begin_deletion();
 }
 
+GroupFiles::GroupFiles(world::World& world, GroupId group)
+    : world_(world),
+      group_(group),
+      prefix_(file_of_group(group, "")),
+      is_offline_(true),
+      joining_(false) {}
+
+Result<std::vector<world::FileInfo>> GroupFiles::list() {
+  if (!is_offline_) return found_;
+  COTERIE_TRY(all, world_.disk().list());
+  found_.clear();
+  for (const world::FileInfo& file : all) {
+    if (file.name == full_name(removed_file))
+      return fail(Fault::not_found, "this replica was being deleted, and may be incomplete");
+    if (file.name.starts_with(prefix_))
+      found_.push_back({file.name.substr(prefix_.size()), file.size_bytes});
+  }
+  return found_;
+}
+
 void GroupFiles::turn(Instant now) {
   if (now < next_deadline()) return;
   retry_at_ = Instant::never();

@@ -28,6 +28,9 @@ class GroupFiles final : public world::Disk {
   // must not be destroyed before are_deleted() unless the process ends.
   GroupFiles(world::World& world, GroupId group, std::vector<world::FileInfo> found);
 
+  // For a tool that works on the directory of a stopped node. list() then reads the directory anew.
+  GroupFiles(world::World& world, GroupId group);
+
   // A replica that is not enrolled yet would end the process if the disk is full, and the other groups
   // with it. So until then, what finds no room is tried again and again, and the replica waits for it.
   void set_joining(bool joining) { joining_ = joining; }
@@ -44,7 +47,7 @@ class GroupFiles final : public world::Disk {
   void turn(Instant now);
   Instant next_deadline() const { return closed_ && under_way_ > 0 ? Instant::never() : retry_at_; }
 
-  Result<std::vector<world::FileInfo>> list() override { return found_; }
+  Result<std::vector<world::FileInfo>> list() override;
   Result<Payload> load(std::string_view name) override;
   Result<Payload> load_piece(std::string_view name, uint64_t offset, uint64_t size_bytes) override;
   void create(std::string_view name, uint64_t size_bytes, Done done) override;
@@ -71,7 +74,8 @@ class GroupFiles final : public world::Disk {
   world::World& world_;
   const GroupId group_;
   const std::string prefix_;
-  const std::vector<world::FileInfo> found_;
+  std::vector<world::FileInfo> found_;
+  const bool is_offline_ = false;
   std::set<std::string> files_;  // all that may exist, with the prefix
   uint64_t under_way_ = 0;
   std::vector<std::function<void()>> retries_;

@@ -26,6 +26,16 @@ Reply answer_of_removed_group(uint16_t command) {
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }
 
+std::vector<GroupId> groups_in_doubt(const state::ShardMap& map) {
+  std::vector<GroupId> groups;
+  for (const state::GroupRecord& group : map.groups) {
+    if (group.repair == state::GroupRecord::Repair::recovered) groups.push_back(group.id);
+  }
+  if (!map.awaits_repair(state::control_group)) return groups;
+  for (const state::SlotMove& move : map.moves) groups.push_back(move.from);
+  return groups;
+}
+
 // Only the errors of sessions and reads: a script may fail with any other text.
 Reply name_group(GroupId group, Reply reply) {
   if (!is_error(reply)) return reply;
@@ -57,6 +67,8 @@ Result<void> NodeGroups::open() {
       cluster_of_file_ = stored->cluster;
       adopt_map(std::make_shared<const state::ShardMap>(std::move(stored->map)));
       map_is_copy_ = true;
+      // Users and scripts must be known even if the control group has no majority.
+      if (!COTERIE_MUTANT("shard-restart-waits-for-control")) control_.apply_known_commits();
     }
   }
   follow_map();
@@ -73,21 +85,57 @@ void NodeGroups::follow_map() {
 }
 
 void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
+  if (map_) reconciler_.note_forgotten_groups(*map_, *map);
+  in_doubt_ = groups_in_doubt(*map);
+  for (const state::GroupRecord& record : map->groups) drop_outdated_link(record);
   replaced_maps_.push_back(std::exchange(map_, std::move(map)));
   for (const state::GroupRecord& record : map_->groups) {
     if (record.id != state::control_group) link_to(record.id).follow(record);
   }
   for (const auto& [group, link] : links_) {
-    if (!has_left(group)) continue;
-    for (const CallId id : link->give_up()) {
-      if (const auto call = calls_.find(id); call != calls_.end())
-        answers_.emplace_back(id, answer_of_removed_group(call->second.command));
-    }
+    if (has_left(group)) withdraw_unsent_calls(*link);
   }
   replicas_.follow(*map_);
   control_.note_sharding();
   tend_at_ = Instant{INT64_MIN};
   world_.want_turn();
+}
+
+void NodeGroups::withdraw_unsent_calls(GroupLink& link) {
+  for (const CallId id : link.give_up()) {
+    if (const auto call = calls_.find(id); call != calls_.end())
+      answers_.emplace_back(id, answer_of_removed_group(call->second.command));
+  }
+}
+
+// A call that has an answer already keeps it, because only the first one counts.
+void NodeGroups::abandon_calls(GroupId group) {
+  std::vector<CallId> open;
+  for (const auto& [id, call] : calls_) {
+    if (call.group == group) open.push_back(id);
+  }
+  std::ranges::sort(open);
+  for (const CallId id : open)
+    answers_.emplace_back(id, reply_error("UNKNOWN the outcome of this command is not known"));
+}
+
+// A recovered group has gone back in time, so this node's session and term there mean nothing any more.
+void NodeGroups::drop_outdated_link(const state::GroupRecord& record) {
+  GroupLink* link = find_link(record.id);
+  if (link == nullptr || !link->identity() || link->identity() == record.identity ||
+      COTERIE_MUTANT("shard-link-outlives-recovery"))
+    return;
+  withdraw_unsent_calls(*link);
+  link->take_answers(answers_);
+  abandon_calls(record.id);
+  links_.erase(record.id);
+  run_ = 0;
+}
+
+bool NodeGroups::turns_away(GroupId group, const state::CommandDefinition& command) const {
+  if (has_left(group)) return true;
+  return std::ranges::count(in_doubt_, group) > 0 &&
+         (command.number == state::number::routed || command.kind != state::CommandClass::internal);
 }
 
 bool NodeGroups::has_left(GroupId group) const {
@@ -149,7 +197,8 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
   }
   if (group == state::control_group)
     return expect(control_.write(command, 0, args), std::move(call));
-  if (has_left(group)) return refuse(std::move(call), answer_of_removed_group(command.number));
+  if (turns_away(group, command))
+    return refuse(std::move(call), answer_of_removed_group(command.number));
   const CallId id = control_.take_ticket();
   link_to(group).write(id, command, args, time_of_calls());
   return expect(id, std::move(call));
@@ -176,7 +225,7 @@ CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
     return expect(control_.read(*read.command, read.db, read.args, read.stale, read.caller),
                   std::move(call));
   }
-  if (has_left(group))
+  if (turns_away(group, *read.command))
     return refuse(std::move(call), answer_of_removed_group(read.command->number));
   const CallId id = control_.take_ticket();
   if (DataGroup* replica = replica_for(group, read)) {
@@ -468,7 +517,8 @@ void NodeGroups::begin_turn() {
 void NodeGroups::tend(Instant now) {
   tend_at_ = now + tend_interval;
   if (!control_.cluster()) return;
-  if (cluster_of_file_ && cluster_of_file_ != control_.cluster()) {
+  if (cluster_of_file_ && cluster_of_file_ != control_.cluster() &&
+      !control_.replaces(cluster_of_file_)) {
     return world_.stop(
         "the files `shards` and g*-* in the data directory belong to another cluster than the "
         "others: use an empty --data");
@@ -480,17 +530,14 @@ void NodeGroups::tend(Instant now) {
       complete_at && !control_.removed() && !control_.has_diverged() &&
       now - complete_at->monotonic <= node::in_proportion(usual_fresh_within, election_timeout);
   if (!stopping_) replicas_.tend(*map_, fresh, file_.last_group(), now);
+  if (!stopping_) control_.tend_voters();
   reconciler_.look(*map_, fresh, stopping_, now);
   // Nothing waits for long in a group that owns no slots, so what is left will never be answered.
   std::erase_if(links_, [&](const auto& one) {
     if (!has_left(one.first) || !one.second->idle() || one.second->leader(now)) return false;
-    for (const auto& [id, call] : calls_) {
-      if (call.group == one.first)
-        answers_.emplace_back(id, reply_error("UNKNOWN the outcome of this command is not known"));
-    }
+    abandon_calls(one.first);
     return true;
   });
-  std::ranges::sort(answers_, {}, &GroupLink::Answers::value_type::first);
 }
 
 void NodeGroups::run_replicas() {
@@ -517,7 +564,7 @@ Instant NodeGroups::finish_turn() {
   excuse_own_work(now);
   calls_at_.reset();
   Instant next = map_ ? tend_at_ : Instant::never();
-  if (map_ && control_.cluster() && !stopping_) {
+  if (map_ && control_.cluster() && !stopping_ && !reconciler_.knows_forgotten_groups()) {
     file_.save(control_.cluster(), *map_, now.monotonic);
     next = std::min(next, file_.next_deadline());
   }

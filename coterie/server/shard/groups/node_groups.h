@@ -117,7 +117,11 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   bool is_congested(NodeId to) const override;
 
   void adopt_map(std::shared_ptr<const state::ShardMap> map);
+  void withdraw_unsent_calls(GroupLink& link);
+  void abandon_calls(GroupId group);
+  void drop_outdated_link(const state::GroupRecord& record);
   bool has_left(GroupId group) const;
+  bool turns_away(GroupId group, const state::CommandDefinition& command) const;
   node::Ticket ticket_of(CallId call, uint64_t position) const;
   GroupLink& link_to(GroupId group);
   GroupLink* find_link(GroupId group) const;
@@ -142,6 +146,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::shared_ptr<const state::ShardMap> map_;
   bool map_is_copy_ = false;
   std::vector<std::shared_ptr<const state::ShardMap>> replaced_maps_;  // of this turn
+  std::vector<GroupId> in_doubt_;  // until their repair, these may hold slots that have moved away
   GroupLink::Answers answers_;
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};

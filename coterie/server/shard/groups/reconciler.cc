@@ -16,6 +16,7 @@ constexpr Duration usual_hand_over_pause = milliseconds(500);
 constexpr Duration usual_fit_time = milliseconds(500);  // before a node asks to lead
 constexpr Duration usual_fit_within = seconds(1);       // a fit replica was up to date so lately
 constexpr Duration usual_calm_time = seconds(30);  // without asking: the pauses are short again
+constexpr Duration usual_predecessor_patience = seconds(3);  // for its leader to be heard
 constexpr unsigned ask_doublings_max = 5;
 constexpr Duration record_retry_interval = seconds(1);  // after an error
 
@@ -160,6 +161,37 @@ void Reconciler::on_wants_to_lead(NodeId from, GroupId group, const state::Shard
   own->transfer_leadership(from);
 }
 
+// They come back without slots. The repair finds out which they own.
+void Reconciler::note_forgotten_groups(const state::ShardMap& before,
+                                       const state::ShardMap& after) {
+  std::erase_if(forgotten_, [&](const auto& one) { return one.first <= after.last_group; });
+  if (COTERIE_MUTANT("shard-forgotten-group-stays-out")) return;
+  for (const state::GroupRecord& known : before.groups) {
+    if (known.id <= after.last_group) continue;
+    state::GroupRecord& record = forgotten_[known.id] = known;
+    record.slots = record.planned = {};
+    record.repair = state::GroupRecord::Repair::heir;
+  }
+}
+
+// Recording a successor deletes all other replicas, so a recovery by mistake must not get so far. One that
+// has further voters was recorded before, by a control group that has lost that entry.
+bool Reconciler::may_replace(const state::GroupRecord& record, DataGroup& own, Instant now) {
+  if (!own.replaces(record.identity)) return false;
+  if (own.replica()->raft().membership().voters() > 1 ||
+      COTERIE_MUTANT("shard-needless-recovery-takes-over"))
+    return true;
+  if (groups_.leader(record.id)) {
+    own.stop_as_misplaced(
+        "this replica was recovered, but its group still has a majority: delete these files, and "
+        "start the node again");
+    return false;
+  }
+  Instant& replace_at = duties_[record.id].replace_at;
+  replace_at = std::min(replace_at, now + scaled(usual_predecessor_patience));
+  return now >= replace_at;
+}
+
 // It changes the control group's own map, because the node's copy lacks the pins. If another node was
 // quicker, the next look finds the newer map.
 void Reconciler::record_members(Instant now) {
@@ -169,12 +201,20 @@ void Reconciler::record_members(Instant now) {
   for (const auto& [group, own] : replicas_.all()) {
     const state::GroupRecord* record = map->find(group);
     if (record == nullptr || !own->serves()) continue;
-    if (record->identity && record->identity != own->cluster()) continue;
+    const bool is_successor = record->identity && record->identity != own->cluster();
+    if (is_successor && !may_replace(*record, *own, now)) continue;
     std::vector<NodeId> voters = voters_of(own->replica()->raft());
-    if (record->identity && record->members == voters) continue;
+    if (record->identity == own->cluster() && record->members == voters) continue;
     if (!next) next = *map;
     next->find(group)->identity = own->cluster();
     next->find(group)->members = std::move(voters);
+    if (is_successor && !COTERIE_MUTANT("shard-recovery-without-repair"))
+      next->find(group)->repair = state::GroupRecord::Repair::recovered;
+  }
+  for (const auto& [group, record] : forgotten_) {
+    if (!next) next = *map;
+    next->groups.push_back(record);
+    next->last_group = group;
   }
   if (!next) return;
   ++next->version;

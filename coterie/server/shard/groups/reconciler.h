@@ -1,6 +1,6 @@
 // Makes the data groups what the map asks for, and the map say what they are. The leader of a group
 //
-//   - records the group's identity and its voters in the map;
+//   - records the group's identity and its voters in the map, also after `coterie recover`;
 //   - adds the nodes that are missing, and removes the others only when all that it should have vote;
 //   - hands over when its node is drained, stopping, or about to be removed.
 //
@@ -25,6 +25,9 @@ class Reconciler {
   // A few times a second. `fresh`: as for Replicas::tend. `stopping`: this node is shutting down.
   void look(const state::ShardMap& map, bool fresh, bool stopping, Instant now);
   void on_wants_to_lead(NodeId from, GroupId group, const state::ShardMap& map);
+  // With each new map. A recovered control group may have lost the newest groups, and is told of them.
+  void note_forgotten_groups(const state::ShardMap& before, const state::ShardMap& after);
+  bool knows_forgotten_groups() const { return !forgotten_.empty(); }
 
  private:
   struct Duty {
@@ -34,12 +37,14 @@ class Reconciler {
     std::optional<Instant> fit_since = {};
     Instant ask_at{INT64_MIN / 2};  // to lead
     unsigned asked = 0;
+    Instant replace_at = Instant::never();  // of a recovered replica: the former group
   };
 
   // Returns true if this node is the next to be removed.
   bool change_members(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
   void hand_over(const state::GroupRecord& record, DataGroup& own, Duty& duty, Instant now);
   void ask_to_lead(const state::GroupRecord& record, const DataGroup& own, Duty& duty, Instant now);
+  bool may_replace(const state::GroupRecord& record, DataGroup& own, Instant now);
   void record_members(Instant now);
   Duration scaled(Duration usual) const;
 
@@ -48,6 +53,7 @@ class Reconciler {
   const node::ControlGroup& control_;
   const Replicas& replicas_;
   std::map<GroupId, Duty> duties_;
+  std::map<GroupId, state::GroupRecord> forgotten_;
   bool recording_ = false;
   Instant record_at_{INT64_MIN};
 };

@@ -72,8 +72,9 @@ const char* Replicas::reason_to_delete(GroupId group, const DataGroup& replica,
     const Instant left_at = left_at_.try_emplace(group, now).first->second;
     return now - left_at >= linger_time ? "the group has left the cluster" : nullptr;
   }
-  if (record->identity && replica.belongs_to() && replica.belongs_to() != record->identity)
-    return "the group was founded without it";
+  if (record->identity && replica.belongs_to() && replica.belongs_to() != record->identity &&
+      !replica.replaces(record->identity))
+    return "the group was founded or recovered without it";
   if (!fresh || belongs_here(*record)) return nullptr;
   if (COTERIE_MUTANT("shard-replica-deleted-before-removal")) return "the map lists other nodes";
   // An empty replica has promised nothing.

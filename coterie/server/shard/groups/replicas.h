@@ -1,7 +1,8 @@
 // The replicas of data groups that one node holds. Those on its disk are opened at the start. A new one is
 // made when a fresh map wants it here. One is deleted only for a reason that no later map takes back: its
-// group has committed its removal, the group has left the map, or the map names another identity. A map
-// that merely lists other nodes is no such reason, because the replica may still be a voter.
+// group has committed its removal, the group has left the map, or the map names an identity that is
+// neither its own nor one that it replaces. A map that merely lists other nodes is no such reason, because
+// the replica may still be a voter.
 #pragma once
 
 #include <map>

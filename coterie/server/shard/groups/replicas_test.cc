@@ -319,16 +319,5 @@ TEST(Replicas, ADrainedNodeGivesUpItsLeadershipsUntilTheDrainIsUndone) {
   EXPECT_TRUE(cluster.settles_on({1, 2, 3}));
 }
 
-TEST(Replicas, OneNodeOfAShardedClusterCannotBeRecoveredAlone) {
-  GroupsCluster cluster(1);
-  cluster.add_group({1});
-  ASSERT_TRUE(cluster.settles_on({1}));
-  cluster.simulation.crash(NodeId(1));
-  node::testing::StillWorld world(cluster.simulation.disk(NodeId(1)));
-  const auto report = node::ForceNewCluster(world).look();
-  ASSERT_FALSE(report);
-  EXPECT_NE(report.error().message.find("sharded cluster"), std::string::npos);
-}
-
 }  // namespace
 }  // namespace coterie::shard::testing

@@ -37,7 +37,7 @@ bool has_move(const state::ShardMap& map, GroupId from, GroupId to) {
 // A group that is still being founded, or is still getting its copies, would hold the keys less safely.
 bool is_ready_for_slots(const state::ShardMap& map, GroupId id) {
   const state::GroupRecord* group = map.find(id);
-  return group != nullptr && group->identity && !group->members.empty();
+  return group != nullptr && group->identity && !group->members.empty() && !map.awaits_repair(id);
 }
 
 // A batch keeps old versions of its keys alive. Small ones go on under any pressure, because moving slots
@@ -70,7 +70,7 @@ void Mover::turn() {
   if (map->moves.empty() && senders_.empty()) return;
   std::vector<GroupId> sources = groups_.led_here();
   std::erase_if(sources, [&](GroupId group) {
-    return stopping_ ||
+    return stopping_ || map->awaits_repair(group) ||
            std::ranges::find(map->moves, group, &state::SlotMove::from) == map->moves.end();
   });
   for (const GroupId group : sources) senders_[group];
@@ -218,6 +218,8 @@ void Mover::cancel_abandoned_imports() {
     const state::State* replica = groups_.local_state(group);
     const state::ShardState* shard = replica == nullptr ? nullptr : replica->data().shard.get();
     if (shard == nullptr || shard->imports == nullptr) continue;
+    if (groups_.map()->awaits_repair(group))
+      continue;  // an import may be all that is left of a slot
     for (const auto& [from, source] : shard->imports->sources) {
       if (source.current == nullptr) continue;
       const auto seen = before.find(source.import);

@@ -63,6 +63,7 @@ void Controller::turn() {
 }
 
 void Controller::look(const state::ShardMap& map, Instant now) {
+  if (map.awaits_repair(state::control_group)) return;  // the map may be out of date
   const ClusterFacts facts = options_.facts();
   Repairs repairs = plan_repairs(map, facts, find_overdue(map, facts, now));
   for (const std::string& problem : repairs.problems) {

@@ -8,6 +8,7 @@
 #include "coterie/base/features.h"
 #include "coterie/base/readable.h"
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/server/shard/placement/lost_group.h"
 #include "coterie/server/shard/placement/planner.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/router/group_reply.h"
@@ -220,7 +221,12 @@ void Placement::plan(node::Ticket ticket, Request& request) {
     request.plan_at = now + facts_interval;
     return;
   }
-  Result<state::ShardMap> next = plan_change(current, known, request.change);
+  Result<state::ShardMap> next =
+      request.change.accepts_loss
+          ? plan_loss_of_group(current, known, request.change,
+                               bool{group_status(request.change.group).leader},
+                               control_.local_state()->feature_level())
+          : plan_change(current, known, request.change);
   if (!next) return answer(ticket, reply_error("ERR " + next.error().message));
   const bool changes = *next != current;
   next->version += changes ? 1 : 0;

@@ -143,7 +143,8 @@ Repairs plan_repairs(const state::ShardMap& map, const ClusterFacts& facts,
 }
 
 bool is_emptied(const state::ShardMap& map, const state::GroupRecord& group) {
-  return group.leaving && group.slots.empty() && group.planned.empty() &&
+  return group.leaving && group.repair != state::GroupRecord::Repair::recovered &&
+         group.slots.empty() && group.planned.empty() &&
          std::ranges::count(map.moves, group.id, &state::SlotMove::to) == 0 &&
          std::ranges::count(map.pins, group.id, &state::Pin::group) == 0;
 }
@@ -171,6 +172,11 @@ std::vector<std::string> pending_work(const state::ShardMap& map, const ClusterF
                                   std::max(left, map.slots_planned)));
   }
   for (const state::GroupRecord& group : map.groups) {
+    if (group.repair != state::GroupRecord::Repair::none) {
+      pending.push_back(fmt::format(
+          "the slots of group {} are being checked after a loss, which may need all groups{}",
+          group.id, group.id == state::control_group ? " and all members" : ""));
+    }
     if (group.id == state::control_group) continue;
     const auto is_gone = [&](NodeId node) { return facts.find(node) == nullptr; };
     if (group.leaving) {

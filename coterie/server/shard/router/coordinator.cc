@@ -178,7 +178,8 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
   for (const auto& [group, granted] : participants_) {
     state::Part part{group, std::move(parts[group]), time_ms_, revision_, feed_clock_ + 1};
     for (state::Step& step : part.steps) {
-      if (auto* adoption = std::get_if<state::AdoptStep>(&step)) adoption->feed_rules = feed_rules_;
+      auto* adoption = std::get_if<state::AdoptStep>(&step);
+      if (adoption != nullptr && !feed_rules_.empty()) adoption->feed_rules = feed_rules_;
     }
     (group == home_ ? commit.own : commit.others.emplace_back()) = std::move(part);
   }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "coterie/base/features.h"
+#include "coterie/server/shard/groups/cluster_copies.h"
 #include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
@@ -26,7 +27,8 @@ node::Ticket Router::read(node::Asker asker, const state::CommandDefinition& def
 }
 
 void Router::cancel(node::Ticket ticket) {
-  if (lanes_ == nullptr || !lanes_->cancel(ticket)) control_.cancel(ticket);
+  if (lanes_ == nullptr || (!lanes_->cancel(ticket) && !copies_->cancel(ticket)))
+    control_.cancel(ticket);
 }
 
 std::optional<node::Recalled> Router::recall(node::Ticket ticket) {
@@ -35,7 +37,8 @@ std::optional<node::Recalled> Router::recall(node::Ticket ticket) {
 }
 
 bool Router::unblock(node::Ticket ticket) {
-  return (lanes_ != nullptr && lanes_->unblock(ticket)) || control_.unblock(ticket);
+  return (lanes_ != nullptr && (lanes_->unblock(ticket) || copies_->unblock(ticket))) ||
+         control_.unblock(ticket);
 }
 
 uint64_t Router::pending_bytes() const {

@@ -7,15 +7,19 @@
 
 namespace coterie::shard {
 
+class ClusterCopies;
 class Lanes;
 
 class Router final : public node::Gateway {
  public:
   using Words = std::span<const std::string_view>;
 
-  // Both references stay valid for as long as requests arrive.
+  // All references stay valid for as long as requests arrive.
   explicit Router(node::ControlGroup& control) : control_(control) {}
-  void use(Lanes& lanes) { lanes_ = &lanes; }
+  void use(Lanes& lanes, ClusterCopies& copies) {
+    lanes_ = &lanes;
+    copies_ = &copies;
+  }
   // The control group says why a node that was removed, or has diverged, serves nobody.
   bool uses_lanes() const {
     return lanes_ != nullptr && !control_.removed() && !control_.has_diverged();
@@ -43,6 +47,7 @@ class Router final : public node::Gateway {
  private:
   node::ControlGroup& control_;
   Lanes* lanes_ = nullptr;
+  ClusterCopies* copies_ = nullptr;
 };
 
 }  // namespace coterie::shard

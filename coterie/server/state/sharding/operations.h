@@ -211,6 +211,9 @@ struct AdoptStep {
   uint64_t import = 0;
   Payload feed_rules = {};  // of the source
   uint64_t data_groups = 0;
+  SlotRanges claimed = {};  // after a loss: slots that no group owns (after_loss.h)
+
+  static constexpr size_t wire_fields_min = 3;
 };
 struct ReassignStep {
   SlotRanges slots = {};

@@ -15,6 +15,13 @@ GroupRecord* ShardMap::find(GroupId id) {
   return found == groups.end() ? nullptr : &*found;
 }
 
+bool ShardMap::awaits_repair(GroupId id) const {
+  return std::ranges::any_of(groups, [&](const GroupRecord& group) {
+    return group.repair != GroupRecord::Repair::none &&
+           (group.id == id || group.id == control_group);
+  });
+}
+
 void ShardMap::reassign(const SlotSet& moved, GroupId to) {
   if (find(to) == nullptr) return;
   for (GroupRecord& group : groups) {
@@ -36,18 +43,26 @@ bool may_follow(const ShardMap& current, const ShardMap& next) {
   if (next.version != current.version + 1 || next.last_group < current.last_group ||
       next.groups.empty() || next.groups.front().id != control_group)
     return false;
+  SlotSet orphans;
+  for (const GroupRecord& group : current.groups) {
+    if (next.find(group.id) == nullptr) orphans |= slot_set_of(group.slots);
+  }
+  const auto inherits = [&](const GroupRecord& before, const GroupRecord& group) {
+    const SlotSet inherited = slot_set_of(group.slots) & orphans;
+    orphans &= ~inherited;
+    return group.repair != GroupRecord::Repair::none &&
+           group.slots == ranges_of(slot_set_of(before.slots) | inherited);
+  };
   GroupId previous;
   for (const GroupRecord& group : next.groups) {
     if (group.id <= previous || group.id > next.last_group) return false;
     previous = group.id;
     const GroupRecord* before = current.find(group.id);
     if (before == nullptr ? group.id <= current.last_group || !group.slots.empty()
-                          : before->slots != group.slots)
+                          : before->slots != group.slots && !inherits(*before, group))
       return false;
   }
-  return std::ranges::all_of(current.groups, [&](const GroupRecord& group) {
-    return group.slots.empty() || next.find(group.id) != nullptr;
-  });
+  return orphans.none();
 }
 
 std::vector<GroupId> slot_owners(const ShardMap& map) {

@@ -20,6 +20,13 @@ namespace coterie::state {
 inline constexpr GroupId control_group{1};
 
 struct GroupRecord {
+  // Why the slots that the group really owns may not be its `slots` (shard/moves/slot_repair.h).
+  enum class Repair : uint8_t {
+    none,
+    recovered,  // from a copy that may have missed a handover
+    heir,       // it was given slots of a lost group
+  };
+
   GroupId id;                           // never given out twice
   SlotRanges slots = {};                // only the transaction that hands slots over changes them
   std::vector<NodeId> founders = {};    // ordered; they bootstrap the group
@@ -31,7 +38,9 @@ struct GroupRecord {
   bool leaving = false;                 // it gives up its slots, and is then dropped
   bool pinned_only = false;             // it gets no slots but those of the tags pinned to it
   SlotRanges planned = {};              // what `slots` should become; `moves` follow from it
+  Repair repair = Repair::none;
 
+  static constexpr size_t wire_fields_min = 11;
   bool operator==(const GroupRecord&) const = default;
 };
 
@@ -67,6 +76,8 @@ struct ShardMap {
 
   const GroupRecord* find(GroupId id) const;
   GroupRecord* find(GroupId id);
+  // Whether this group or the control group awaits a repair. Its slots do not move until then.
+  bool awaits_repair(GroupId id) const;
   // Gives the slots to `to`, takes them out of `moves`, and raises the version.
   void reassign(const SlotSet& moved, GroupId to);
 
@@ -76,7 +87,8 @@ struct ShardMap {
 // The map of a cluster that has none: version 0, with all slots in the control group.
 ShardMap unsharded_map();
 // Whether `next` may replace `current`: its version is the next one, its groups are in order and no id
-// is used again, and each slot stays with its group.
+// is used again, and each slot stays with its group. Only a group that awaits a repair may get slots,
+// and only from groups that are dropped.
 bool may_follow(const ShardMap& current, const ShardMap& next);
 // The owner of each slot.
 std::vector<GroupId> slot_owners(const ShardMap& map);

@@ -1,0 +1,152 @@
+// See cluster_copies.h.
+#include "coterie/server/shard/groups/cluster_copies.h"
+
+#include <algorithm>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/features.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/sharding/shard_map.h"
+
+namespace coterie::shard {
+
+namespace {
+
+constexpr Duration copies_pause_min = milliseconds(1), copies_pause_max = milliseconds(100);
+
+// Format: docs/formats/shards.md.
+struct CopiesMessage {
+  bool is_answer = false;
+  uint64_t ticket = 0;
+  int64_t began_ns = 0;  // an earlier process has used the same tickets
+  GroupId group = {};
+  Index index = {};  // 0: all that is applied
+  bool synced = false;
+  node::CopyCount count = {};  // that is wanted, or that there is
+};
+
+node::CopyCount lower_count(const node::CopyCount& one, const node::CopyCount& other) {
+  return {one.synced_here && other.synced_here, std::min(one.others, other.others)};
+}
+
+bool holds_writes(const state::GroupRecord& group) {
+  return group.id == state::control_group || !group.slots.empty();
+}
+
+}  // namespace
+
+ClusterCopies::ClusterCopies(Groups& groups, node::ControlGroup& control,
+                             const node::GroupMap& held)
+    : groups_(groups), control_(control), held_(held) {
+  groups_.listen(Topic::copies,
+                 [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
+}
+
+// A majority has written what is acknowledged. It has synced that only under --fsync always.
+node::CopyCount ClusterCopies::guaranteed(const state::GroupRecord& group, bool synced) const {
+  if (control_.replica() == nullptr ||
+      (synced && control_.options().log.fsync != store::FsyncMode::always))
+    return {};
+  const size_t others = group.id == state::control_group
+                            ? control_.replica()->last_applied().majority - 1
+                            : group.members.size() / 2;
+  return {true, static_cast<int64_t>(others)};
+}
+
+Reply ClusterCopies::count(bool synced) const {
+  node::CopyCount lowest{true, INT64_MAX};
+  for (const state::GroupRecord& group : groups_.map()->groups) {
+    if (holds_writes(group)) lowest = lower_count(lowest, guaranteed(group, synced));
+  }
+  return lowest.reply(synced);
+}
+
+node::Ticket ClusterCopies::await(const node::CopiesWanted& wanted) {
+  const state::State* control = control_.local_state();
+  if (control == nullptr || !control->has(Feature::few_control_voters))
+    return 0;  // older nodes do not answer
+  const Instant now = look_at_ = groups_.now().monotonic;
+  const node::Ticket ticket = control_.take_ticket();
+  waits_.emplace(ticket,
+                 Wait{wanted, now, wanted.timeout ? now + *wanted.timeout : Instant::never(), now});
+  return ticket;
+}
+
+bool ClusterCopies::unblock(node::Ticket ticket) {
+  const auto found = waits_.find(ticket);
+  if (found == waits_.end()) return false;
+  found->second.deadline = look_at_ = groups_.now().monotonic;
+  return true;
+}
+
+void ClusterCopies::take_answers(node::Group::Answers& answers) {
+  if (waits_.empty()) return;
+  const Instant now = groups_.now().monotonic;
+  if (now < look_at_) return;
+  look_at_ = Instant::never();
+  for (auto at = waits_.begin(); at != waits_.end();) {
+    Wait& wait = at->second;
+    const node::CopyCount lowest = survey(at->first, wait, now);
+    if (lowest.satisfies(wait.wanted) || now >= wait.deadline) {
+      answers.emplace_back(at->first, lowest.reply(wait.wanted.synced));
+      at = waits_.erase(at);
+    } else {
+      look_at_ = std::min({look_at_, wait.deadline, wait.ask_at});
+      ++at;
+    }
+  }
+}
+
+// Returns the lowest count so far, and asks the groups that have too few copies, if that is due.
+node::CopyCount ClusterCopies::survey(node::Ticket ticket, Wait& wait, Instant now) {
+  const node::CopiesWanted& wanted = wait.wanted;
+  const bool asks = now >= wait.ask_at;
+  if (asks)
+    wait.ask_at = now + std::clamp((now - wait.began_at) / 2, copies_pause_min, copies_pause_max);
+  node::CopyCount lowest{true, INT64_MAX};
+  for (const state::GroupRecord& group : groups_.map()->groups) {
+    if (!holds_writes(group)) continue;
+    const bool is_control = group.id == state::control_group;
+    if (!is_control && COTERIE_MUTANT("shard-wait-asks-only-control")) continue;
+    const NodeId asked = is_control ? groups_.self() : groups_.leader(group.id);
+    const Heard& heard = wait.groups[group.id];
+    // Other nodes may have a weaker --fsync than this one, so syncs are counted where they can be.
+    const bool is_counted = heard.index || (wanted.synced && asked);
+    const node::CopyCount known = is_counted ? heard.count : guaranteed(group, wanted.synced);
+    lowest = lower_count(lowest, known);
+    if (!asks || !asked || known.satisfies(wanted)) continue;
+    const CopiesMessage question{false,
+                                 ticket,
+                                 wait.began_at.ns,
+                                 group.id,
+                                 heard.index,
+                                 wanted.synced,
+                                 {wanted.synced_here, wanted.others}};
+    groups_.send(asked, Topic::copies, to_wire(question));
+  }
+  return lowest;
+}
+
+void ClusterCopies::on_message(NodeId from, const Payload& bytes) {
+  Result<CopiesMessage> message = from_wire<CopiesMessage>(bytes);
+  if (!message) return;
+  if (message->is_answer) {
+    const auto wait = waits_.find(message->ticket);
+    if (wait == waits_.end() || wait->second.began_at.ns != message->began_ns) return;
+    wait->second.groups[message->group] = {message->index, message->count};
+    look_at_ = Instant{INT64_MIN};
+    return;
+  }
+  if (groups_.local_state(message->group) == nullptr) return;
+  node::Replica& replica = *held_.at(message->group)->replica();
+  if (message->group != state::control_group && !replica.proposing()) return;
+  node::Copies::Committed entry = replica.last_applied();
+  if (message->index) entry.index = message->index;
+  message->is_answer = true;
+  message->index = entry.index;
+  message->count = replica.copies().poll(
+      entry, {message->count.others, message->synced, message->count.synced_here});
+  groups_.send(from, Topic::copies, to_wire(*message));
+}
+
+}  // namespace coterie::shard
