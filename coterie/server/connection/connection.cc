@@ -130,7 +130,8 @@ std::vector<Payload>& Connection::output() {
   RdbTransfer* transfer = info_.rdb_transfer.get();
   if (transfer != nullptr && transfer->under_way() && !cut_off_ && outbox_.size_bytes() == 0)
       [[unlikely]]
-    outbox_.push_bytes(transfer->next_piece());
+    transfer->is_relayed() ? transfer->ask_for_piece(*this, services_.durability())
+                           : outbox_.push_bytes(transfer->next_piece());
   return outbox_.next_pieces();
 }
 

@@ -95,11 +95,11 @@ Ticket Node::read_backup(uint64_t reader, const BackupRequest& request) {
   using enum BackupRequest::Kind;
   if (!sharding_) return control_.read_backup(reader, request);
   if (request.kind != next) end_backup(reader);
-  const bool begins =
-      request.kind == snapshot && router_.uses_lanes() && control_.local_state() != nullptr;
+  const bool begins = request.kind != next && request.kind != log && router_.uses_lanes() &&
+                      control_.local_state() != nullptr;
   if (!begins && !sharding_->backups.serves(reader)) return control_.read_backup(reader, request);
   const Ticket ticket = control_.take_ticket();
-  begins ? sharding_->backups.begin(ticket, reader, cluster())
+  begins ? sharding_->backups.begin(ticket, reader, request, cluster())
          : sharding_->backups.next(ticket, reader);
   world_.want_turn();
   return ticket;

@@ -53,7 +53,11 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
       lanes(groups, options),
       mover(groups, lanes.coordinator(), mover_options(world, groups)),
       backups(groups, lanes.coordinator(), options,
-              groups.control().options().replica.snapshot_step_bytes_max),
+              groups.control().options().replica.snapshot_step_bytes_max,
+              [&groups](GroupId group) {
+                node::Replica* replica = groups.replica_of(group);
+                return replica == nullptr ? nullptr : &replica->backup_readers();
+              }),
       watch(groups, lanes, mover),
       repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)) {}
 

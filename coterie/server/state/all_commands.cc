@@ -6,6 +6,7 @@
 #include "coterie/server/state/commands/definitions.h"
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/sharding/after_loss.h"
+#include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -57,6 +58,7 @@ const CommandTable& command_table() {
                                         object_commands(),
                                         memory_commands(),
                                         backup_commands(),
+                                        probe_commands(),
                                         time_reset_commands(),
                                         after_loss_commands(),
                                         commands_elsewhere()};

@@ -8,48 +8,70 @@
 
 namespace coterie::state {
 
-RdbExport::RdbExport(const StateData& state, bool with_keys)
-    : keyspace_(with_keys ? state.keyspace : Keyspace()),
-      libraries_(state.libraries),
-      now_ms_(state.now_ms),
-      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {
+std::string RdbExport::next(size_t bytes) {
+  if (file_.has_begun()) {
+    std::string piece = keys_.next(bytes);
+    return file_.add(std::move(piece), keys_.complete());
+  }
+  keys_.seek_version(bytes);
+  if (!keys_.version()) return {};
+  file_.need_version(*keys_.version());
+  return file_.begin();
+}
+
+RdbFile::RdbFile(Libraries libraries, int64_t now_ms)
+    : libraries_(std::move(libraries)),
+      now_ms_(now_ms),
+      version_(libraries_.size() > 0 ? rdb::version_of_redis_7_0 : rdb::version_of_redis_6) {}
+
+std::string RdbFile::begin() {
+  rdb::Writer out;
+  out.raw(rdb::file_header(version_));
+  out.byte(rdb::opcode_auxiliary);
+  out.string("ctime");
+  out.string(std::to_string(now_ms_ / 1'000));
+  for (uint64_t rank = 0; rank < libraries_.size(); ++rank) {
+    out.byte(rdb::opcode_library);
+    out.string(libraries_.at(rank).source.view());
+  }
+  has_begun_ = true;
+  return add(out.take(), false);
+}
+
+std::string RdbFile::add(std::string keys, bool is_last) {
+  if (is_last) keys += static_cast<char>(rdb::opcode_end);
+  checksum_ = rdb::checksum(keys, checksum_);
+  if (!is_last) return keys;
+  rdb::Writer out;
+  out.little_endian(checksum_, 8);
+  return keys + out.take();
+}
+
+RdbKeys::RdbKeys(Keyspace keyspace, int64_t now_ms)
+    : keyspace_(std::move(keyspace)), now_ms_(now_ms), version_(rdb::version_of_redis_6) {
   keyspace_.release_deadlines();
 }
 
-std::string RdbExport::next(size_t bytes) {
-  if (!walk(bytes)) {
-    if (stage_ == Stage::version) {
-      write_beginning();
-      db_ = 0;
-      stage_ = Stage::keys;
-    } else {
-      out_.byte(rdb::opcode_end);
-      stage_ = Stage::complete;
-    }
-  }
-  if (stage_ == Stage::keys && out_.size() == 0) {  // it has found only expired keys
+std::optional<uint16_t> RdbKeys::version() const {
+  return stage_ == Stage::version ? std::nullopt : std::optional(version_);
+}
+
+void RdbKeys::seek_version(size_t bytes) {
+  if (walk(bytes)) return;
+  db_ = 0;
+  stage_ = Stage::keys;
+}
+
+std::string RdbKeys::next(size_t bytes) {
+  if (!walk(bytes)) stage_ = Stage::complete;
+  if (!complete() && out_.size() == 0) {  // it has found only expired keys
     out_.byte(rdb::opcode_database);
     out_.length(static_cast<uint64_t>(std::max(selected_db_, 0)));
   }
-  std::string piece = out_.take();
-  checksum_ = rdb::checksum(piece, checksum_);
-  if (!complete()) return piece;
-  out_.little_endian(checksum_, 8);
-  return piece + out_.take();
+  return out_.take();
 }
 
-void RdbExport::write_beginning() {
-  out_.raw(rdb::file_header(version_));
-  out_.byte(rdb::opcode_auxiliary);
-  out_.string("ctime");
-  out_.string(std::to_string(now_ms_ / 1'000));
-  for (uint64_t rank = 0; rank < libraries_.size(); ++rank) {
-    out_.byte(rdb::opcode_library);
-    out_.string(libraries_.at(rank).source.view());
-  }
-}
-
-bool RdbExport::walk(size_t bytes) {
+bool RdbKeys::walk(size_t bytes) {
   for (work_ = 0; work_ < bytes;) {
     if (value_) {
       continue_value();
@@ -73,7 +95,7 @@ bool RdbExport::walk(size_t bytes) {
   return true;
 }
 
-void RdbExport::take(const Record& record) {
+void RdbKeys::take(const Record& record) {
   constexpr uint64_t work_of_any_key = 32, step_bytes = 16'384, step_max = 256;
   work_ += work_of_any_key;
   const Value& value = record.value;
@@ -104,7 +126,7 @@ void RdbExport::take(const Record& record) {
   continue_value();
 }
 
-void RdbExport::continue_value() {
+void RdbKeys::continue_value() {
   const bool ended = value_->advance(step_);
   const std::string part = value_->take_part();
   work_ += 1 + part.size();

@@ -3,6 +3,7 @@
 // first. So the keys are walked twice: to find the oldest version that holds them, and to write them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,14 +13,15 @@
 
 namespace coterie::state {
 
-class RdbExport {
+// The keys of a file. In a sharded cluster, those of the groups follow each other.
+class RdbKeys {
  public:
-  // Costs references, not data. Without `with_keys` the file has only the libraries.
-  RdbExport(const StateData& state, bool with_keys);
+  RdbKeys(Keyspace keyspace, int64_t now_ms);  // costs references, not data
 
-  // Does about as much work as writing `bytes` takes. Returns the next piece of the file, which is
-  // empty only while the version is being found. REQUIRES: !complete()
-  std::string next(size_t bytes);
+  // Both do about as much work as writing `bytes` takes.
+  void seek_version(size_t bytes);  // REQUIRES: !version()
+  std::string next(size_t bytes);   // empty only at the end. REQUIRES: version()
+  std::optional<uint16_t> version() const;
   bool complete() const { return stage_ == Stage::complete; }
 
  private:
@@ -29,10 +31,8 @@ class RdbExport {
   bool walk(size_t bytes);
   void take(const Record& record);
   void continue_value();
-  void write_beginning();
 
   Keyspace keyspace_;
-  Libraries libraries_;
   int64_t now_ms_;
   Stage stage_ = Stage::version;
   uint16_t version_;
@@ -44,7 +44,42 @@ class RdbExport {
   uint64_t step_ = 1;          // so many of its elements at a time
   uint64_t work_ = 0;          // of this call, in bytes
   rdb::Writer out_;
+};
+
+// What stands around the keys.
+class RdbFile {
+ public:
+  RdbFile(Libraries libraries, int64_t now_ms);
+
+  void need_version(uint16_t version) { version_ = std::max(version_, version); }
+  // Each returns the next piece of the file.
+  std::string begin();
+  std::string add(std::string keys, bool is_last);  // REQUIRES: has_begun()
+  bool has_begun() const { return has_begun_; }
+
+ private:
+  Libraries libraries_;
+  int64_t now_ms_;
+  uint16_t version_;
+  bool has_begun_ = false;
   uint64_t checksum_ = 0;
+};
+
+// The whole file of one state.
+class RdbExport {
+ public:
+  // Without `with_keys` the file has only the libraries.
+  RdbExport(const StateData& state, bool with_keys)
+      : keys_(with_keys ? state.keyspace : Keyspace(), state.now_ms),
+        file_(state.libraries, state.now_ms) {}
+
+  // The next piece, which is empty only while the version is being found. REQUIRES: !complete()
+  std::string next(size_t bytes);
+  bool complete() const { return keys_.complete(); }
+
+ private:
+  RdbKeys keys_;
+  RdbFile file_;
 };
 
 }  // namespace coterie::state

@@ -18,6 +18,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 
@@ -48,6 +49,8 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
         args.size() == 1) {
       const auto request = decode_request<Rehearse>(Payload::copy_of(args[0]));
       reply.share(rehearse(request.value_or(Rehearse())));
+    } else if (definition.number == probe_group_number) {
+      reply_group_probe(*impl_, !args.empty(), reply);
     } else if (definition.number == number::key_usage && args.size() == 1) {
       GroupExecutor::tell_usage(*impl_, db, args[0], reply);
     } else {

@@ -6,6 +6,7 @@
 #include "coterie/base/assert.h"
 #include "coterie/base/coverage_mark.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/clients/rdb_transfer.h"
 
 namespace coterie::server {
 
@@ -95,7 +96,9 @@ void Client::flush() {
 }
 
 void Client::finish() {
-  if (ending_ && !pipeline_.waiting() && !outbox_.withholds()) closed_ = true;
+  if (ending_ && !pipeline_.waiting() && !outbox_.withholds() &&
+      (info_.rdb_transfer == nullptr || !info_.rdb_transfer->is_relayed()))
+    closed_ = true;
 }
 
 size_t Client::memory_bytes() const {

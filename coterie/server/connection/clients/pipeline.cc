@@ -198,8 +198,9 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
          Route::read);
 }
 
-uint64_t Pipeline::answer_later(node::Ticket ticket) {
+uint64_t Pipeline::answer_later(node::Ticket ticket, std::unique_ptr<ReplyPlan> plan) {
   const uint64_t sequence = owe_reply();
+  replies_.at(sequence).plan = std::move(plan);
   if (ticket != 0) expect(sequence, ticket, Route::none);
   barrier_ = true;
   return sequence;

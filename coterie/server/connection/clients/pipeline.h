@@ -129,7 +129,7 @@ class Pipeline {
   void answer(Reply reply);
   // Rule 4. The reply is that of the ticket. Without one, it will be given to Client::on_answer with
   // the number that is returned.
-  uint64_t answer_later(node::Ticket ticket = 0);
+  uint64_t answer_later(node::Ticket ticket = 0, std::unique_ptr<ReplyPlan> plan = nullptr);
   // The reply is that of the ticket, which may wait for ever, as WAIT does.
   void block_on(node::Ticket ticket);
   // The reply is that of the ticket, and later commands need not wait for it.

@@ -7,9 +7,12 @@
 #include <string>
 
 #include "coterie/base/payload.h"
+#include "coterie/server/node/messages/durability.h"
 #include "coterie/server/state/rdb_export.h"
 
 namespace coterie::server {
+
+class Client;
 
 struct RdbTransfer {
   // What the client has said with REPLCONF.
@@ -19,12 +22,22 @@ struct RdbTransfer {
 
   // Freezes the state. `seed`: any number that a client cannot foresee.
   void begin(const state::StateData& state, uint64_t seed);
-  bool under_way() const { return file_.has_value(); }
-  void abandon() { file_.reset(); }
-  // Never empty, so that the socket asks again. REQUIRES: under_way()
+  // In a sharded cluster the node brings each piece from the groups (Durability::read_backup).
+  void begin_relay(uint64_t seed);
+  bool under_way() const { return file_.has_value() || is_relayed_; }
+  bool is_relayed() const { return is_relayed_; }
+  void abandon() { file_.reset(), is_relayed_ = false; }
+  // Never empty, so that the socket asks again. REQUIRES: under_way() && !is_relayed()
   Payload next_piece();
+  // Asks the node for the next piece, unless it has been asked. REQUIRES: is_relayed()
+  void ask_for_piece(Client& client, node::Durability& node);
 
  private:
+  void draw_mark(uint64_t seed);
+  Payload framed(std::string piece, bool is_last);
+  void relay(Client& client, const Reply& answer);
+
+  bool is_relayed_ = false, has_asked_ = false;
   std::optional<state::RdbExport> file_;
   std::string mark_;
   bool announced_ = false;

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/clients/errors.h"
@@ -27,10 +28,27 @@ std::optional<node::BackupRequest> parse_backup_request(Words args) {
   using enum node::BackupRequest::Kind;
   if (args.size() == 1 && same_word(args[0], "next")) return {{.kind = next}};
   if (args.size() == 1 && same_word(args[0], "snapshot")) return {{.kind = snapshot}};
-  if (args.size() != 2 || !same_word(args[0], "log")) return std::nullopt;
-  const auto first = state::parse_integer(args[1]);
-  if (!first || *first < 0) return std::nullopt;
-  return {{.kind = log, .first = Index(static_cast<uint64_t>(*first))}};
+  if (same_word(args[0], "point") &&
+      (args.size() == 1 || (args.size() == 2 && same_word(args[1], "new"))))
+    return {{.kind = point, .is_new = args.size() == 2}};
+  const bool leaves_out =
+      args.size() > 2 && same_word(args[0], "snapshot") && same_word(args[1], "without");
+  std::vector<uint64_t> numbers;
+  for (const std::string_view word : args.subspan(leaves_out ? 2 : 1)) {
+    const int64_t number = state::parse_integer(word).value_or(-1);
+    if (number < 0) return std::nullopt;
+    numbers.push_back(static_cast<uint64_t>(number));
+  }
+  if (leaves_out)
+    return {{.kind = snapshot, .left_out = std::vector<GroupId>(numbers.begin(), numbers.end())}};
+  if (numbers.size() == 1 && same_word(args[0], "log"))
+    return {{.kind = log, .first = Index(numbers[0])}};
+  if (numbers.size() != 3 || !same_word(args[0], "grouplog") || numbers[1] == 0)
+    return std::nullopt;
+  return {{.kind = group_log,
+           .first = Index(numbers[1]),
+           .last = Index(numbers[2]),
+           .group = GroupId(numbers[0])}};
 }
 
 Outcome record_backup_time(LocalCall& call) {
@@ -63,6 +81,9 @@ Outcome run_coterie_backup(LocalCall& call) {
   }
   const auto request = parse_backup_request(args);
   if (!request) return call.refuse(syntax_error);
+  // The audit log records how a backup begins, and not each of its rounds.
+  if (request->kind > node::BackupRequest::Kind::next && !client.info().reads_backup)
+    return call.refuse("ERR this connection reads no backup: begin with COTERIE BACKUP LOG 0");
   if (client.pipeline().waiting()) return Outcome::held;
   const node::Ticket ticket = call.services.durability().read_backup(client.info().id, *request);
   if (ticket == 0) return call.refuse("CLUSTERDOWN not executed: this node is in no cluster yet");

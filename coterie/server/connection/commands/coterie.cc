@@ -70,7 +70,10 @@ Outcome run_coterie_resettime(LocalCall& call) {
 constexpr uint32_t shows_limits = flag_admin | flag_noscript | flag_loading | flag_stale;
 constexpr uint32_t changes_limits = shows_limits | flag_refused_in_multi | flag_audit_reserve;
 
-bool is_audited_backup(Words args) { return args.empty() || !same_word(args[0], "next"); }
+bool is_audited_backup(Words args) {
+  return args.empty() || (!same_word(args[0], "next") && !same_word(args[0], "point") &&
+                          !same_word(args[0], "grouplog"));
+}
 
 bool is_audited_member(Words args) {
   return !args.empty() && !same_word(args[0], "list") && !same_word(args.back(), "dryrun");
@@ -119,8 +122,8 @@ constexpr CommandDefinition coterie_subcommands[] = {
      .flags = flag_admin | flag_noscript | flag_refused_in_multi | flag_audit_reserve,
      .audit = state::Audit::with_arguments,
      .summary = "Read a snapshot or the log in pieces, or record a backup. For `coterie backup`.",
-     .arguments =
-         "SNAPSHOT | LOG <index> | NEXT | CONTINUOUS | RECORD (TAKEN | VERIFIED) <unix-time-ms>",
+     .arguments = "SNAPSHOT [WITHOUT <group> ...] | LOG <index> | POINT [NEW] | GROUPLOG <group> "
+                  "<first> <last> | NEXT | CONTINUOUS | RECORD (TAKEN | VERIFIED) <unix-time-ms>",
      .local = &local_backup},
     {.name = "coterie|backlog",
      .arity = 2,

@@ -47,17 +47,14 @@ Reply begin_export(Services& services, Client& client) {
     return reply_error(
         "NOPERM an RDB file holds all data: the user must be allowed to read every key with DUMP");
   }
-  if (transfer.wants_keys && state->data().shard != nullptr) {
-    return reply_error(
-        "ERR a sharded cluster makes no RDB file, because no node has all its keys: use `coterie "
-        "backup`, or SCAN and DUMP");
-  }
   if (state->keys_dropped()) return reply_error(node::loading_snapshot_error);
   if (transfer.wants_keys && !has_memory_for_export(services))
     return reply_error("TRYAGAIN this node is short of memory: wait, or ask another");
   if (transfer.wants_keys && receiver_of_keys(services) != nullptr)
     return reply_error("TRYAGAIN this node is already sending an RDB file: wait, or ask another");
-  transfer.begin(state->data(), services.process().random_bits().value_or(state->applied().value));
+  const uint64_t seed = services.process().random_bits().value_or(state->applied().value);
+  transfer.wants_keys && state->data().shard != nullptr ? transfer.begin_relay(seed)
+                                                        : transfer.begin(state->data(), seed);
   return {};
 }
 

@@ -1,5 +1,5 @@
-// Finds the continuous backups that read from any node of the cluster. Sharding would end them,
-// because the groups have no common log.
+// Finds the continuous backups that read from any node of the cluster. Below feature level 13,
+// sharding would end them. From then on none is reported.
 #pragma once
 
 #include <optional>

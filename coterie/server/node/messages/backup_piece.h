@@ -20,7 +20,7 @@ namespace coterie::node {
 // The code of the error that says that the log does not have the entry that was asked for.
 inline constexpr std::string_view no_log_error = "NOLOG";
 inline constexpr std::string_view sharded_cluster_has_no_log =
-    "the cluster is sharded, so each backup is a snapshot";
+    "the cluster is sharded, so it has no single log";
 inline constexpr std::string_view no_memory_for_backup_error =
     "TRYAGAIN a node was short of memory and has dropped its frozen copy: begin the backup again";
 
@@ -32,11 +32,23 @@ struct LogPosition {
   int64_t stamp_ms = 0;
 
   static LogPosition of(const Entry& entry);
+  bool operator==(const LogPosition&) const = default;
   bool is_same_entry(const LogPosition& other) const {
     return index == other.index && term == other.term &&
            (checksum == other.checksum || checksum == 0 || other.checksum == 0);
   }
 };
+
+// A place in the log of one group of a sharded cluster.
+struct GroupPosition {
+  GroupId group;
+  ClusterId identity = {};  // as in the shard map: a group that was recovered has another
+  LogPosition position = {};
+
+  bool operator==(const GroupPosition&) const = default;
+};
+// One moment of a sharded cluster: the control group, and then all groups that have slots.
+using Point = std::vector<GroupPosition>;
 
 struct BackupPiece {
   ClusterId cluster;
@@ -48,7 +60,9 @@ struct BackupPiece {
   uint64_t keys = 0;     // of the snapshot
   uint64_t digest = 0;   // of the snapshot, in its last piece: digest_for_backup()
   std::vector<StateDigest> digests;  // that the node has taken after these entries (state_checks.h)
-  bool sharded = false;  // it has no log to read, and its snapshot is as in backup_groups.h
+  bool sharded = false;     // each group has its own log, and a snapshot is as in backup_groups.h
+  bool has_points = false;  // it is sharded, and serves points and the logs of its groups
+  Point point = {};         // that was asked for, or of the snapshot in its first piece
 };
 
 // Reads the whole state, in the order in which a snapshot does.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
@@ -21,10 +22,25 @@ struct CopiesWanted {
 
 // Of a program that backs up the cluster (backup_readers.h).
 struct BackupRequest {
-  enum class Kind : uint8_t { snapshot, log, next };  // `next`: a further piece of either
+  enum class Kind : uint8_t {
+    snapshot,
+    log,
+    next,  // a further piece
+    // Only of a sharded cluster (shard/backups/cluster_backups.h).
+    point,
+    group_log,
+    rdb
+  };
   Kind kind = Kind::next;
   Index first = {};  // of the log; 0: the entry after the newest
+  Index last = {};   // these two: of a group_log
+  GroupId group = {};
+  bool is_new = false;  // a point has a higher index in the control group than any before
+  std::vector<GroupId> left_out = {};  // of a snapshot
 };
+
+// The reply with a piece of an RDB file is one of these bytes, and then the piece.
+inline constexpr char rdb_goes_on = '+', rdb_ends = '.';
 
 // What Durability::copies answers if no copy is known.
 inline Reply no_copies(bool synced) {

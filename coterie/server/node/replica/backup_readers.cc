@@ -61,6 +61,8 @@ void BackupReaders::submit(Ticket ticket, uint64_t id, const BackupRequest& requ
   const auto reject = [&](const std::string& error) {
     answers_.emplace_back(ticket, reply_error(error));
   };
+  if (request.kind > BackupRequest::Kind::next || !request.left_out.empty())
+    return reject("ERR this request is for a sharded cluster");
   if (request.kind != BackupRequest::Kind::next) {
     end(id);
     if (readers_.size() >= readers_max) return reject(too_many_error());
@@ -104,8 +106,48 @@ void BackupReaders::on_digest(const StateDigest& digest) {
   if (digests_.size() > digests_kept) digests_.pop_front();
 }
 
+void BackupReaders::keep_log_from(Index first) {
+  const Instant now = io_.now().monotonic;
+  while (!kept_.empty() && kept_.front().second <= now) kept_.pop_front();
+  while (!kept_.empty() && kept_.back().first >= first) kept_.pop_back();
+  kept_.emplace_back(first, now + idle_limit);
+}
+
+std::vector<StateDigest> BackupReaders::digests_between(Index first, Index end) const {
+  return {std::ranges::lower_bound(digests_, first, {}, &StateDigest::index),
+          std::ranges::lower_bound(digests_, end, {}, &StateDigest::index)};
+}
+
+void BackupReaders::read_entries(Index first, Index last,
+                                 const std::function<void(const Result<LogPiece>&)>& done) {
+  keep_log_from(first.previous());  // a reader may ask for its last entry again
+  last = std::min(last, state_.applied());
+  const size_t bytes_max = std::min<size_t>(backup_piece_bytes_max, piece_bytes_max_);
+  const auto finish = [this, first, done,
+                       alive = std::weak_ptr(alive_)](Result<std::vector<Entry>> read) {
+    if (alive.expired()) return;
+    io_.want_turn();
+    if (!read) return done(tl::unexpected(read.error()));
+    const Index end(first.value + read->size());
+    done(LogPiece{state_.applied(), *std::move(read), digests_between(first, end)});
+  };
+  if (first <= last && raft_.entry_at(first) == nullptr) {
+    if (first > raft_.durable_index() || !log_.recovered_is_durable())
+      return finish(fail(Fault::not_found, "the entry is not on the disk"));
+    return log_.read(first, std::min(last, raft_.durable_index()), bytes_max, finish);
+  }
+  std::vector<Entry> entries;
+  size_t bytes = 0;
+  for (Index next = first; next <= last && bytes < bytes_max; next = next.next())
+    bytes += entries.emplace_back(*raft_.entry_at(next)).bytes.size();
+  finish(std::move(entries));
+}
+
 Index BackupReaders::first_kept(Index needed) {
   Index first = needed;
+  for (const auto& [index, until] : kept_) {
+    if (io_.now().monotonic < until) first = std::min(first, index);
+  }
   for (const auto& [id, reader] : readers_) {
     if (reader->next && !COTERIE_MUTANT("backup-holds-no-log"))
       first = std::min(first, reader->next);
@@ -139,6 +181,7 @@ Instant BackupReaders::next_deadline() const {
 // False: the reader is refused. The control group must not pass for a whole sharded cluster.
 bool BackupReaders::begin(Reader& reader) {
   reader.piece.sharded = state_.data().shard != nullptr;
+  reader.piece.has_points = reader.piece.sharded && state_.has(Feature::sharded_backups);
   if (reader.piece.sharded && (reader.of_snapshot || reader.next)) {
     refuse(reader, reader.of_snapshot
                        ? "TRYAGAIN the cluster has just been sharded"
@@ -193,11 +236,7 @@ void BackupReaders::serve_log(Reader& reader) {
     reader.next = reader.next.next();
   }
   reader.piece.last = reader.next > goal;
-  reader.piece.digests.clear();
-  for (auto digest = std::ranges::lower_bound(digests_, first, {}, &StateDigest::index);
-       digest != digests_.end() && digest->index < reader.next; ++digest) {
-    reader.piece.digests.push_back(*digest);
-  }
+  reader.piece.digests = digests_between(first, reader.next);
   answer(reader, data);
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -21,6 +22,12 @@
 #include "coterie/server/raft/raft.h"
 
 namespace coterie::node {
+
+struct LogPiece {
+  Index applied;  // by the replica
+  std::vector<Entry> entries = {};
+  std::vector<StateDigest> digests = {};  // that belong to them
+};
 
 class BackupReaders {
  public:
@@ -42,6 +49,14 @@ class BackupReaders {
   void end(uint64_t reader);
   // Readers that are within a snapshot get no_memory_for_backup_error for their next piece.
   void drop_copies();
+
+  // For a sharded cluster, whose backup knows from a point how far to read. `done` gets one piece of
+  // the applied entries from `first` to `last`, perhaps at once, and never after the log is closed. An
+  // error: this replica does not have `first` any more. REQUIRES: first != 0
+  void read_entries(Index first, Index last,
+                    const std::function<void(const Result<LogPiece>&)>& done);
+  // For the idle_limit, as if a reader stood there.
+  void keep_log_from(Index first);
 
   void committed(const Entry& entry) { applied_bytes_ += entry.bytes.size(); }
   void on_digest(const StateDigest& digest);
@@ -65,6 +80,7 @@ class BackupReaders {
   void serve_snapshot(Reader& reader);
   void serve_log(Reader& reader);
   void read_disk(Reader& reader);
+  std::vector<StateDigest> digests_between(Index first, Index end) const;
   void answer(Reader& reader, std::span<const std::string_view> data);
   void refuse(Reader& reader, std::string_view error);
 
@@ -77,6 +93,8 @@ class BackupReaders {
   size_t piece_bytes_max_;
   std::map<uint64_t, std::unique_ptr<Reader>> readers_;
   std::deque<StateDigest> digests_;
+  std::deque<std::pair<Index, Instant>> kept_;  // from where and until when; both rise
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   uint64_t applied_bytes_ = 0;
   uint64_t wanted_round_ = 0;
   Index needed_before_;  // at the last compaction

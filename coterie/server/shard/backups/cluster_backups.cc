@@ -15,23 +15,44 @@ constexpr size_t group_piece_bytes = 512u << 10;
 }  // namespace
 
 ClusterBackups::ClusterBackups(Groups& groups, Coordinator& coordinator,
-                               const RouterOptions& options, size_t piece_bytes_max)
+                               const RouterOptions& options, size_t piece_bytes_max,
+                               GroupLogs::LogOf log_of)
     : groups_(groups),
       coordinator_(coordinator),
       options_(options),
-      copies_(groups, std::min(group_piece_bytes, piece_bytes_max)) {
+      copies_(groups, std::min(group_piece_bytes, piece_bytes_max)),
+      logs_(groups, std::move(log_of), options) {
   groups_.listen(Topic::backups,
                  [this](NodeId from, const Payload& bytes) { on_message(from, bytes); });
 }
 
-void ClusterBackups::begin(node::Ticket ticket, uint64_t id, ClusterId cluster) {
+std::string ClusterBackups::refusal_of(const node::BackupRequest& request) const {
+  using enum node::BackupRequest::Kind;
+  if ((request.kind != snapshot || !request.left_out.empty()) && !has_sharded_backups(groups_)) {
+    return "ERR a sharded cluster needs feature level 13 for this: upgrade all nodes, and do not "
+           "hold the level back";
+  }
+  for (const GroupId group : request.left_out) {
+    if (group == state::control_group || groups_.map()->find(group) == nullptr)
+      return fmt::format(
+          "ERR group {} is no data group of this sharded cluster: see `coterie shard list`", group);
+  }
+  const bool is_full =
+      request.kind != group_log && readers_.size() >= node::BackupReaders::readers_max;
+  return is_full ? node::BackupReaders::too_many_error() : "";
+}
+
+void ClusterBackups::begin(node::Ticket ticket, uint64_t id, const node::BackupRequest& request,
+                           ClusterId cluster) {
   end(id);
-  if (readers_.size() >= node::BackupReaders::readers_max) {
-    answers_.emplace_back(ticket, reply_error(node::BackupReaders::too_many_error()));
+  if (const std::string error = refusal_of(request); !error.empty()) {
+    answers_.emplace_back(ticket, reply_error(error));
     return;
   }
+  if (request.kind == node::BackupRequest::Kind::group_log) return logs_.read(ticket, request);
   Reader& reader = readers_[id];
-  reader.cut = std::make_unique<Cut>(groups_, coordinator_, copies_, options_);
+  reader.cut = std::make_unique<Cut>(groups_, coordinator_, copies_, options_, request);
+  reader.request = request;
   reader.about.cluster = cluster;
   reader.about.until_ms = groups_.now().wall.ms;
   reader.about.sharded = true;
@@ -47,8 +68,9 @@ void ClusterBackups::next(node::Ticket ticket, uint64_t id) {
 }
 
 void ClusterBackups::ask_holder(Reader& reader) {
-  send_copy_message(groups_, reader.cut->holders().at(reader.group).node,
-                    {CopyMessage::Kind::read, reader.cut->id(), reader.group, reader.pieces + 1});
+  send_copy_message(
+      groups_, reader.cut->holders().at(reader.group).node,
+      {CopyMessage::Kind::read, reader.cut->id(), reader.group, reader.pieces[reader.group] + 1});
   reader.ask_at = groups_.now().monotonic + options_.patience;
 }
 
@@ -67,46 +89,64 @@ void ClusterBackups::on_message(NodeId from, const Payload& bytes) {
                                         "begin the backup again",
                                         from, reader.group));
     }
-    if (message->kind == piece && message->number == reader.pieces + 1) on_piece(reader, *message);
+    if (message->kind == piece && message->number == reader.pieces[reader.group] + 1)
+      on_piece(reader, *message);
   }
 }
 
 void ClusterBackups::on_piece(Reader& reader, const CopyMessage& message) {
-  ++reader.pieces;
-  if (message.piece.last) {
-    const auto later = reader.cut->holders().upper_bound(reader.group);
-    reader.about.last = later == reader.cut->holders().end();
-    reader.pieces = 0;
-    if (reader.about.last) {
-      reader.cut.reset();
-    } else {
-      reader.group = later->first;
-    }
-  }
+  ++reader.pieces[reader.group];
+  const auto later = reader.cut->holders().upper_bound(reader.group);
+  const bool ends_pass = message.piece.last && later == reader.cut->holders().end();
+  if (message.piece.last) reader.group = ends_pass ? state::control_group : later->first;
+  reader.about.last = ends_pass && (!reader.file || reader.file->has_begun());
+  if (reader.about.last) reader.cut.reset();
+  if (reader.file) return on_rdb_piece(reader, message.piece, ends_pass);
   answer(reader, to_wire(message.piece).view());
 }
 
-// The position is the control group's. Its index rises with each cut, so it orders the backups.
-void ClusterBackups::send_list(Reader& reader) {
+void ClusterBackups::on_rdb_piece(Reader& reader, const node::GroupPiece& piece, bool ends_pass) {
+  state::RdbFile& file = *reader.file;
+  if (file.has_begun()) return answer(reader, file.add(piece.data.text(), ends_pass));
+  file.need_version(static_cast<uint16_t>(piece.digest));
+  answer(reader, ends_pass ? file.begin() : "");
+}
+
+// The position is the control group's, so its index orders the backups.
+void ClusterBackups::send_first(Reader& reader) {
+  using enum node::BackupRequest::Kind;
   const state::State& control = *groups_.local_state(state::control_group);
-  reader.about.position = {control.applied(), control.applied_term(), 0, reader.cut->time_ms()};
+  node::BackupPiece& about = reader.about;
   node::GroupList list;
-  list.groups.reserve(reader.cut->holders().size());
+  about.has_points = has_sharded_backups(groups_);
+  bool is_point = about.has_points && reader.request.left_out.empty();
+  const int64_t time_ms = reader.cut->time_ms();
   for (const auto& [group, holder] : reader.cut->holders()) {
     list.groups.push_back(group);
-    reader.about.keys += holder.keys;
+    about.keys += holder.keys;
+    about.point.push_back({group, holder.identity, holder.position});
+    is_point = is_point && holder.position.index;
   }
+  about.position = {control.applied(), control.applied_term()};
+  if (is_point) about.position = about.point.front().position;
+  if (!is_point) about.point.clear();
+  about.position.stamp_ms = time_ms;
   reader.group = list.groups.front();
-  answer(reader, std::string(node::groups_magic) + to_wire(list).text());
+  reader.ended = about.last = reader.request.kind == point;
+  if (reader.request.kind == rdb) reader.file.emplace(control.data().libraries, time_ms);
+  answer(reader, reader.request.kind == snapshot
+                     ? std::string(node::groups_magic) + to_wire(list).text()
+                     : "");
+  about.point.clear();
 }
 
 void ClusterBackups::drive(Reader& reader, Instant now) {
   if (reader.cut != nullptr) reader.cut->turn(now);
   if (!reader.group) {
     if (!reader.cut->failure().empty()) return refuse(reader, reader.cut->failure());
-    if (reader.cut->is_made()) send_list(reader);
+    if (reader.cut->is_made()) send_first(reader);
   } else if (reader.ticket == 0) {
-    reader.failed = reader.failed || now >= reader.deadline;
+    reader.ended = reader.ended || now >= reader.deadline;
   } else if (now >= reader.deadline) {
     refuse(reader, fmt::format("TRYAGAIN node {} does not send its frozen copy of group {}: begin "
                                "the backup again",
@@ -117,15 +157,16 @@ void ClusterBackups::drive(Reader& reader, Instant now) {
 }
 
 void ClusterBackups::turn() {
+  if (logs_.next_deadline() != Instant::never()) logs_.turn(groups_.now().monotonic);
   if (readers_.empty() && copies_.size() == 0) return;
   const Instant now = groups_.now().monotonic;
   copies_.turn(now);
   for (auto& [id, reader] : readers_) drive(reader, now);
-  std::erase_if(readers_, [](const auto& one) { return one.second.failed; });
+  std::erase_if(readers_, [](const auto& one) { return one.second.ended; });
 }
 
 Instant ClusterBackups::next_deadline() const {
-  Instant next = copies_.next_deadline();
+  Instant next = std::min(copies_.next_deadline(), logs_.next_deadline());
   for (const auto& [id, reader] : readers_) {
     next = std::min({next, reader.deadline, reader.ask_at});
     if (reader.cut != nullptr) next = std::min(next, reader.cut->next_deadline());
@@ -133,16 +174,23 @@ Instant ClusterBackups::next_deadline() const {
   return next;
 }
 
+std::vector<std::pair<node::Ticket, Reply>> ClusterBackups::take_answers() {
+  for (auto& answer : logs_.take_answers()) answers_.push_back(std::move(answer));
+  return std::exchange(answers_, {});
+}
+
 void ClusterBackups::answer(Reader& reader, std::string_view data) {
+  const char tag = reader.about.last ? node::rdb_ends : node::rdb_goes_on;
   answers_.emplace_back(std::exchange(reader.ticket, 0),
-                        node::reply_with_piece(reader.about, {&data, 1}));
+                        reader.file ? Payload::copy_of(tag + std::string(data))
+                                    : node::reply_with_piece(reader.about, {&data, 1}));
   reader.ask_at = Instant::never();
   reader.deadline = groups_.now().monotonic + node::BackupReaders::idle_limit;
 }
 
 void ClusterBackups::refuse(Reader& reader, std::string_view error) {
   answers_.emplace_back(std::exchange(reader.ticket, 0), reply_error(error));
-  reader.failed = true;
+  reader.ended = true;
   reader.deadline = {0};
 }
 

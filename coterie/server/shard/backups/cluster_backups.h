@@ -1,17 +1,19 @@
-// Serves snapshots of a sharded cluster to the programs that back it up. Each reader gets a cut (cut.h).
-// Its frozen copies then pass through this node, one group after the other and one piece for each
-// request, so nothing piles up here. The replies are those of node/replica/backup_readers.h, and their
-// data those of node/messages/backup_groups.h.
+// Serves the programs that back up or export a sharded cluster. A point is a cut (cut.h), and the logs
+// between two points come from group_logs.h. For a snapshot or an RDB file, the frozen copies of a cut
+// pass through this node, one group after the other and one piece for each request, so nothing piles up
+// here. The replies are those of node/messages/backup_piece.h, backup_groups.h and durability.h.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/shard/backups/cut.h"
+#include "coterie/server/shard/backups/group_logs.h"
 
 namespace coterie::shard {
 
@@ -19,35 +21,40 @@ class ClusterBackups {
  public:
   // `groups` and `coordinator` outlive it. No piece has much more than `piece_bytes_max`.
   ClusterBackups(Groups& groups, Coordinator& coordinator, const RouterOptions& options,
-                 size_t piece_bytes_max);
+                 size_t piece_bytes_max, GroupLogs::LogOf log_of);
 
-  // As Durability::read_backup for a snapshot and for its next piece, and as Durability::end_backup.
-  void begin(node::Ticket ticket, uint64_t reader, ClusterId cluster);
+  // As Durability::read_backup for a new request and for its next piece, and as Durability::end_backup.
+  void begin(node::Ticket ticket, uint64_t reader, const node::BackupRequest& request,
+             ClusterId cluster);
   void next(node::Ticket ticket, uint64_t reader);  // REQUIRES: serves(reader)
   void end(uint64_t reader) { readers_.erase(reader); }
   bool serves(uint64_t reader) const { return readers_.contains(reader); }
 
   void turn();
   Instant next_deadline() const;
-  std::vector<std::pair<node::Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<node::Ticket, Reply>> take_answers();
   size_t frozen_copies() const { return copies_.size(); }  // on this node, for any reader
 
  private:
   struct Reader {
     std::unique_ptr<Cut> cut;  // null: all pieces were sent
     node::BackupPiece about;
-    node::Ticket ticket = 0;  // of the request that waits; 0: none does
-    GroupId group;            // that is being read; 0: the cut is not made yet
-    uint64_t pieces = 0;      // of that group, that were sent
+    node::Ticket ticket = 0;             // of the request that waits; 0: none does
+    GroupId group;                       // that is being read; 0: the cut is not made yet
+    std::map<GroupId, uint64_t> pieces;  // that were sent
+    node::BackupRequest request;
+    std::optional<state::RdbFile> file;  // of an export
     Instant ask_at = Instant::never();
     Instant deadline = Instant::never();  // of the piece, or else of the reader's patience
-    bool failed = false;
+    bool ended = false;
   };
 
   void on_message(NodeId from, const Payload& bytes);
   void on_piece(Reader& reader, const CopyMessage& message);
   void drive(Reader& reader, Instant now);
-  void send_list(Reader& reader);
+  void send_first(Reader& reader);
+  void on_rdb_piece(Reader& reader, const node::GroupPiece& piece, bool ends_pass);
+  std::string refusal_of(const node::BackupRequest& request) const;
   void ask_holder(Reader& reader);
   void answer(Reader& reader, std::string_view data);
   void refuse(Reader& reader, std::string_view error);
@@ -56,6 +63,7 @@ class ClusterBackups {
   Coordinator& coordinator_;
   const RouterOptions options_;
   FrozenCopies copies_;
+  GroupLogs logs_;
   std::map<uint64_t, Reader> readers_;
   std::vector<std::pair<node::Ticket, Reply>> answers_;
 };

@@ -1,31 +1,41 @@
-// A Cut gets frozen copies of all groups that together are one moment of the cluster. It is a transaction
-// that locks everything, has one replica of each group freeze its state, and commits. So no other
-// transaction is half applied in the copies, and no slot is in two of them or in none. Other commands wait
-// meanwhile, for a few commits.
+// A Cut finds a place in the log of each group, such that these places are one moment of the cluster: no
+// transaction is half applied there, and no slot is in two groups or in none.
+//
+// It first probes the groups, so that it locks none while another is down. If two probes in a row find
+// the same places and no lock, they are a cut. Otherwise it locks everything, and probes once more. For a
+// snapshot or an export, one replica of each group freezes its state under those locks instead.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
+#include "coterie/server/node/messages/durability.h"
 #include "coterie/server/shard/backups/frozen_copies.h"
 #include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/shard/router/probes.h"
 #include "coterie/server/shard/router/routing.h"
 
 namespace coterie::shard {
 
+// Whether all nodes know probes, points, the logs of groups and exports.
+bool has_sharded_backups(const Groups& groups);
+
 class Cut {
  public:
   struct Holder {
-    NodeId node;
+    NodeId node;  // that has the frozen copy
     bool has_frozen = false;
     uint64_t keys = 0;
+    node::LogPosition position = {};  // not known below level 13
+    ClusterId identity = {};
   };
 
-  // `own`: this node's copies. All four outlive it. REQUIRES: groups.map() != nullptr
+  // `own`: this node's copies. The first three outlive it. `request`: for a snapshot, a point or an RDB
+  // file. REQUIRES: groups.map() != nullptr; has_sharded_backups() unless it is for a whole snapshot
   Cut(Groups& groups, Coordinator& coordinator, const FrozenCopies& own,
-      const RouterOptions& options);
+      const RouterOptions& options, node::BackupRequest request);
   ~Cut();  // releases the copies
   Cut(const Cut&) = delete;
   Cut& operator=(const Cut&) = delete;
@@ -43,32 +53,57 @@ class Cut {
   int64_t time_ms() const { return time_ms_; }
 
  private:
-  enum class Stage : uint8_t { pausing, locking, freezing, committing, made, failed };
+  enum class Stage : uint8_t {
+    pausing,
+    probing,
+    locking,
+    confirming,
+    freezing,
+    committing,
+    made,
+    failed
+  };
 
-  void lock();
-  void on_locked(const Attempt::LockResult& result);
+  void begin();
+  void probe(void (Cut::*next)(const Probes::Answers&));
+  void on_first_probes(const Probes::Answers& probes);
+  void on_second_probes(const Probes::Answers& probes);
+  void lock(const Probes::Answers& probes);
+  void on_locked(const Attempt::LockResult& result, state::SlotSet slots);
+  void on_confirmed(const Probes::Answers& probes);
+  void make_point(const Probes::Answers& probes);
   void freeze();
   void commit();
   void restart(GroupId obstacle, Duration pause);
   void tell_holders(CopyMessage::Kind kind);
   void enter(Stage stage, Duration time);
+  bool is_point() const { return request_.kind == node::BackupRequest::Kind::point; }
+  Duration bearable_wait() const;
 
   Groups& groups_;
   Coordinator& coordinator_;
   const FrozenCopies& own_;
+  const node::BackupRequest request_;
   const Duration patience_;
-  const Instant deadline_;
+  const Instant began_, deadline_;
   Stage stage_ = Stage::pausing;
   Instant due_at_;      // of the stage's next step
   Instant give_up_at_;  // of freezing
   bool waits_ = false;  // for its locks
   GroupId obstacle_;    // the group that it has waited for last
   Instant obstacle_since_;
+  Probes probes_{groups_};
+  Probes::Answers first_probes_;
+  Instant probed_at_;
+  Duration round_trip_;                                 // of the last probes
+  std::map<state::TransactionId, Instant> first_seen_;  // the transactions that hold locks
+  state::SlotSet unlocked_;  // left out, or held by a transaction in doubt
   std::unique_ptr<Attempt> attempt_;
   state::TransactionId id_;
   std::map<GroupId, Holder> holders_;
   int64_t time_ms_ = 0;
   std::string failure_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace coterie::shard

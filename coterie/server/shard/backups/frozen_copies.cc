@@ -28,7 +28,12 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
   if (request.kind == freeze && !copies_.contains(key) && can_freeze(request.group, request.cut)) {
     const state::State& state = *groups_.local_state(request.group);
     Copy& copy = copies_[key];
-    copy.source.emplace(state);
+    if (request.for_rdb) {
+      copy.rdb.emplace(state.data().keyspace, state.now_ms());
+    } else {
+      copy.source.emplace(state);
+    }
+    copy.position = {state.applied(), state.applied_term(), 0, state.now_ms()};
     copy.pace = groups_.add_frozen_copy(request.group);
     copy.keys = state.keys();
     copy.newest.group = request.group;
@@ -41,9 +46,11 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
   Copy& copy = found->second;
   copy.asked_at = groups_.now().monotonic;
   if (request.kind == freeze)
-    send_copy_message(groups_, from, {frozen, request.cut, request.group, copy.keys});
+    send_copy_message(groups_, from,
+                      {frozen, request.cut, request.group, copy.keys, {}, copy.position});
   if (request.kind != read) return;
-  if (!copy.source) return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
+  if (!copy.source && !copy.rdb)
+    return send_copy_message(groups_, from, {lost, request.cut, request.group, 1});
   if (request.number == copy.pieces + 1) make_piece(copy);
   if (request.number == copy.pieces)
     send_copy_message(groups_, from, {piece, request.cut, request.group, copy.pieces, copy.newest});
@@ -51,9 +58,19 @@ void FrozenCopies::serve(NodeId from, const CopyMessage& request) {
 
 void FrozenCopies::make_piece(Copy& copy) const {
   ++copy.pieces;
-  copy.newest.data = copy.source->next(piece_bytes_);
-  copy.newest.digest = copy.source->digest();
-  copy.newest.last = copy.source->is_read();
+  if (copy.source) {
+    copy.newest.data = copy.source->next(piece_bytes_);
+    copy.newest.digest = copy.source->digest();
+    copy.newest.last = copy.source->is_read();
+  } else if (!copy.rdb->version()) {
+    copy.rdb->seek_version(piece_bytes_);
+    copy.newest.digest = copy.rdb->version().value_or(0);
+    copy.newest.last = copy.rdb->version().has_value();
+    return;
+  } else {
+    copy.newest.data = Payload::copy_of(copy.rdb->next(piece_bytes_));
+    copy.newest.last = copy.rdb->complete();
+  }
   if (copy.newest.last) copy.pace.reset();
   // The groups are read one after the other, so those that wait for their turn share the progress.
   const auto unread =
@@ -70,7 +87,9 @@ void FrozenCopies::turn(Instant now) {
       COTERIE_MUTANT("shard-backup-ignores-pressure"))
     return;
   for (auto& [key, copy] : copies_) {
-    if (std::exchange(copy.pace, nullptr) != nullptr) copy.source.reset();
+    if (std::exchange(copy.pace, nullptr) == nullptr) continue;
+    copy.source.reset();
+    copy.rdb.reset();
   }
 }
 

@@ -11,6 +11,7 @@
 #include "coterie/server/node/messages/backup_groups.h"
 #include "coterie/server/node/messages/backup_piece.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/state/rdb_export.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -32,6 +33,10 @@ struct CopyMessage {
   // Of the piece, from 1 on. For `frozen` the count of keys, and for `lost` 1 if memory was short.
   uint64_t number = 0;
   node::GroupPiece piece = {};
+  node::LogPosition position = {};  // for `frozen`
+  // For `freeze`. The copy is then read twice: first its pieces are empty, and the last of these has the
+  // version of RDB as its digest. The further ones hold the keys.
+  bool for_rdb = false;
 };
 
 void send_copy_message(Groups& groups, NodeId to, const CopyMessage& message);
@@ -52,8 +57,10 @@ class FrozenCopies {
 
  private:
   struct Copy {
-    std::optional<node::BackupCopy> source;  // none: it was dropped for its memory
-    node::ApplyPace::Handle pace;            // until it is read or dropped
+    std::optional<node::BackupCopy> source;  // none of these two: it was dropped for its memory
+    std::optional<state::RdbKeys> rdb;
+    node::LogPosition position;
+    node::ApplyPace::Handle pace;  // until it is read or dropped
     uint64_t keys = 0;
     uint64_t pieces = 0;  // that were made
     node::GroupPiece newest;

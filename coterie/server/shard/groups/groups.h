@@ -40,7 +40,16 @@ struct GroupRead {
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.
-enum class Topic : uint8_t { transactions, placement, moves, clients, backups, disks, copies };
+enum class Topic : uint8_t {
+  transactions,
+  placement,
+  moves,
+  clients,
+  backups,
+  disks,
+  copies,
+  logs
+};
 
 // While disks are slow, time limits grow by so many syncs. A commit can wait for an earlier write and
 // for a new segment. A request can also wait for an election, the new leader's first entry and a session.

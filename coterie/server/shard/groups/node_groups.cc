@@ -324,10 +324,15 @@ node::MemoryPressure NodeGroups::memory_pressure() const {
   return replica == nullptr ? node::MemoryPressure::none : replica->pressure();
 }
 
+node::Replica* NodeGroups::replica_of(GroupId group) {
+  if (find(group) == nullptr) return nullptr;
+  return group == state::control_group ? control_.replica() : replicas_.find(group)->replica();
+}
+
 node::ApplyPace::Handle NodeGroups::add_frozen_copy(GroupId group) {
-  node::Replica* replica =
-      group == state::control_group ? control_.replica() : replicas_.find(group)->replica();
-  return replica->apply_pace().add_copy();
+  node::Replica& replica = *replica_of(group);
+  replica.backup_readers().keep_log_from(replica.state().applied());
+  return replica.apply_pace().add_copy();
 }
 
 std::vector<GroupId> NodeGroups::led_here() const {

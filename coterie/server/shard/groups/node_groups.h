@@ -62,6 +62,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
 
   // Of a data group or the control group. nullptr: this node has no replica of it.
   const node::Group* find(GroupId group) const;
+  node::Replica* replica_of(GroupId group);  // likewise
   const node::ControlGroup& control() const { return control_; }
   const Replicas& replicas() const { return replicas_; }
 

@@ -3,6 +3,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/script/characters.h"
+#include "coterie/server/state/sharding/group_probe.h"
 
 namespace coterie::state {
 
@@ -39,7 +40,9 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse || command.number == number::trial) return std::nullopt;
+  if (command.number == number::rehearse || command.number == number::trial ||
+      command.number == probe_group_number)
+    return std::nullopt;
   Scope scope;
   scope.assign(table, command, args);
   Refusal refusal = obstacle_to(state, scope, false).refusal;

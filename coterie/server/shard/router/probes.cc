@@ -1,0 +1,42 @@
+// See probes.h.
+#include "coterie/server/shard/router/probes.h"
+
+#include <utility>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/state.h"
+
+namespace coterie::shard {
+
+void Probes::ask(const std::set<GroupId>& asked, bool with_slots,
+                 std::function<void(Answers)> done) {
+  static constexpr std::string_view argument[] = {"slots"};
+  const GroupRead read{.command = state::command_by_number(state::probe_group_number),
+                       .args = std::span(argument).first(with_slots ? 1 : 0)};
+  round_ = std::make_shared<Round>(Round{asked, std::move(done)});
+  for (const GroupId group : asked) {
+    const auto take = [this, group, with_slots, weak = std::weak_ptr(round_)](const Reply& reply) {
+      const std::shared_ptr<Round> round = weak.lock();
+      if (round == nullptr || !round->done) return;
+      std::optional<state::GroupProbe> probe = state::decode_group_probe(reply);
+      if (probe) {
+        // This node's own replica may have served the read in the middle of an entry.
+        if (group == state::control_group)
+          probe = state::probe_group(groups_.local_state(group)->data(), with_slots);
+        round->answers.emplace(group, *std::move(probe));
+        round->missing.erase(group);
+        if (!round->missing.empty()) return;
+      } else {
+        round->missing = {group};
+      }
+      std::exchange(round->done, nullptr)(std::move(round->answers));
+    };
+    groups_.read(group, read, take);
+  }
+}
+
+GroupId Probes::missing() const {
+  return round_ == nullptr || round_->missing.empty() ? GroupId() : *round_->missing.begin();
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,72 @@
+// See group_probe.h.
+#include "coterie/server/state/sharding/group_probe.h"
+
+#include <algorithm>
+
+#include "coterie/base/codec.h"
+#include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::state {
+
+namespace {
+
+constexpr CommandDefinition probe_definitions[] = {
+    {.number = probe_group_number,
+     .name = "probe-group",
+     .arity = -1,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::sharded_backups),
+     .group = "internal",
+     .summary = "How far a group's log goes, who holds locks in it, and how much it stores.",
+     .arguments = "[slots]"},
+};
+
+SlotRanges slots_with_locks(const LockSet& locks) {
+  SlotSet set = slot_set_of(locks.slots);
+  for (const LockName name : locks.names) {
+    if (name >> 48 < slots) set.set(name >> 48);
+  }
+  return ranges_of(set);
+}
+
+}  // namespace
+
+bool GroupProbe::is_locked_by(const TransactionId& id) const {
+  return std::ranges::count(holders, id, &Holder::id) > 0;
+}
+
+GroupProbe probe_group(const StateData& state, bool with_slots) {
+  GroupProbe probe{state.applied, state.applied_term, state.now_ms};
+  if (state.shard == nullptr) return probe;
+  probe.catalog = state.shard->catalog_version;
+  probe.owned = ranges_of(state.shard->owned);
+  for (const auto& [id, transaction] : state.shard->locks.all()) {
+    if (transaction.stage == GroupTransaction::Stage::waiting ||
+        transaction.stage == GroupTransaction::Stage::committed)
+      continue;
+    probe.holders.push_back({id, with_slots ? slots_with_locks(transaction.locks) : SlotRanges()});
+  }
+  for (uint8_t db = 0; db < databases; ++db) probe.keys += state.keyspace.size(db, state.now_ms);
+  probe.used_bytes = counted_bytes(state);
+  probe.limit_bytes = data_limit_bytes(state);
+  probe.shared = state.current_import == nullptr || state.current_import->shared;
+  return probe;
+}
+
+void reply_group_probe(const StateData& state, bool with_slots, ReplyBuilder& reply) {
+  reply.bulk(to_wire(probe_group(state, with_slots)).view());
+}
+
+std::optional<GroupProbe> decode_group_probe(const Reply& reply) {
+  const size_t first = reply.view().find('\n') + 1;
+  if (!reply.view().starts_with('$') || first + 2 > reply.size()) return std::nullopt;
+  Result<GroupProbe> probe = from_wire<GroupProbe>(reply.slice(first, reply.size() - first - 2));
+  return probe ? std::optional(*std::move(probe)) : std::nullopt;
+}
+
+std::span<const CommandDefinition> probe_commands() { return probe_definitions; }
+
+}  // namespace coterie::state
