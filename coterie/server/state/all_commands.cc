@@ -7,6 +7,7 @@
 #include "coterie/server/state/commands/json/definitions.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/group_probe.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/time_reset.h"
 
 namespace coterie::state {
@@ -57,6 +58,7 @@ const CommandTable& command_table() {
                                         dump_commands(),
                                         object_commands(),
                                         memory_commands(),
+                                        prefix_commands(),
                                         backup_commands(),
                                         probe_commands(),
                                         time_reset_commands(),

@@ -29,6 +29,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
 #include "coterie/server/state/format/offers.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/slot_keys.h"
@@ -309,6 +310,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       const Result<bool> before = state_.settings.drains.change(args);
       return before ? reply.integer(*before ? 1 : 0) : reply.error(before.error().message);
     }
+    case change_prefixes_number:
+      return change_prefixes(state_, args, reply);
     case record_backup_number:
       return record_backup(state_, args, reply);
     case ask_time_reset_number:

@@ -44,6 +44,7 @@ void GroupExecutor::run_open_view_step(const OpenViewStep& step) {
   auto& shares = shard_for_write(state_).view_shares;
   std::erase_if(shares, [&](const auto& one) { return find_view(state_, one.first) == nullptr; });
   shares[step.id] = step.shares;
+  shares[step.id].front().prefix_rules = encode_prefix_rules(state_.keyspace.prefix_rules());
 }
 
 void GroupExecutor::run_renew_view_step(const RenewViewStep& step) {

@@ -146,6 +146,8 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
     locked.no_room = room_refusal(state_, lock);
   }
   locked.fetched = fetch(state_, lock.keys, lock.fetch_bytes, state_.now_ms);
+  if ((lock.all || !lock.names.empty()) && state_.has(Feature::prefix_rules))
+    locked.prefix_rules = version_of(state_.keyspace.prefix_rules()) + 1;
   if (lock.all) locked.owned = ranges_of(shard.owned);
   return encode_answer(locked);
 }

@@ -10,6 +10,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/after_loss.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -101,6 +102,9 @@ Reply GroupExecutor::run_step(const Step& step) {
     shard_for_write(state_).data_groups = arriving->data_groups;
     share_maxmemory(state_);
     shard_for_write(state_).slots_arrived = state_.revision = state_.revision.next();
+  } else if (const auto* rehash = std::get_if<RehashStep>(&step)) {
+    apply_rehash(state_, *rehash);
+    slots_left_ = !rehash->from.empty();
   } else if (const auto* rules = std::get_if<FeedRulesStep>(&step)) {
     run_feed_rules_step(*rules);
   } else if (const auto* collected = std::get_if<AppendStep>(&step)) {

@@ -19,6 +19,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/group_probe.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 
@@ -247,6 +248,7 @@ uint64_t State::digest() const {
   add_import_to(digest, *impl_);
   add_feeds_to(digest, *impl_);
   add_views_to(digest, *impl_);
+  add_prefixes_to(digest, *impl_);
   add_shard_state_to(digest, *impl_);
   impl_->subscribers.add_to(digest);
   if (impl_->scripts.size() + impl_->libraries.size() > 0) {

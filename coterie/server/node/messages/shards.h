@@ -74,14 +74,25 @@ struct ShardWork {
 
 // What an operator asks for with COTERIE SHARD.
 struct ShardChange {
-  enum class Kind : uint8_t { add, remove, rebalance, move, set, pin, unpin, vacate };
+  enum class Kind : uint8_t {
+    add,
+    remove,
+    rebalance,
+    move,
+    set,
+    pin,
+    unpin,
+    vacate,
+    add_prefix,
+    drop_prefix
+  };
   Kind kind = Kind::add;
   uint64_t count = 1;     // add
   bool in_total = false;  // add: `count` includes those that are there, of the same `pinned_only`
   GroupId group = {};     // remove, move, pin and set; for set, 0 means the whole cluster
   NodeId node = {};       // vacate
   state::SlotRange slots = {};  // move
-  std::string tag = {};         // pin and unpin; without braces
+  std::string tag = {};         // pin and unpin, without braces; or the prefix
   // For add and set. None: the default, or as it is.
   std::optional<uint8_t> copies = {};
   std::optional<std::vector<std::string>> zones = {};
@@ -93,6 +104,9 @@ struct ShardChange {
   std::string words = {};     // for ShardMap::cause
   bool accepts_loss = false;  // remove: the group has no copy left, and its keys are given up
 };
+
+// How often the clients of all nodes have named keys of a slot lately, in a second. By slot; or empty.
+using SlotLoads = std::vector<double>;
 
 struct ShardHealth;  // shard_health.h
 
@@ -107,6 +121,7 @@ class Shards {
   virtual GroupStatus group_status(GroupId group) const = 0;
   // Looks at all nodes and all slots: for commands of operators and for metrics.
   virtual ShardWork work() const = 0;
+  virtual SlotLoads loads() const { return {}; }  // likewise
   // Likewise. nullptr: it is not sharded.
   virtual std::shared_ptr<const ShardHealth> health() const { return nullptr; }
 

@@ -55,6 +55,8 @@ DiskUse use_of_step(const state::Step& step) {
     return result->record.empty() ? DiskUse::deletion : DiskUse::growth;
   if (const auto* rules = std::get_if<state::FeedRulesStep>(&step))
     return rules->drops ? DiskUse::deletion : DiskUse::growth;
+  if (const auto* rehash = std::get_if<state::RehashStep>(&step))
+    return rehash->import == 0 ? DiskUse::deletion : DiskUse::growth;
   const bool adds = std::holds_alternative<state::AdoptStep>(step) ||
                     std::holds_alternative<state::AppendStep>(step);
   return adds ? DiskUse::growth : DiskUse::deletion;

@@ -48,7 +48,8 @@ enum class Topic : uint8_t {
   backups,
   disks,
   copies,
-  logs
+  logs,
+  loads
 };
 
 // While disks are slow, time limits grow by so many syncs. A commit can wait for an earlier write and

@@ -35,8 +35,10 @@ ViewRoute route_to_view(const Groups& groups, const Request& request) {
     route.position = is_valid ? static_cast<size_t>(position) : 0;
     cursor = is_valid ? cursor.substr(slash + 1) : "";  // which the group refuses
   }
+  const auto rules = is_scan ? nullptr : state::decode_prefix_rules(shares->front().prefix_rules);
   for (size_t i = 0; !is_scan && i < shares->size(); ++i) {
-    if (state::slot_set_of((*shares)[i].slots)[state::key_slot(args[1])]) route.position = i;
+    if (state::has_slot((*shares)[i].slots, state::slot_under(rules.get(), args[1])))
+      route.position = i;
   }
   route.group = (*shares)[route.position].group;
   if (!is_scan && COTERIE_MUTANT("shard-view-follows-the-map"))

@@ -184,12 +184,42 @@ class KeysReply final : public LargeReply {
 
 void keys(Execution& x) { x.reply_large<KeysReply>(x); }
 
-// The first slot behind the cursor that belongs to another group. The next call goes there.
-unsigned end_of_scan(Execution& x, uint64_t cursor) {
+// The first slot from this one on that belongs to another group. The next call goes there.
+unsigned end_of_scan(Execution& x, uint64_t slot) {
   if (x.context().state == nullptr || x.state().shard == nullptr) return slots;
-  uint64_t end = decode_cursor(cursor, cursor_form).slot;
-  while (end < slots && x.state().shard->owned[static_cast<size_t>(end)]) ++end;
-  return static_cast<unsigned>(std::min<uint64_t>(end, slots));
+  while (slot < slots && x.state().shard->owned[static_cast<size_t>(slot)]) ++slot;
+  return static_cast<unsigned>(std::min<uint64_t>(slot, slots));
+}
+
+// This one and the next return the cursor to go on from.
+uint64_t scan_from(Execution& x, uint64_t cursor, const CursorForm& form,
+                   const ScanOptions& options, std::vector<std::string_view>& found) {
+  const unsigned end = end_of_scan(x, decode_cursor(cursor, form).slot);
+  const auto take = [&](const Record& record) {
+    if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
+    if (options.type && !same_word(*options.type, type_name(record.value.type()))) return;
+    if (options.pattern && !glob_matches(*options.pattern, record.key())) return;
+    found.push_back(record.key());
+  };
+  const uint64_t next = x.keyspace().scan(x.db(), cursor, options.count, x.now_ms(), take, form);
+  const bool leaves_group = end < slots && (next == 0 || decode_cursor(next, form).slot >= end);
+  return leaves_group ? encode_cursor({end, 0}, form) : next;
+}
+
+uint64_t scan_under_rules(Execution& x, uint64_t cursor, const ScanOptions& options,
+                          std::vector<std::string_view>& found) {
+  const PrefixRules* rules = x.keyspace().prefix_rules().get();
+  const uint64_t moves = rules != nullptr ? rules->scan_epoch : 0;
+  std::optional<StampedCursor> from =
+      x.has(Feature::prefix_rules) ? decode_stamped(cursor) : std::nullopt;
+  if ((moves == 0 && !from) || COTERIE_MUTANT("shard-scan-misses-rehash"))
+    return scan_from(x, cursor, cursor_form, options, found);
+  const StampedCursor start{.epoch = moves % StampedCursor::epochs};
+  if (cursor == 0) from = start;
+  if (!from || from->epoch != start.epoch) return encode_stamped(start);
+  const CursorForm& form = StampedCursor::form;
+  const uint64_t next = scan_from(x, encode_cursor(from->place, form), form, options, found);
+  return next == 0 ? 0 : encode_stamped({decode_cursor(next, form), start.epoch});
 }
 
 void scan(Execution& x) {
@@ -200,17 +230,9 @@ void scan(Execution& x) {
   const bool long_cursors = !x.has(Feature::short_cursors);
   if (!long_cursors && may_be_rounded(*cursor)) return x.reply().error(errors::rounded_cursor);
   std::vector<std::string_view> found;
-  const unsigned end = end_of_scan(x, *cursor);
-  const auto take = [&](const Record& record) {
-    if (end < slots && x.keyspace().slot_of(record.key()) >= end) return;
-    if (options->type && !same_word(*options->type, type_name(record.value.type()))) return;
-    if (options->pattern && !glob_matches(*options->pattern, record.key())) return;
-    found.push_back(record.key());
-  };
-  uint64_t next = x.keyspace().scan(x.db(), *cursor, options->count, x.now_ms(), take,
-                                    long_cursors ? cursor_form_of_level_1 : cursor_form);
-  if (end < slots && (next == 0 || decode_cursor(next, cursor_form).slot >= end))
-    next = encode_cursor({end, 0}, cursor_form);
+  const uint64_t next = long_cursors
+                            ? scan_from(x, *cursor, cursor_form_of_level_1, *options, found)
+                            : scan_under_rules(x, *cursor, *options, found);
   x.reply().array(2);
   x.reply().bulk(std::to_string(next));
   x.reply().array(found.size());

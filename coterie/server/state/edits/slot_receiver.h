@@ -24,7 +24,10 @@ uint64_t digest_of_keys(uint64_t keys, uint64_t sum);  // below 2^63
 
 class SlotReceiver {
  public:
-  explicit SlotReceiver(const std::bitset<slots>& expected) : slots_(expected) {}
+  explicit SlotReceiver(const std::bitset<slots>& expected, const SharedPrefixRules& rules = {})
+      : slots_(expected) {
+    keyspace_.set_prefix_rules(rules);
+  }
 
   // False: an edit is malformed, and the receiver is of no further use. The keys count as used at `now_ms`.
   bool take(std::string_view bytes, int64_t now_ms);

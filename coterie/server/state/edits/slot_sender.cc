@@ -40,6 +40,20 @@ SlotSender::SlotSender(const std::bitset<slots>& sent) {
   }
 }
 
+SlotSender::SlotSender(const Rehash& rehash) : SlotSender(rehash.from) { rehash_ = rehash; }
+
+Keyspace::SlotTable SlotSender::frozen_table(const Keyspace& keyspace, uint8_t db,
+                                             uint16_t slot) const {
+  Keyspace::SlotTable table;
+  if (rehash_) {
+    rehash_->visit_keys(keyspace, db, slot,
+                        [&](const SharedRecord& record) { table.insert(record); });
+  } else if (const auto* whole = keyspace.slot_table(db, slot)) {
+    table = *whole;
+  }
+  return table;
+}
+
 void SlotSender::begin_round(const Keyspace& keyspace) {
   COTERIE_ASSERT(round_ended());
   std::vector<Table> sent = std::exchange(tables_, {});
@@ -51,7 +65,7 @@ void SlotSender::begin_round(const Keyspace& keyspace) {
       Table table{db, slot};
       if (old != sent.end() && old->db == db && old->slot == slot)
         table.before = std::move(old++->after);
-      if (const auto* now = keyspace.slot_table(db, slot)) table.after = *now;
+      table.after = frozen_table(keyspace, db, slot);
       if (keyspace.records(db) == 0 && COTERIE_MUTANT("shard-move-misses-flush"))
         table.after = table.before;
       keys_ += table.after.size();

@@ -7,17 +7,21 @@
 #include <bitset>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "coterie/server/state/edits/tree_changes.h"
 #include "coterie/server/state/edits/value_edits.h"
 #include "coterie/server/state/keyspace/keyspace.h"
+#include "coterie/server/state/keyspace/rehash.h"
 
 namespace coterie::state {
 
 class SlotSender {
  public:
   explicit SlotSender(const std::bitset<slots>& sent);
+  // Sends only the keys that get another slot. Each round then begins with a search for them.
+  explicit SlotSender(const Rehash& rehash);
 
   // Costs a reference for each slot that has keys. REQUIRES: round_ended()
   void begin_round(const Keyspace& keyspace);
@@ -39,9 +43,11 @@ class SlotSender {
     Keyspace::SlotTable before = {}, after = {};
   };
 
+  Keyspace::SlotTable frozen_table(const Keyspace& keyspace, uint8_t db, uint16_t slot) const;
   bool write(EditWriter& out);
   bool write_key(EditWriter& out, uint8_t db, const SharedRecord* old, const SharedRecord* now);
 
+  std::optional<Rehash> rehash_;
   std::vector<uint16_t> slots_;  // ascending
   std::vector<Table> tables_;    // in the order of database and slot
   size_t next_table_ = 0;

@@ -33,11 +33,16 @@ struct ObservedCall {
   const CommandDefinition& command;
   uint8_t db = 0;
   std::span<const std::string_view> args;
+  // Of the request and its reply on the wire, if another node has executed it and has measured them.
+  uint64_t traffic_bytes = 0;
   // The observer's own.
   ObservedCall* outer = nullptr;
   Instant since = {};
   Duration spent = {};
 };
+
+// The size of the request as a client sends it, and of this reply.
+uint64_t traffic_bytes_of(const ObservedCall& call, std::string_view reply);
 
 class Observer {
  public:

@@ -52,6 +52,7 @@ enum class FrameKind : uint8_t {
   views = 91,           // the leases of the open views
   shard = 100,          // the group's slots, its locks, and the map of the control group
   slot_import = 101,    // slots that are arriving from another group
+  prefixes = 105,       // the prefix rules, if there have ever been any
   offer = 110,          // the offer that the waiter in the next frame has
   end = 255,            // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };

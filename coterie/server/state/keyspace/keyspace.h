@@ -16,6 +16,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -40,6 +41,7 @@
 namespace coterie::state {
 
 class PrefixMeter;  // prefix_meter.h
+struct Rehash;      // rehash.h
 
 // A table has 12 bytes for each key: the upper half of its hash, and the reference to its record.
 struct RecordTraits {
@@ -151,6 +153,9 @@ class Keyspace {
   static constexpr uint64_t crowded_keys = 16'384;
   void take_slots(const Keyspace& arrived);
   void drop_slots(std::span<const uint16_t> dropped);  // their memory is freed later
+  // Goes on to the next prefix rules. A key whose new slot is not among `kept` is dropped.
+  void rehash(const Rehash& rehash, const std::bitset<slots>& kept);
+  void take_keys(const Keyspace& arrived);  // one by one, into slots that may have others
   // The watcher belongs to this object: no copy or assignment passes it on. nullptr: none.
   void watch_by(KeyspaceWatcher* watcher) { watcher_ = watcher; }
 

@@ -8,6 +8,7 @@
 #include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/keyspace/keyspace_pages.h"
 #include "coterie/server/state/keyspace/prefix_meter.h"
+#include "coterie/server/state/keyspace/rehash.h"
 
 namespace coterie::state {
 
@@ -33,12 +34,51 @@ bool free_last_table(void* garbage) {
   return true;
 }
 
+void put_copy_of(Keyspace& keyspace, uint8_t db, const Record& record) {
+  const Record* stored = nullptr;
+  keyspace.put(db, KeyPlace(record.key()), record.value, record.revision, record.deadline_ms(),
+               &stored);
+  stored->usage = record.usage;
+}
+
 }  // namespace
 
 void Keyspace::set_prefix_rules(SharedPrefixRules rules) {
   rules_ = std::move(rules);
   for (Database& database : databases_) {
     for (DeadlineIndex* index : database.indexes()) index->set_prefix_rules(rules_);
+  }
+}
+
+void Keyspace::rehash(const Rehash& rehash, const std::bitset<slots>& kept) {
+  std::vector<std::pair<uint8_t, SharedRecord>> moving;
+  for (uint8_t db = 0; db < databases && rehash.from.any(); ++db) {
+    if (records(db) == 0) continue;
+    for (uint16_t slot = 0; slot < slots; slot = next_used_slot(db, slot)) {
+      if (!rehash.from[slot]) continue;
+      rehash.visit_keys(*this, db, slot,
+                        [&](const SharedRecord& record) { moving.emplace_back(db, record); });
+    }
+  }
+  if (COTERIE_MUTANT("shard-rehash-leaves-keys")) moving.clear();
+  const size_t removed_before = removed_streams_.size();
+  for (const auto& [db, record] : moving) erase(db, KeyPlace(record->key()), INT64_MIN);
+  removed_streams_.resize(removed_before);  // their consumers must not take them for deleted
+  set_prefix_rules(rehash.rules);
+  for (const auto& [db, record] : moving) {
+    if (kept[slot_of(record->key())]) put_copy_of(*this, db, *record);
+  }
+}
+
+void Keyspace::take_keys(const Keyspace& arrived) {
+  for (uint8_t db = 0; db < databases; ++db) {
+    if (arrived.records(db) == 0) continue;
+    for (uint16_t slot = 0; slot < slots; slot = arrived.next_used_slot(db, slot)) {
+      arrived.visit_slot(db, slot, 0, [&](const Record& record) {
+        put_copy_of(*this, db, record);
+        return true;
+      });
+    }
   }
 }
 

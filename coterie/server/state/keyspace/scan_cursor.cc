@@ -11,6 +11,7 @@ namespace {
 
 constexpr unsigned mark_bits = 15;
 constexpr uint64_t mark = 0x5a3d, mark_mask = (uint64_t{1} << mark_bits) - 1;
+constexpr uint64_t mark_of_stamped = 0x6b17;
 constexpr uint64_t exact_in_a_double = uint64_t{1} << 53;
 
 constexpr unsigned long_position_bits = cursor_form_of_level_1.position_bits;
@@ -30,9 +31,27 @@ uint64_t encode_cursor(const ScanPlace& place, const CursorForm& form) {
 
 ScanPlace decode_cursor(uint64_t cursor, const CursorForm& form) {
   const bool marked = cursor < exact_in_a_double && (cursor & mark_mask) == mark;
-  if (marked && form.position_bits == short_position_bits)
-    return split(cursor >> mark_bits, short_position_bits);
+  if (marked && form.position_bits <= short_position_bits)
+    return split(cursor >> mark_bits, form.position_bits);
   return split(cursor, long_position_bits);
+}
+
+uint64_t encode_stamped(const StampedCursor& cursor) {
+  const uint64_t place = encode_cursor(cursor.place, StampedCursor::form) >> mark_bits;
+  return (place * StampedCursor::epochs + cursor.epoch) << mark_bits | mark_of_stamped;
+}
+
+std::optional<StampedCursor> decode_stamped(uint64_t cursor) {
+  if (cursor >= exact_in_a_double || (cursor & mark_mask) != mark_of_stamped) return std::nullopt;
+  const uint64_t value = cursor >> mark_bits;
+  return StampedCursor{split(value / StampedCursor::epochs, StampedCursor::form.position_bits),
+                       value % StampedCursor::epochs};
+}
+
+uint64_t cursor_at_slot(uint64_t cursor, uint64_t slot) {
+  const std::optional<StampedCursor> stamped = decode_stamped(cursor);
+  return stamped ? encode_stamped({{slot, 0}, stamped->epoch})
+                 : encode_cursor({slot, 0}, cursor_form);
 }
 
 // A double is written with the fewest digits that tell it from its neighbours, and zeros.

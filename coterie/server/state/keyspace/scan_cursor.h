@@ -35,4 +35,19 @@ ScanPlace decode_cursor(uint64_t cursor, const CursorForm& form);
 // Whether a cursor of level 1 may have lost digits as a double. One in 500 that has not looks so.
 bool may_be_rounded(uint64_t cursor);
 
+// A prefix rule can move a key to a place that a scan has passed. So once a rule has moved keys, cursors are
+// *stamped*: they have another mark, and 12 bits of PrefixRules::scan_epoch take the place of half of the
+// hash. A scan that meets another epoch begins again.
+struct StampedCursor {
+  static constexpr CursorForm form{12};
+  static constexpr uint64_t epochs = 1 << 12;
+
+  ScanPlace place = {};
+  uint64_t epoch = 0;  // below `epochs`
+};
+uint64_t encode_stamped(const StampedCursor& cursor);
+std::optional<StampedCursor> decode_stamped(uint64_t cursor);  // none: it is not stamped
+// The beginning of a slot, with the stamp of `cursor` if that has one.
+uint64_t cursor_at_slot(uint64_t cursor, uint64_t slot);
+
 }  // namespace coterie::state

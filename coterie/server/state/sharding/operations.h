@@ -93,11 +93,15 @@ struct FeedChunk {
   TransactionId origin = {};  // of a transaction within the group: no node, and the group as `run`
   uint16_t slots = 0;         // how many the group had
   Payload entries = {};       // the fields of each as the arguments of a command (batch.h)
+
+  bool operator==(const FeedChunk&) const = default;
 };
 
 struct FeedStreamEnd {
   uint64_t epoch = 0, number = 0;  // the last id
   uint64_t next_epoch = 0;
+
+  bool operator==(const FeedStreamEnd&) const = default;
 };
 
 // The oldest chunks of a group's outbox.
@@ -107,6 +111,8 @@ struct OfferedEntries {
   bool has_more = false;
   uint64_t lost_until = 0;
   std::optional<FeedStreamEnd> stream = {};  // if the group has the feed's stream
+
+  bool operator==(const OfferedEntries&) const = default;
 };
 
 struct WaitingEntries {
@@ -142,6 +148,8 @@ struct Fetched {
   std::vector<uint32_t> large = {};        // positions among the keys that were asked for
   std::vector<uint64_t> large_bytes = {};  // their sizes, from level 13 on
 
+  bool operator==(const Fetched&) const = default;
+
   static constexpr size_t wire_fields_min = 2;
 };
 
@@ -164,6 +172,10 @@ struct Locked {
   uint64_t feeds_version = 0;  // as `catalog`, for the rules of the feeds
   Payload feed_rules = {};     // if `slots` were asked for
   OfferedEntries offered = {};
+  // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
+  uint64_t prefix_rules = 0;
+
+  static constexpr size_t wire_fields_min = 14;
 };
 
 // A command that runs at the owner of its keys exactly as it has in the rehearsal.
@@ -242,6 +254,9 @@ struct DrainStep {
 struct ViewShare {
   GroupId group;
   SlotRanges slots = {};
+  Payload prefix_rules = {};  // of that moment; the control group keeps them with the first share
+
+  static constexpr size_t wire_fields_min = 2;
 };
 // For every group. The fields are those of ViewLease.
 struct OpenViewStep {
@@ -260,9 +275,20 @@ struct RenewViewStep {
   int64_t ttl_ms = 0;  // 0: it is closed
 };
 
+// For the control group and every group with slots: the next version of the prefix rules. The first five
+// fields are those of a Rehash (keyspace/rehash.h), and `from` is empty except at the source.
+struct RehashStep {
+  Payload rules = {};
+  std::string prefix = {};
+  SlotRanges from = {};
+  uint64_t low = 0;
+  uint64_t high = 0;
+  uint64_t import = 0;  // only at the target, unless that is the source too
+};
+
 using Step =
     std::variant<CommandStep, ResultStep, OnceStep, FenceStep, GiveUpStep, AdoptStep, ReassignStep,
-                 FeedRulesStep, AppendStep, DrainStep, OpenViewStep, RenewViewStep>;
+                 FeedRulesStep, AppendStep, DrainStep, OpenViewStep, RenewViewStep, RehashStep>;
 
 // What one group does when a transaction is committed.
 struct Part {
@@ -375,7 +401,11 @@ struct BeginImport {
   uint64_t import = 0;  // rises with each attempt of one source
   GroupId from = {};
   SlotRanges slots = {};
-  uint64_t bytes = 0;  // that their keys take at least
+  uint64_t bytes = 0;         // that their keys take at least
+  Payload prefix_rules = {};  // by which the keys are in those slots
+  bool joins = false;         // the group owns the slots, and the keys join them by a RehashStep
+
+  static constexpr size_t wire_fields_min = 4;
 };
 struct ImportRecords {
   uint64_t import = 0;

@@ -72,6 +72,8 @@ std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args) {
   if (args.empty()) return std::nullopt;
   const std::optional<uint64_t> cursor = parse_cursor(args[0]);
   if (!cursor) return std::nullopt;
+  if (const auto stamped = decode_stamped(*cursor))
+    return static_cast<uint16_t>(stamped->place.slot);
   return static_cast<uint16_t>(
       std::min<uint64_t>(decode_cursor(*cursor, cursor_form).slot, slots - 1));
 }

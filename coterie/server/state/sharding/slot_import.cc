@@ -14,7 +14,7 @@ namespace coterie::state {
 namespace {
 
 // Format: the first field of a frame.
-enum class ImportFramePart : uint8_t { ended = 0, current = 1, edits = 2 };
+enum class ImportFramePart : uint8_t { ended = 0, current = 1, edits = 2, current_with_rules = 3 };
 
 const SlotImports* imports_of(const StateData& state) {
   return state.shard == nullptr ? nullptr : state.shard->imports.get();
@@ -65,6 +65,14 @@ bool is_import_locked(const StateData& state, const SlotImport& import) {
   });
 }
 
+// A group without slots takes no part in the steps of rules, and gets the rules with its first slots.
+bool can_take_keys_under(const StateData& state, const SharedPrefixRules& rules, bool joins) {
+  if (rules != nullptr && !state.has(Feature::prefix_rules)) return false;
+  const uint64_t own = version_of(state.keyspace.prefix_rules());
+  if (joins) return version_of(rules) == own + 1;
+  return state.shard->owned.any() ? version_of(rules) == own : version_of(rules) >= own;
+}
+
 Reply import_is_locked() { return reply_error("TRYAGAIN the slots are being handed over"); }
 
 // The group's share of maxmemory is no limit here. It grows only as slots arrive, so a large key in one
@@ -110,14 +118,17 @@ Reply begin_import(StateData& state, const BeginImport& begin) {
   if (!begin.from || begin.import == 0 || arriving.none() ||
       find_slot_import(state, begin.import).import != nullptr)
     return reply_error("ERR malformed import of slots");
-  if ((arriving & state.shard->owned).any())
+  if (!begin.joins && (arriving & state.shard->owned).any())
     return reply_error("TRYAGAIN the group owns some of these slots");
+  const SharedPrefixRules rules = decode_prefix_rules(begin.prefix_rules);
+  if (!can_take_keys_under(state, rules, begin.joins))
+    return reply_error("TRYAGAIN the group does not have the same prefix rules yet");
   if (source != nullptr && source->current != nullptr && is_import_locked(state, *source->current))
     return import_is_locked();
   SlotImports::Source& own = import_source_for_write(state, begin.from);
   own = {begin.import, nullptr};
   if (Reply refusal = refusal_of_import(state, begin.bytes); !refusal.empty()) return refusal;
-  own.current = std::make_shared<SlotImport>(arriving);
+  own.current = std::make_shared<SlotImport>(arriving, rules);
   return reply_ok();
 }
 
@@ -160,6 +171,14 @@ void adopt_slots(StateData& state, uint64_t import) {
   shard_for_write(state).owned |= slot_set_of(arrived->slots);
   if (!COTERIE_MUTANT("shard-key-revision-above-counter"))
     state.revision = std::max(state.revision, arrived->receiver.highest_revision());
+}
+
+void adopt_keys(StateData& state, uint64_t import) {
+  const FoundImport found = find_slot_import(state, import);
+  if (found.import == nullptr) return;
+  const auto arrived = std::exchange(import_source_for_write(state, found.source).current, nullptr);
+  state.keyspace.take_keys(arrived->receiver.keyspace());
+  state.revision = std::max(state.revision, arrived->receiver.highest_revision());
 }
 
 void give_up_slots(StateData& state, const SlotSet& given) {
@@ -213,8 +232,14 @@ bool ImportFrames::write_next(snapshot::FrameWriter& frame) {
   if (next == imports_->sources.end()) return false;
   source_ = next->first;
   const SlotImport* import = next->second.current.get();
-  begin(import == nullptr ? ImportFramePart::ended : ImportFramePart::current);
+  const Payload rules = import == nullptr
+                            ? Payload()
+                            : encode_prefix_rules(import->receiver.keyspace().prefix_rules());
+  begin(import == nullptr ? ImportFramePart::ended
+        : rules.empty()   ? ImportFramePart::current
+                          : ImportFramePart::current_with_rules);
   frame.put(next->second.import);
+  if (!rules.empty()) frame.put_bytes(rules.view());
   if (import != nullptr) {
     frame.put(import->sequence);
     frame.put<uint8_t>(import->failed ? 1 : 0);
@@ -240,14 +265,17 @@ bool read_import_frame(StateData& state, snapshot::FrameReader& in) {
   if (known != nullptr) return false;
   SlotImports::Source& source = import_source_for_write(state, from);
   source.import = in.get<uint64_t>();
-  if (part != ImportFramePart::current) return part == ImportFramePart::ended;
+  const SharedPrefixRules rules = part == ImportFramePart::current_with_rules
+                                      ? decode_prefix_rules(Payload::copy_of(in.get_bytes()))
+                                      : nullptr;
+  if (part != ImportFramePart::current && rules == nullptr) return part == ImportFramePart::ended;
   const auto sequence = in.get<uint64_t>();
   const bool failed = in.get<uint8_t>() != 0;
   const Revision highest(in.get<uint64_t>());
   SlotRanges ranges;
   while (!in.at_end() && ranges.size() < slots)
     ranges.push_back({in.get<uint16_t>(), in.get<uint16_t>()});
-  source.current = std::make_shared<SlotImport>(slot_set_of(ranges));
+  source.current = std::make_shared<SlotImport>(slot_set_of(ranges), rules);
   source.current->sequence = sequence;
   source.current->failed = failed;
   source.current->receiver.note_revision(highest);

@@ -18,7 +18,8 @@
 namespace coterie::state {
 
 struct SlotImport {
-  explicit SlotImport(const SlotSet& arriving) : slots(ranges_of(arriving)), receiver(arriving) {}
+  explicit SlotImport(const SlotSet& arriving, const SharedPrefixRules& rules = {})
+      : slots(ranges_of(arriving)), receiver(arriving, rules) {}
 
   SlotRanges slots;
   uint64_t sequence = 0;  // of the last ImportRecords; the first has 1
@@ -50,6 +51,8 @@ const SlotRanges* slots_of_import(const StateData& state, uint64_t import);
 // REQUIRES: state.shard != nullptr
 void adopt_slots(StateData& state, uint64_t import);
 void give_up_slots(StateData& state, const SlotSet& given);
+// For an import whose keys join slots that the group owns.
+void adopt_keys(StateData& state, uint64_t import);
 
 Footprint import_footprint(const StateData& state);
 void add_imports_to(Digest& digest, const StateData& state);

@@ -42,6 +42,7 @@ PartialDigest::PartialDigest(const State& state, std::span<const unsigned> parts
       // The copy is this object's own. Without its keys it keeps no old values alive.
       auto& rest = const_cast<StateData&>(without_keys_.emplace(state).data());
       rest.keyspace = Keyspace();
+      rest.keyspace.set_prefix_rules(keyspace.prefix_rules());
       rest.view_copies = nullptr;
     }
   }

@@ -20,6 +20,7 @@
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -225,6 +226,7 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
     case FrameKind::views:
       if (read_views(state, in)) return {};
       return tl::unexpected(malformed("an impossible view"));
+    case FrameKind::prefixes:
     case FrameKind::shard:
     case FrameKind::slot_import:
       return take_slots(kind, in);
@@ -312,6 +314,10 @@ Result<void> SnapshotLoader::Impl::take_code(FrameKind kind, FrameReader& in) {
 }
 
 Result<void> SnapshotLoader::Impl::take_slots(FrameKind kind, FrameReader& in) {
+  if (kind == FrameKind::prefixes) {
+    if (read_prefixes(state, in)) return {};
+    return tl::unexpected(malformed("malformed prefix rules"));
+  }
   const bool arriving = kind == FrameKind::slot_import;
   if (arriving ? read_import_frame(state, in) : read_shard_state(state, in)) return {};
   return tl::unexpected(

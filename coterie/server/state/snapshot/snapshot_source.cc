@@ -15,6 +15,7 @@
 #include "coterie/server/state/data/view_leases.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -222,6 +223,7 @@ void SnapshotSource::Impl::put_header(FrameWriter& frame) {
       frame.put(state.creations.last_swap(each).value);
     frame.end();
   }
+  write_prefixes(state, frame);
   write_quotas(state, frame);
   write_user_limits(state, frame);
   write_eventual_marks(state, frame);
