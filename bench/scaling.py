@@ -9,6 +9,12 @@ import subprocess
 
 from record import command_line, record
 
+# In the order of ClientKind in micro/scaling.cc.
+KINDS = {
+    "direct": "has keys of one group, and sends them to its leader",
+    "plain": "stays with one node, and has any keys",
+    "own": "has any keys, and sends them under ONCE to their leader, as Coterie's clients do",
+}
 FLAGS = {
     "clients": (50, "for each group"),
     "pipeline": (1, "SETs that a client sends at once"),
@@ -27,6 +33,7 @@ FLAGS = {
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 6, 12, 24, 48], help="the sizes of the clusters")
+    parser.add_argument("--kinds", nargs="+", choices=KINDS, default=list(KINDS), help="; ".join(f"{kind}: {what}" for kind, what in KINDS.items()))
     for name, (default, meaning) in FLAGS.items():
         parser.add_argument(f"--{name}", type=int, default=default, help=meaning)
     given = vars(parser.parse_args())
@@ -36,16 +43,17 @@ def main() -> None:
     build = pathlib.Path(os.environ["COTERIE_BINARY"]).parent
     subprocess.run(["cmake", "--build", str(build), "--target", "scaling_bench"], check=True, stdout=subprocess.DEVNULL)
 
-    def rate(nodes: int, sharded: bool) -> int:
-        flags = model | {"nodes": nodes, "sharded": int(sharded)}
+    def rate(kind: str, nodes: int, sharded: bool) -> int:
+        flags = model | {"nodes": nodes, "sharded": int(sharded), "kind": list(KINDS).index(kind)}
         words = [word for name, value in flags.items() for word in (f"--{name}", str(value))]
         return int(subprocess.run([str(build / "scaling_bench"), *words], check=True, stdout=subprocess.PIPE).stdout)
 
-    rates = {nodes: rate(nodes, True) for nodes in given["nodes"]}
-    first = given["nodes"][0]
-    sizes = [{"nodes": nodes, "writes_a_second": writes, "of_linear": round(writes / nodes / (rates[first] / first), 3)}
-             for nodes, writes in rates.items()]
-    record("scaling", command_line("scaling"), model=model, one_group=rate(3, False), sizes=sizes)
+    for kind in given["kinds"]:
+        rates = {nodes: rate(kind, nodes, True) for nodes in given["nodes"]}
+        first = given["nodes"][0]
+        sizes = [{"nodes": nodes, "writes_a_second": writes, "of_linear": round(writes / nodes / (rates[first] / first), 3)}
+                 for nodes, writes in rates.items()]
+        record("scaling", command_line("scaling"), kind=kind, model=model, one_group=rate(kind, 3, False), sizes=sizes)
 
 
 if __name__ == "__main__":

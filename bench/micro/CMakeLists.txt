@@ -19,4 +19,4 @@ add_executable(locks_bench EXCLUDE_FROM_ALL locks.cc)
 target_link_libraries(locks_bench PRIVATE coterie_recipes coterie_load)
 
 add_executable(scaling_bench EXCLUDE_FROM_ALL scaling.cc)
-target_link_libraries(scaling_bench PRIVATE coterie_trial)
+target_link_libraries(scaling_bench PRIVATE coterie_trial coterie_client)

@@ -1,6 +1,6 @@
 // How the rate of writes grows with the cluster, in the simulator: real nodes, a machine for each, whose
-// turns take virtual processor time by a model of costs. There are as many groups as nodes, and each
-// client sends its SETs straight to the leader of their group. Prints the writes a second.
+// turns take virtual processor time by a model of costs. There are as many groups as nodes. Prints
+// the writes a second.
 //
 //   scaling_bench [--NAME NUMBER]...     bench/scaling.py explains the flags
 #include <algorithm>
@@ -13,7 +13,10 @@
 #include <fmt/format.h>
 
 #include "coterie/base/assert.h"
+#include "coterie/base/random.h"
 #include "coterie/base/written_number.h"
+#include "coterie/client/node_view.h"
+#include "coterie/client/slot_leaders.h"
 #include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/cluster/sim_client.h"
 #include "coterie/tools/trial/plan_settings.h"
@@ -24,6 +27,18 @@ namespace {
 using Flags = std::map<std::string, int64_t>;
 constexpr std::string_view key_mark = "key:", ok_reply = "+OK\r\n";
 constexpr Duration hop = microseconds(100);  // between a client and its node
+
+// The values of --kind.
+enum class ClientKind : uint8_t {
+  direct,  // has keys of one group, and sends them to its leader
+  plain,   // stays with one node, and has any keys
+  own,     // has any keys, and sends them as coterie::client does: under ONCE, to their leader
+};
+
+void append_words(std::string& bytes, const std::vector<std::string>& words) {
+  bytes += fmt::format("*{}\r\n", words.size());
+  for (const std::string& word : words) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+}
 
 sim::SimOptions options_of(const Flags& flags) {
   sim::SimOptions options;
@@ -57,6 +72,7 @@ class ScalingRun {
     await([&] { return groups_->leader_of(state::control_group).has_value(); });
     simulation_.run_for(seconds(2));  // all nodes tell their feature level
     if (sharded_) shard();
+    if (sharded_) learn_leaders();
     const state::ShardMap map = sharded_ ? *groups_->map() : state::unsharded_map();
     const std::vector<GroupId> owners = state::slot_owners(map);
     for (const state::GroupRecord& group : map.groups) {
@@ -72,9 +88,14 @@ class ScalingRun {
  private:
   struct Client {
     NodeId node;
-    std::string pipeline;
-    trial::ServedNode::ConnectionNumber connection = 0;
-    size_t awaited_bytes = 0;
+    std::string name;
+    uint64_t number = 0;                 // of its last ONCE
+    std::vector<std::string> keys = {};  // of a direct one
+    std::string request = {}, awaited = {};
+  };
+  struct Connection {
+    trial::ServedNode::ConnectionNumber number = 0;
+    Client* user = nullptr;
   };
 
   void await(const std::function<bool()>& condition) {
@@ -112,52 +133,95 @@ class ScalingRun {
     return *static_cast<trial::ServedNode*>(simulation_.process(node));
   }
 
+  void learn_leaders() {
+    simulation_.run_for(milliseconds(100));  // the last leaders announce themselves
+    workload::Step status;
+    status.words = {"COTERIE", "STATUS"};
+    status.patience = seconds(20);
+    operator_->command(status, [this](const workload::Answer& answer) {
+      leaders_ = client::SlotLeaders(client::parse_view(answer.value.value().text).value().shards);
+    });
+    await([&] { return leaders_.leader_of(0) != 0; });
+  }
+
+  static std::string key_of(uint64_t number) { return fmt::format("{}{:012}", key_mark, number); }
+
+  // Each node leads one group, so plain clients are spread evenly too.
   void add_clients(GroupId group, const std::vector<GroupId>& owners) {
-    const std::string value(static_cast<size_t>(flags_.at("value-bytes")), 'x');
     for (int64_t i = 0; i < flags_.at("clients"); ++i) {
-      Client& client = *clients_.emplace_back(new Client{*groups_->leader_of(group), {}});
-      for (int64_t found = 0; found < flags_.at("pipeline");) {
-        const std::string key = fmt::format("{}{:012}", key_mark, ++last_key_);
-        if (owners[state::key_slot(key)] != group) continue;
-        client.pipeline += fmt::format("*3\r\n$3\r\nSET\r\n${}\r\n{}\r\n${}\r\n{}\r\n", key.size(),
-                                       key, value.size(), value);
-        ++found;
+      Client& one = *clients_.emplace_back(
+          new Client{*groups_->leader_of(group), fmt::format("{:032x}", clients_.size())});
+      while (kind_ == ClientKind::direct && std::ssize(one.keys) < pipeline_) {
+        std::string key = key_of(++last_key_);
+        if (owners[state::key_slot(key)] == group) one.keys.push_back(std::move(key));
       }
-      simulation_.poke(client.node, [this, &client] {
-        client.connection =
-            served(client.node)
-                .connect("127.0.0.1:10000", [this, &client](const std::string& bytes, bool) {
-                  receive(client, bytes);
-                });
-        send(client);
-      });
+      begin_request(one);
     }
   }
 
-  // Within a turn of its node.
-  void send(Client& client) {
-    const int64_t requests = flags_.at("pipeline");
-    client.awaited_bytes = static_cast<size_t>(requests) * ok_reply.size();
-    simulation_.node(client.node).work(nanoseconds(requests * flags_.at("request-ns")));
-    served(client.node).bytes(client.connection, client.pipeline);
+  // Coterie's own client sends a pipeline as a transaction.
+  void begin_request(Client& one) {
+    constexpr uint64_t keys = 1'000'000;
+    const bool is_own = kind_ == ClientKind::own, in_multi = is_own && pipeline_ > 1;
+    one.request.clear();
+    std::string queued(ok_reply);
+    if (in_multi) append_words(one.request, {"MULTI"});
+    for (size_t i = 0; std::cmp_less(i, pipeline_); ++i) {
+      std::vector<std::string> words{
+          "SET", one.keys.empty() ? key_of(random_.below(keys)) : one.keys[i], value_};
+      if (is_own && sharded_ && i == 0)
+        one.node = NodeId(leaders_.leader_of(client::likely_slot(words).value()));
+      if (is_own) words.insert(words.begin(), {"ONCE", one.name, std::to_string(++one.number)});
+      append_words(one.request, words);
+      one.awaited += ok_reply;
+      queued += "+QUEUED\r\n";
+    }
+    if (in_multi) {
+      append_words(one.request, {"EXEC"});
+      one.awaited.insert(0, fmt::format("{}*{}\r\n", queued, pipeline_));
+    }
+    simulation_.poke(one.node, [this, &one] { send(one); });
   }
 
-  void receive(Client& client, const std::string& bytes) {
-    COTERIE_ASSERT(bytes.starts_with(ok_reply) && bytes.size() <= client.awaited_bytes);
-    answered_ += bytes.size() / ok_reply.size();
-    client.awaited_bytes -= bytes.size();
-    if (client.awaited_bytes > 0) return;
+  // Within a turn of its node.
+  void send(Client& one) {
+    std::vector<Connection*>& idle = idle_[one.node];
+    if (idle.empty()) {
+      Connection* made = connections_.emplace_back(new Connection).get();
+      made->number = served(one.node).connect(
+          "127.0.0.1:10000",
+          [this, made](const std::string& bytes, bool) { receive(*made, bytes); });
+      idle.push_back(made);
+    }
+    Connection& connection = *idle.back();
+    idle.pop_back();
+    connection.user = &one;
+    simulation_.node(one.node).work(nanoseconds(pipeline_ * flags_.at("request-ns")));
+    served(one.node).bytes(connection.number, one.request);
+  }
+
+  void receive(Connection& connection, const std::string& bytes) {
+    Client& one = *connection.user;
+    COTERIE_ASSERT(one.awaited.starts_with(bytes));
+    if (!one.awaited.erase(0, bytes.size()).empty()) return;
+    answered_ += static_cast<uint64_t>(pipeline_);
+    idle_[one.node].push_back(&connection);
     // The node's own clock includes the work of this turn so far.
-    const Duration work = simulation_.node(client.node).now().monotonic -
-                          simulation_.node(client.node).clock().monotonic(simulation_.now());
-    simulation_.after(work + hop * 2, [this, &client] {
-      simulation_.poke(client.node, [this, &client] { send(client); });
-    });
+    const Duration work = simulation_.node(one.node).now().monotonic -
+                          simulation_.node(one.node).clock().monotonic(simulation_.now());
+    simulation_.after(work + hop * 2, [this, &one] { begin_request(one); });
   }
 
   const Flags& flags_;
   const bool sharded_;
+  const ClientKind kind_ = static_cast<ClientKind>(flags_.at("kind"));
+  const int64_t pipeline_ = flags_.at("pipeline");
+  const std::string value_ = std::string(static_cast<size_t>(flags_.at("value-bytes")), 'x');
   std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<Connection>> connections_;
+  std::map<NodeId, std::vector<Connection*>> idle_;
+  client::SlotLeaders leaders_;
+  Random random_{1};
   sim::Simulation simulation_;
   std::optional<trial::GroupReplicas> groups_;
   std::optional<trial::SimClient> operator_;
@@ -171,8 +235,8 @@ int run(const std::vector<std::string>& words) {
       flags[words[i].substr(2)] = static_cast<int64_t>(*number);
   }
   for (const char* name :
-       {"nodes", "sharded", "clients", "pipeline", "value-bytes", "milliseconds", "request-ns",
-        "apply-ns", "entry-ns", "event-ns", "turn-ns", "kib-ns", "sync-us"}) {
+       {"nodes", "sharded", "kind", "clients", "pipeline", "value-bytes", "milliseconds",
+        "request-ns", "apply-ns", "entry-ns", "event-ns", "turn-ns", "kib-ns", "sync-us"}) {
     if (flags.contains(name)) continue;
     fmt::print(stderr,
                "scaling_bench: --{} takes a whole number; bench/run scaling gives all flags\n",

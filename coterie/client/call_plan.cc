@@ -100,10 +100,10 @@ std::optional<Ticket> CallPlan::choose(Instant now) {
   }
   std::set<RouteId> tried = failed_in_round_;
   for (const Attempt& attempt : open_) tried.insert(attempt.ticket.route);
-  if (auto ticket = router_.choose(rules_.kind, tried, now)) return ticket;
+  if (auto ticket = router_.choose(rules_.kind, tried, now, rules_.slot)) return ticket;
   if (now >= rules_.retry_until) return std::nullopt;
   failed_in_round_.clear();
-  return router_.choose(rules_.kind, busy, now);
+  return router_.choose(rules_.kind, busy, now, rules_.slot);
 }
 
 CallPlan::Step CallPlan::start_or_wait(Instant now) {

@@ -26,6 +26,7 @@ struct CallRules {
   std::optional<Duration> attempt_timeout = {};
   // An earlier step of the caller's operation may have changed data.
   bool has_written = false;
+  std::optional<uint16_t> slot = {};  // see likely_slot()
 };
 
 // The caller holds the router's lock during each method, and ends every plan with close().

@@ -37,6 +37,7 @@ Result<void> check_commands(std::span<const Command> commands) {
 Result<Request> request_for(const Command& command, const CallRules& rules, std::stop_token stop) {
   COTERIE_CHECK(check_commands({&command, 1}));
   Request request{.rules = rules, .stop = std::move(stop)};
+  request.rules.slot = likely_slot(command);
   append_request(request.bytes, {}, command);
   return request;
 }

@@ -105,6 +105,7 @@ Request OnceWriter::request() const {
 Request OnceWriter::request_of_many(std::span<const Command> commands, uint64_t first,
                                     bool rolls_back) const {
   Request many = request();
+  if (!commands.empty()) many.rules.slot = likely_slot(commands[0]);
   many.after_multi = true;
   many.replies = commands.size() + (rolls_back ? 2 : 1);
   if (rolls_back) append_request(many.bytes, {}, Command{"ONERROR", "ROLLBACK"});
@@ -149,6 +150,7 @@ Result<resp::Value> OnceWriter::write_numbered(const Command& command, uint64_t 
                                                bool in_doubt) {
   has_written_ |= in_doubt;
   Request one = request();
+  one.rules.slot = likely_slot(command);
   append_once(one.bytes, name_.text, number, command);
   COTERIE_TRY(answer, dispatcher_.run(one));
   has_written_ = true;

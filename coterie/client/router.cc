@@ -92,11 +92,12 @@ int Router::rank(const Route& route, CallKind kind) {
   return health * 3 + (route.own_zone ? 0 : route.read_replica ? 2 : 1);
 }
 
-RouteId Router::pick(const std::vector<RouteId>& best, CallKind kind, Instant now) {
+RouteId Router::pick(const std::vector<RouteId>& best, CallKind kind, uint64_t leader,
+                     Instant now) {
   if (kind == CallKind::ask) return best.front();
-  if (kind != CallKind::read && leader_ != 0) {
+  if (kind != CallKind::read && leader != 0) {
     for (const RouteId id : best) {
-      if (routes_.at(id).member == leader_) return id;
+      if (routes_.at(id).member == leader) return id;
     }
   }
   for (const auto& [id, route] : routes_)
@@ -104,7 +105,8 @@ RouteId Router::pick(const std::vector<RouteId>& best, CallKind kind, Instant no
   return pool_.choose(now);
 }
 
-std::optional<Ticket> Router::choose(CallKind kind, const std::set<RouteId>& avoid, Instant now) {
+std::optional<Ticket> Router::choose(CallKind kind, const std::set<RouteId>& avoid, Instant now,
+                                     std::optional<uint16_t> slot) {
   called_at_ = now;
   std::vector<RouteId> best;
   int best_rank = INT32_MAX;
@@ -116,7 +118,8 @@ std::optional<Ticket> Router::choose(CallKind kind, const std::set<RouteId>& avo
     if (its_rank == best_rank) best.push_back(id);
   }
   if (best.empty()) return std::nullopt;
-  Ticket ticket{pick(best, kind, now), kind, now, std::nullopt};
+  const uint64_t of_slot = slot ? slot_leaders_.leader_of(*slot) : 0;
+  Ticket ticket{pick(best, kind, of_slot != 0 ? of_slot : leader_, now), kind, now, std::nullopt};
   Route& route = routes_.at(ticket.route);
   pool_.sent(ticket.route);
   // As the one trial of a half-open breaker, a call that blocks would hold up all others.
@@ -174,6 +177,7 @@ bool Router::learn(RouteId id, const NodeView& view, Instant now) {
   // A node without a leader may have been cut off or removed long ago.
   const bool is_current = view.leader.has_value();
   if (is_current) leader_ = *view.leader;
+  slot_leaders_ = SlotLeaders(view.shards);
   const RedisUrl source_url = source.url;
   for (const NodeView& member : view.members) learn_member(source_url, member, is_current, now);
   for (auto& [other_id, other] : routes_) {

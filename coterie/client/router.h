@@ -4,6 +4,7 @@
 // down by another node; drained; suspect, because it has failed a call or a probe. Among equals, the
 // client's own zone comes first, and then voters before read replicas. Of those that remain, a write
 // takes the leader, which it must pass anyway, and a read the one with the fewest outstanding calls.
+// In a sharded cluster that leader is the one of the key's group.
 //
 // Calls do not find out whether a suspect node has recovered unless they have no other. Probes do.
 #pragma once
@@ -20,6 +21,7 @@
 #include "coterie/client/guard/histogram.h"
 #include "coterie/client/guard/retry.h"
 #include "coterie/client/node_view.h"
+#include "coterie/client/slot_leaders.h"
 
 namespace coterie::client {
 
@@ -60,8 +62,9 @@ class Router {
 
   Router(const RouterOptions& options, Instant now);
 
-  // None: every node is in `avoid`, or its breaker is open.
-  std::optional<Ticket> choose(CallKind kind, const std::set<RouteId>& avoid, Instant now);
+  // None: every node is in `avoid`, or its breaker is open. `slot`: that of the call's key.
+  std::optional<Ticket> choose(CallKind kind, const std::set<RouteId>& avoid, Instant now,
+                               std::optional<uint16_t> slot = std::nullopt);
   // Once for each ticket. None: the attempt was withdrawn. That says nothing about its node, which is
   // therefore probed: otherwise calls with short deadlines would go to a silent node for ever.
   void finish(const Ticket& ticket, std::optional<guard::Outcome> outcome, Instant now);
@@ -117,7 +120,7 @@ class Router {
   RouteId add(RedisUrl url, Instant now);
   void sweep();
   static int rank(const Route& route, CallKind kind);
-  RouteId pick(const std::vector<RouteId>& best, CallKind kind, Instant now);
+  RouteId pick(const std::vector<RouteId>& best, CallKind kind, uint64_t leader, Instant now);
   void learn_member(const RedisUrl& source, const NodeView& member, bool is_current, Instant now);
 
   RouterOptions options_;
@@ -128,6 +131,7 @@ class Router {
   RouteId last_id_;
   std::string cluster_;
   uint64_t leader_ = 0;
+  SlotLeaders slot_leaders_;
   Instant learnt_at_, called_at_;
   Latency reads_, writes_;
 };

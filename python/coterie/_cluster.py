@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from ._connection import Address, Connection, lacks_descriptors
 from ._login import log_in
 from ._settings import Settings
+from ._slots import SlotLeaders
 from .errors import Refused, ReplyError
 from .steps import NEVER, Event, Steps, Wait, now
 
@@ -175,6 +176,8 @@ class Cluster:
         self.reserved_until = 0.0  # a renewal lacks a descriptor, so other calls leave the idle connections to it
         self.takes_transactions = False  # the user was allowed MULTI and EXEC the last time
         self.ranked = list(self._nodes.values())  # the best first
+        self.slot_leaders: SlotLeaders | None = None  # of a sharded cluster
+        self._equals: dict[int, Node] = {}  # by member: the nodes that are as good as the best, whether they lead or not
 
     def close(self) -> None:
         self._is_closed = True
@@ -257,6 +260,7 @@ class Cluster:
             elif query == _STATUS or not str(answer).startswith("CLUSTERDOWN"):
                 raise self._refusal(node, answer)
             return
+        status: dict[str, Any] = {}
         if query == _STATUS:
             status = json.loads(answer)
             cluster, members, node.member = status["cluster"], _members_in_status(node.address, status), status["id"]
@@ -276,6 +280,7 @@ class Cluster:
                 node.member = 0
                 raise ConnectionError("the node belongs to another cluster")
             self._id, self._refresh_at = cluster, now() + _REFRESH_INTERVAL
+            self.slot_leaders = SlotLeaders(status["shards"]) if status.get("shards") else None
             if members != self._members:
                 self._members = members
                 self._update_nodes()
@@ -308,6 +313,13 @@ class Cluster:
 
         with self._lock:
             self.ranked = sorted(self._nodes.values(), key=drawbacks)
+            least = drawbacks(self.ranked[0])[:-1]
+            self._equals = {node.member: node for node in reversed(self.ranked) if node.member and drawbacks(node)[:-1] == least}
+
+    def node_for(self, slot: int) -> Node | None:
+        """The leader of the slot's group, unless another node is healthier or nearer."""
+        leaders = self.slot_leaders
+        return self._equals.get(leaders.leader_of(slot)) if leaders else None
 
     def answered(self, node: Node) -> None:
         node.heard_at = now()

@@ -45,6 +45,7 @@ class Exchange:
         self.unanswered = 0  # how many copies were sent and may have been executed, or may still be
         self.answered_by: Node | None = None
         self.excluded: Collection[Address] = ()  # nodes that are not asked, unless there is no other
+        self.first_choice: Node | None = None
         self._cluster = cluster
         self._budget = budget
         self._settings = settings
@@ -72,7 +73,7 @@ class Exchange:
         self._cluster.advance_checks()
         try:
             if time < deadline:
-                self._start(self._nodes[0])
+                self._start(self.first_choice if self.first_choice and not self.excluded else self._nodes[0])
             while (replies := self._advance()) is None:
                 time = now()
                 if time >= deadline:

@@ -15,6 +15,7 @@ from ._exchange import Exchange, RetryBudget
 from ._lanes import Lane, Lanes, Ticket
 from ._resp import Command, pack
 from ._settings import Settings
+from ._slots import likely_slot
 from ._waiting import Waiting
 from ._watch import Watch
 from .errors import Cancelled, OutcomeUnknown, Refused, ReplyError, Timeout, Unsupported, ViewLost, WatchError, reply_error
@@ -103,7 +104,7 @@ class _Write:
         return (yield from self._one(self.pending[0], command))
 
     def repeatable(self, command: Command, on_doubt: Callable[[], object]) -> Steps[Any]:
-        """In a sharded cluster ONCE makes a transaction of a command, and transactions on one key take turns. So it is left out when calls overlap."""
+        """ONCE is left out when calls overlap. It stores each reply, and a sharded cluster below feature level 13 makes a transaction of it."""
         if self._process.lanes.in_use == 1:
             return (yield from self.single(command))
         try:
@@ -406,7 +407,11 @@ class Calls:
         return self._state
 
     def _exchange(self, process: _Process, commands: Sequence[Command], needs_multi: bool = False) -> Exchange:
-        return Exchange(process.cluster, process.budget, self._settings, self._packed(commands), len(commands), needs_multi)
+        exchange = Exchange(process.cluster, process.budget, self._settings, self._packed(commands), len(commands), needs_multi)
+        if process.cluster.slot_leaders:
+            slots = (likely_slot(command, self._encode) for command in commands)
+            exchange.first_choice = next((process.cluster.node_for(slot) for slot in slots if slot is not None), None)
+        return exchange
 
     def _packed(self, commands: Sequence[Command]) -> bytes:
         return b"".join([pack(command, self._encode) for command in commands])

@@ -77,7 +77,7 @@ class Object:
         return self._with_library(lambda until: self.client.calls.write(command, until), deadline)
 
     def repeat(self, verb: str, *arguments: Argument, deadline: float | None = None, on_doubt: Callable[[], object] = lambda: None) -> Steps[Any]:
-        """The same for a function that may run more than once, which is much cheaper in a sharded cluster. See Calls.repeatable."""
+        """The same for a function that may run more than once, which is cheaper. See Calls.repeatable."""
         command = self._command("FCALL", verb, arguments)
         return self._with_library(lambda until: self.client.calls.repeatable(command, until, on_doubt), deadline)
 

@@ -3,6 +3,10 @@
    Two movers run: the source's leader, and the one that replaces it at any moment. The first does not notice, so all that it sends may arrive
    late, and its replica may lag. A client writes, deletes and reads. Its map may be of any age, so it asks either group at any time.
 
+   One write is under ONCE, and is repeated at any time. Its record is not hidden like the keys: each round merges it into the target's own
+   table, whether the move succeeds or not. It may also have been executed before the upgrade. Then its record is in the control
+   group, from which each group inherits it at any time.
+
    commit.pml has checked the transaction. Here it is one decision, which each group then applies in a step of its own. */
 #include "mistakes.pml"
 
@@ -16,6 +20,8 @@ mtype = { committed, aborted };
 bool owns[2];
 byte data[4];      /* by group and key; 0: the key is absent */
 byte revision[2];
+bool record[2];    /* of the write under ONCE */
+bool keeps_names[2];
 byte holder[2];    /* the mover whose transaction has locked the slot; 0: none */
 byte import;       /* at the target: the current one, which is also the number of its mover */
 byte arrived[2];   /* at the target: the hidden keyspace */
@@ -26,23 +32,24 @@ byte carried[3];   /* by mover: the revision in its decision */
 bool deposed;
 byte lagging[2];
 byte lagging_holder;
+bool lagging_record;
 
 /* Not part of the protocol. */
 byte acknowledged[2];
 byte last_token;
 byte writes;
-hidden byte two_owners, lost_write, revision_goes_back, half_imported_key, slot_without_owner;
+bool executed;
+hidden byte two_owners, lost_write, revision_goes_back, half_imported_key, slot_without_owner, executed_twice;
 
 #define SERVES(g) (owns[g] && !holder[g])
 #define LAGS (me == 1 && deposed)
 #define LOCAL(key) (LAGS -> lagging[key] : data[key])
 
 inline catch_up() {
-  lagging[0] = data[0]; lagging[1] = data[1]; lagging_holder = holder[SOURCE]
+  lagging[0] = data[0]; lagging[1] = data[1]; lagging_holder = holder[SOURCE]; lagging_record = record[SOURCE]
 }
 
 inline write(g, key, new_value) {
-  SERVES(g) && writes < WRITES;
   writes++;
   data[g * 2 + key] = new_value;
   acknowledged[key] = new_value;
@@ -51,12 +58,16 @@ inline write(g, key, new_value) {
   last_token = revision[g]
 }
 
+#define MAY_WRITE(g) (SERVES(g) && writes < WRITES)
+#define TAKES_NUMBER(g) (!record[g] && (keeps_names[g] || MISTAKE("serves-before-inheriting")))
+
 proctype writer(byte g) {
 end:
   do
-  :: d_step { write(g, 0, writes + 1) }
-  :: d_step { write(g, 1, writes + 1) }
-  :: d_step { write(g, 1, 0) }
+  :: d_step { MAY_WRITE(g) && TAKES_NUMBER(g); REQUIRE(!executed, executed_twice); executed = true; record[g] = true; write(g, 0, writes + 1) }
+  :: d_step { MAY_WRITE(g); write(g, 1, writes + 1) }
+  :: d_step { MAY_WRITE(g); write(g, 1, 0) }
+  :: d_step { !keeps_names[g]; record[g] = true; keeps_names[g] = true }  /* MergeNames, from the control group */
   od
 }
 
@@ -85,12 +96,21 @@ inline import_record(key) {
 }
 
 /* Freezes a new copy, and sends the keys in which it differs from the last. */
-inline send_differences() {
+inline send_differences(with_record) {
   d_step {
     differs[0] = copy[0] != LOCAL(0); differs[1] = copy[1] != LOCAL(1);
-    copy[0] = LOCAL(0); copy[1] = LOCAL(1)
+    copy[0] = LOCAL(0); copy[1] = LOCAL(1);
+    has_record = with_record && (LAGS -> lagging_record : record[SOURCE]) && !record[TARGET]
   }
-  d_step { if :: differs[0] -> import_record(0) :: else fi; differs[0] = false }
+  d_step {
+    if :: differs[0] -> import_record(0) :: else fi;
+    if  /* MergeNames */
+    :: has_record -> record[TARGET] = true; keeps_names[TARGET] = true
+    :: !has_record && MISTAKE("replaces-the-table") -> record[TARGET] = false
+    :: else
+    fi;
+    differs[0] = false; has_record = false
+  }
   d_step { if :: differs[1] -> import_record(1) :: else fi; differs[1] = false }
 }
 
@@ -100,15 +120,15 @@ inline send_differences() {
 /* A mover that dies is one that takes no further step. */
 proctype mover(byte me) {
   byte copy[2];
-  bool differs[2];
+  bool differs[2], has_record;
   d_step {  /* BeginImport */
     if
     :: me > import && !owns[TARGET] && !IS_PINNED -> import = me; arrived[0] = 0; arrived[1] = 0
     :: else
     fi
   }
-  send_differences();  /* the copy */
-  send_differences();
+  send_differences(true);  /* the copy */
+  send_differences(true);
   if
   :: d_step {  /* Lock, at the source */
        SERVES(SOURCE);
@@ -121,7 +141,7 @@ proctype mover(byte me) {
   :: !LAGS || lagging_holder == me || MISTAKE("rest-from-a-lagging-replica")
   :: goto give_up
   fi;
-  send_differences();
+  send_differences(!MISTAKE("last-round-without-records"));
   if
   :: d_step { import == me && !holder[TARGET] && !owns[TARGET]; holder[TARGET] = me }  /* Lock, at the target */
   :: goto give_up
@@ -171,7 +191,7 @@ end:
 proctype old_replica() {
 end:
   do
-  :: d_step { lagging[0] != data[0] || lagging[1] != data[1] || lagging_holder != holder[SOURCE]; catch_up() }
+  :: d_step { lagging[0] != data[0] || lagging[1] != data[1] || lagging_holder != holder[SOURCE] || lagging_record != record[SOURCE]; catch_up() }
   od
 }
 
@@ -179,6 +199,10 @@ init {
   atomic {
     owns[SOURCE] = true;
     data[0] = 1; data[1] = 1; acknowledged[0] = 1; acknowledged[1] = 1;
+    if
+    :: keeps_names[SOURCE] = true; keeps_names[TARGET] = true
+    :: executed = true; writes = 1  /* before the upgrade */
+    fi;
     run writer(SOURCE); run writer(TARGET); run finisher(1); run finisher(2); run mover(1)
   }
   atomic { deposed = true; catch_up(); run old_replica(); run mover(2) }

@@ -89,6 +89,9 @@ class Handover(ModelTest, unittest.TestCase):
         "rest-from-a-lagging-replica": "lost_write",
         "revision-not-raised": "revision_goes_back",
         "imports-in-the-open": "half_imported_key",
+        "last-round-without-records": "executed_twice",
+        "replaces-the-table": "executed_twice",
+        "serves-before-inheriting": "executed_twice",
     }
 
 
