@@ -37,6 +37,16 @@ shard_bug(snapshot-without-locks Routed.LocksAndWaitingRequestsSurviveASnapshot)
 shard_bug(tracking-hears-nothing WholeNodes.HearOfChangedKeysWhileTheirClientsTrackSome)
 shard_bug(xread-forgets-its-place Routed.AReaderOfStreamsKeepsItsPlace)
 
+# Rehearsals
+shard_bug(large-destination-seems-absent LargeValues.AreNotFetchedToBeOverwritten)
+shard_bug(late-key-misses-flush LongScripts.DoNotFindAKeyThatTheyHaveFlushed)
+shard_bug(script-always-restarts LongScripts.DrainAListAtTheCostOfWhatTheyMove)
+shard_bug(script-sees-two-times LongScripts.SeeAllKeysAtOneTime)
+shard_bug(trial-continues-without-copy LongScripts.GoOnWhenTheOwnerHasLostItsCopy)
+shard_bug(trial-copy-older-than-lock LongScripts.SeeWhatWasWrittenToAKeyBeforeTheyLockedIt)
+shard_bug(trial-keeps-guesses LongScripts.LeaveNoGuessInTheOwnersCopy)
+shard_bug(undo-loses-late-key LongScripts.KeepALateKeyWhenTheyAreUndone)
+
 # Replicas and links
 shard_bug(only-first-group-defragmented GovernedNode.DefragmentsAllGroupsInOnePass)
 shard_bug(deletion-not-finished Replicas.WhatIsLeftOfOneThatWasBeingDeletedNeverRunsAgain)

@@ -70,6 +70,7 @@ std::vector<Trap> traps() {
           {"shard-move-misses-flush", flushes, {}},
           {"shard-flush-misses-moved-slots", flushes, {}},
           {"shard-script-calls-unchecked", accounts, {}},
+          {"shard-late-key-seen-at-old-time", chains, {}},
           {"shard-step-at-own-time", deadlines, {}},
           {"shard-locked-key-expires", deadlines, {}},
           {"shard-locked-key-evicted", evictions, {}},

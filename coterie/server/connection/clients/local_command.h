@@ -27,12 +27,16 @@ struct LocalCall {
   Words words;          // the command's name first
   ReplyBuilder& reply;  // exactly one reply; or none, when the function has seen to it by itself
   bool in_transaction = false;  // executed by EXEC: it must answer at once
+  Reply group_answer = {};  // there, to Transaction::queue_local_with_read(). Empty: none was asked
 
   // Each writes the reply, and returns Outcome::done.
   Outcome ok();
   Outcome refuse(std::string_view error);
   Outcome text(std::string_view lines);
 };
+
+inline constexpr std::string_view sharded_meanwhile_error =
+    "TRYAGAIN the cluster was sharded after this command was queued";
 
 struct MergeRule;  // other_nodes.h
 

@@ -159,6 +159,8 @@ void Pipeline::recall() {
     // At the cluster port, a command that has overtaken others belongs to another group.
     if (reply.ready && (reply.route == Route::none || owner_.info().direct)) continue;
     if (reply.ready || reply.route == Route::none) return;
+    const auto* exec = std::get_if<ExecPlan>(reply.plan.get());
+    if (exec != nullptr && !exec->answer.empty()) return;  // it has been executed
     std::optional<node::Recalled> request = shared_.context.gateway().recall(reply.ticket);
     if (!request) return;
     shared_.requests.forget(std::exchange(reply.ticket, 0));
@@ -234,9 +236,31 @@ bool Pipeline::unblock(Reply reply) {
   return true;
 }
 
+// See TransactionItem::of_group. False: none is left, and `answer` is that of the transaction.
+bool Pipeline::ask_next_read_of_exec(uint64_t sequence, Reply& answer) {
+  PendingReply& pending = replies_.at(sequence);
+  auto* exec = std::get_if<ExecPlan>(pending.plan.get());
+  if (exec == nullptr || (exec->answer.empty() && !state::array_elements(answer.view())))
+    return false;
+  (exec->answer.empty() ? exec->answer : exec->items[exec->reading++].of_group) = answer;
+  while (exec->reading < exec->items.size() && exec->items[exec->reading].of_group.empty())
+    ++exec->reading;
+  answer = exec->answer;
+  if (exec->reading == exec->items.size()) return false;
+  const auto read = state::CommandView::trusted(exec->items[exec->reading].of_group.view());
+  std::vector<std::string_view> args;
+  read.args(args);
+  pending.ticket = shared_.context.gateway().read(
+      asker_of(shared_.primaries, owner_.info()), *state::command_by_number(read.command()),
+      read.db(), args, false, shared_.known_users.caller(owner_.info()));
+  shared_.requests.expect(pending.ticket, client_, sequence, false);
+  return true;
+}
+
 bool Pipeline::take_answer(uint64_t sequence, Reply&& reply) {
   PendingReply& pending = replies_.at(sequence);
   if (pending.plan != nullptr) {
+    if (ask_next_read_of_exec(sequence, reply)) return false;
     const std::unique_ptr<ReplyPlan> plan = std::move(pending.plan);
     if (!owner_.end_plan(sequence, *plan, reply)) return false;
   }

@@ -168,6 +168,7 @@ class Pipeline {
   ReplyForecast::Guess guess_reply(const state::CommandDefinition& read, uint8_t db,
                                    Words args) const;
   void withdraw(node::Ticket ticket);
+  bool ask_next_read_of_exec(uint64_t sequence, Reply& answer);
   void output_ready_replies();
   void end_timing_at_once(bool done);
 

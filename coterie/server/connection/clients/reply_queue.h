@@ -31,6 +31,9 @@ struct WatchPlan {
 struct ExecPlan {
   std::vector<TransactionItem>
       items;  // what the answer's elements belong to, and what is missing between them
+  // While the reads of the items are asked: the transaction's answer, and whose read is under way.
+  Reply answer = {};
+  size_t reading = 0;
 };
 struct FunctionPlan {
   std::function<Reply(Reply answer)> reply_to;

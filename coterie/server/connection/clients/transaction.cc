@@ -63,6 +63,17 @@ void Transaction::queue_publish(const state::CommandDefinition& command,
   only_state_ = false;
 }
 
+void Transaction::queue_local_with_read(std::span<const std::string_view> words, uint16_t read,
+                                        std::span<const std::string_view> args) {
+  if (broken_) return;
+  queue_local(words);
+  PayloadBuilder encoded;
+  state::encode_command(encoded, read, db_, args);
+  bytes_ += encoded.size();
+  items_.back().of_group = encoded.take();
+  ++state_commands_;  // so that EXEC goes to the node
+}
+
 void Transaction::queue_local(std::span<const std::string_view> words) {
   if (broken_) return;
   TransactionItem item;
@@ -77,7 +88,7 @@ void Transaction::queue_local(std::span<const std::string_view> words) {
 }
 
 Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
-            const std::function<void(const std::vector<std::string>&, ReplyBuilder&)>& local,
+            const std::function<void(const TransactionItem&, ReplyBuilder&)>& local,
             const std::function<int64_t(const TransactionItem&)>& receivers) {
   const auto elements = state::array_elements(answer.view());
   if (!elements) return answer;
@@ -86,7 +97,7 @@ Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
   out.array(items.size());
   for (const TransactionItem& item : items) {
     if (item.kind == TransactionItem::Kind::local) {
-      local(item.words, out);
+      local(item, out);
       continue;
     }
     const size_t size = resp::first_reply_bytes(rest);

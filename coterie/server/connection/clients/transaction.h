@@ -29,6 +29,9 @@ struct TransactionItem {
   Kind kind = Kind::state;
   Subscription published_to = Subscription::channel;
   std::vector<std::string> words;
+  // Of a local command about keys that a data group has: the encoding of the read that is asked after
+  // the transaction, which is then replaced by its answer.
+  Payload of_group = {};
 };
 
 // Of the commands for the state, PUBLISH and SPUBLISH.
@@ -58,6 +61,9 @@ class Transaction {
   void queue_publish(const state::CommandDefinition& command,
                      std::span<const std::string_view> args);
   void queue_local(std::span<const std::string_view> words);
+  // As queue_local(), for a command that needs the answer to this read (LocalCall::group_answer).
+  void queue_local_with_read(std::span<const std::string_view> words, uint16_t read,
+                             std::span<const std::string_view> args);
   void select(uint8_t db) { db_ = db; }
   // Ends it; the watched keys stay.
   void end();
@@ -85,9 +91,8 @@ class Transaction {
 // commands in their places. `local` executes such a command and appends its reply; `receivers`
 // counts the subscribers of a channel here. An answer that is no array (an error, or null: a
 // watched key has changed) is the reply as it is.
-Reply weave(
-    const Reply& answer, const std::vector<TransactionItem>& items,
-    const std::function<void(const std::vector<std::string>& words, ReplyBuilder& out)>& local,
-    const std::function<int64_t(const TransactionItem& publish)>& receivers);
+Reply weave(const Reply& answer, const std::vector<TransactionItem>& items,
+            const std::function<void(const TransactionItem& item, ReplyBuilder& out)>& local,
+            const std::function<int64_t(const TransactionItem& publish)>& receivers);
 
 }  // namespace coterie::server

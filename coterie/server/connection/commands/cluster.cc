@@ -268,8 +268,11 @@ Outcome run_cluster_keyslot(LocalCall& call) {
 
 // `count`: none, or the word that says how many keys to list.
 Outcome ask_group_for_keys(LocalCall& call, uint16_t slot, Words count) {
-  if (call.in_transaction)
-    return call.refuse("ERR in a sharded cluster, ask for the keys of a slot outside MULTI");
+  if (call.in_transaction) {
+    if (call.group_answer.empty()) return call.refuse(sharded_meanwhile_error);
+    call.reply.raw(call.group_answer.view());
+    return Outcome::done;
+  }
   const std::string key = state::some_key_in(slot);
   std::vector<std::string_view> args{key};
   args.insert(args.end(), count.begin(), count.end());
@@ -300,6 +303,21 @@ Outcome run_cluster_keys_in_slot(LocalCall& call) {
   for (std::string_view key : keys.first) call.reply.bulk(key);
   return Outcome::done;
 }
+
+void queue_keys_in_slot(Services& services, Transaction& transaction, Words words) {
+  const state::State* state = services.view().local_state();
+  const int64_t slot = state::parse_integer(words[2]).value_or(-1);
+  if (state == nullptr || state::shard_map(state->data()) == nullptr || slot < 0 ||
+      slot >= state::slots)
+    return transaction.queue_local(words);
+  const std::string key = state::some_key_in(static_cast<uint16_t>(slot));
+  std::vector<std::string_view> args{key};
+  args.insert(args.end(), words.begin() + 3, words.end());
+  transaction.queue_local_with_read(words, state::number::keys_in_slot, args);
+}
+
+constexpr auto local_keys_in_slot =
+    LocalCommand(as_cluster<run_cluster_keys_in_slot>).queued_by(queue_keys_in_slot);
 
 Outcome run_cluster_failover(LocalCall& call) {
   // FORCE and TAKEOVER would do without the primary, or without a majority.
@@ -423,7 +441,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .flags = flag_stale,
      .summary = "The number of keys in a slot.",
      .arguments = "<slot>",
-     .local = &runs<as_cluster<run_cluster_keys_in_slot>>},
+     .local = &local_keys_in_slot},
     {.name = "cluster|failover",
      .arity = -2,
      .flags = flag_admin | flag_stale | flag_refused_in_multi,
@@ -436,7 +454,7 @@ constexpr CommandDefinition cluster_subcommands[] = {
      .tips = tip_nondeterministic_output,
      .summary = "Keys of a slot.",
      .arguments = "<slot> <count>",
-     .local = &runs<as_cluster<run_cluster_keys_in_slot>>},
+     .local = &local_keys_in_slot},
     {.name = "cluster|info",
      .arity = 2,
      .flags = flag_stale,

@@ -68,8 +68,14 @@ Outcome run_object_usage(LocalCall& call) {
   const bool frequency = same_word(call.words[1], "freq");
   const state::State* state = call.services.view().local_state();
   const bool sharded = state != nullptr && state->data().shard != nullptr;
-  if (call.in_transaction && sharded)
-    return call.refuse("ERR in a sharded cluster, send this command outside the transaction");
+  if (call.in_transaction && sharded) {
+    const Reply& answer = call.group_answer;
+    if (answer.empty()) return call.refuse(sharded_meanwhile_error);
+    const Reply reply =
+        is_error(answer) ? answer : usage_reply(call.services, usage_at_owner(answer), frequency);
+    call.reply.raw(reply.view());
+    return Outcome::done;
+  }
   if (call.in_transaction) {
     const std::optional<Usage> usage = usage_here(call.services, db, call.words[2]);
     call.reply.raw(usage_reply(call.services, usage, frequency).view());
@@ -91,6 +97,14 @@ Outcome run_object_usage(LocalCall& call) {
   return Outcome::done;
 }
 
+void queue_object_usage(Services& services, Transaction& transaction, Words words) {
+  const state::State* state = services.view().local_state();
+  if (state == nullptr || state->data().shard == nullptr) return transaction.queue_local(words);
+  transaction.queue_local_with_read(words, state::number::key_usage, words.subspan(2));
+}
+
+constexpr auto local_object_usage = LocalCommand(run_object_usage).queued_by(queue_object_usage);
+
 }  // namespace
 
 // OBJECT as the state defines it, with a function for the subcommands that it leaves to connections.
@@ -99,7 +113,7 @@ std::span<const state::CommandDefinition> key_usage_commands() {
   static const auto subcommands = [] {
     std::vector all(of_state.subcommands.begin(), of_state.subcommands.end());
     for (state::CommandDefinition& one : all) {
-      if (is_local(one) && !one.keys.empty()) one.local = &runs<run_object_usage>;
+      if (is_local(one) && !one.keys.empty()) one.local = &local_object_usage;
     }
     return all;
   }();

@@ -59,12 +59,13 @@ Reply reply_to_exec(Services& services, Client& client, const ExecPlan& plan, co
   const ClientInfo& info = client.info();
   const resp::Protocol first = info.protocol;
   bool protocol_changed = false;
-  const auto local = [&](const std::vector<std::string>& words, ReplyBuilder& out) {
-    const std::vector<std::string_view> views(words.begin(), words.end());
+  const auto local = [&](const TransactionItem& item, ReplyBuilder& out) {
+    const std::vector<std::string_view> views(item.words.begin(), item.words.end());
     const resp::Protocol before = info.protocol;
     ReplyBuilder reply;
     LocalCall call{services, client, views, reply};
     call.in_transaction = true;
+    call.group_answer = item.of_group;
     const state::CommandDefinition& command = *services.commands().find(views);
     const Outcome outcome =
         refuse_queued(call, command) ? Outcome::done : services.recorder().run_local(command, call);

@@ -47,6 +47,7 @@ class Comparison {
  public:
   explicit Comparison(uint64_t seed) : random_(seed), plain_(seed), cluster_(seed, 4) {
     one_.now_ms = MemoryCluster::start_ms;
+    cluster_.node(2).has_replicas = seed % 2 == 0;
     one_.acknowledge_all = true;
     session_ = one_.open(1);
     compare({state::encoded({"#8", "notify-keyspace-events", "EA"})});

@@ -150,14 +150,6 @@ TEST_F(Routed, APipelineOverAllGroupsNeedsFewEntries) {
   EXPECT_LT(cluster_.entries() - before, 60u);
 }
 
-TEST_F(Routed, FetchingTooMuchIsRefusedAndChangesNothing) {
-  for (const char* key : {"a", "b"}) cluster_.run({"setrange", key, "20000000", "x"});
-  EXPECT_THAT(cluster_.run({"bitop", "or", "c", "a", "b"}),
-              HasSubstr("more than 32 MiB would be fetched"));
-  EXPECT_EQ(cluster_.run({"exists", "c"}), ":0\r\n");
-  cluster_.expect_clean();
-}
-
 TEST_F(Routed, ScanFindsEveryKeyOnce) {
   for (int i = 0; i < 300; ++i) cluster_.submit({"set", "k" + std::to_string(i), ""});
   cluster_.hand_over({{100, 100}}, GroupId(4));

@@ -32,6 +32,7 @@ enum class ShardClientKind : uint8_t {
   feeds,
   creations,
   crossings,
+  chains,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

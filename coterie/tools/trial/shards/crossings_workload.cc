@@ -52,7 +52,10 @@ class CrossingsWorkload final : public Workload {
       key = tagged(random.below(shared_tags), "crossing" + talk.unique());
     Talk::Pipeline before, after;
     for (const std::string& key : keys) {
-      if (random.chance(0.75)) before.push_back(spell(type.fill, {key}, random));
+      Talk::Words fill = spell(type.fill, {key}, random);
+      // A large value stays with its owner. SORT needs numbers.
+      if (fill[0] != "RPUSH" && random.chance(0.3)) fill.back().resize(5'000, 'x');
+      if (random.chance(0.75)) before.push_back(fill);
       const std::string far_away_ms = std::to_string(4'000'000'000'000 + random.below(1'000));
       before.push_back(random.chance(0.5) ? Talk::Words{"PEXPIREAT", key, far_away_ms}
                                           : Talk::Words{"TYPE", key});

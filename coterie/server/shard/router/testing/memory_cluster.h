@@ -205,6 +205,7 @@ class MemoryCluster {
   void settle() {
     while (step()) continue;
   }
+  void advance_clock(Duration time) { now_ = now_ + time; }  // of the nodes; nothing is delivered
   void pass(Duration time) {
     now_ = now_ + time;
     if (paused) nodes_.at(paused)->paused_for_ = nodes_.at(paused)->paused_for_ + time;
