@@ -96,11 +96,11 @@ inline import_record(key) {
 }
 
 /* Freezes a new copy, and sends the keys in which it differs from the last. */
-inline send_differences(with_record) {
+inline send_differences(is_last) {
   d_step {
     differs[0] = copy[0] != LOCAL(0); differs[1] = copy[1] != LOCAL(1);
     copy[0] = LOCAL(0); copy[1] = LOCAL(1);
-    has_record = with_record && (LAGS -> lagging_record : record[SOURCE]) && !record[TARGET]
+    has_record = !(is_last && MISTAKE("last-round-without-records")) && (LAGS -> lagging_record : record[SOURCE]) && !record[TARGET]
   }
   d_step {
     if :: differs[0] -> import_record(0) :: else fi;
@@ -127,8 +127,8 @@ proctype mover(byte me) {
     :: else
     fi
   }
-  send_differences(true);  /* the copy */
-  send_differences(true);
+  send_differences(false);  /* the copy */
+  send_differences(false);
   if
   :: d_step {  /* Lock, at the source */
        SERVES(SOURCE);
@@ -141,7 +141,7 @@ proctype mover(byte me) {
   :: !LAGS || lagging_holder == me || MISTAKE("rest-from-a-lagging-replica")
   :: goto give_up
   fi;
-  send_differences(!MISTAKE("last-round-without-records"));
+  send_differences(true);
   if
   :: d_step { import == me && !holder[TARGET] && !owns[TARGET]; holder[TARGET] = me }  /* Lock, at the target */
   :: goto give_up
