@@ -95,5 +95,10 @@ class Handover(ModelTest, unittest.TestCase):
     }
 
 
+class Read(ModelTest, unittest.TestCase):
+    model = "read.pml"
+    anomalies = dict.fromkeys(["ignores-locks", "mark-under-a-lock", "misses-removal", "misses-what-came-and-went", "trusts-one-change"], "no_such_moment")
+
+
 if __name__ == "__main__":
     unittest.main()

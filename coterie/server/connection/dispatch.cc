@@ -12,6 +12,7 @@
 #include "coterie/server/connection/clients/bounded_reads.h"
 #include "coterie/server/connection/services/recorder.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/node/messages/shards.h"
 
 namespace coterie::server {
 
@@ -33,9 +34,17 @@ bool observes_earlier_commands(const Client& client, const CommandDefinition& co
   return local_part(command).has(local_observes);
 }
 
+bool has_data_groups(Services& services) {
+  const node::Shards* shards = services.administration().shards();
+  return shards != nullptr && shards->map() != nullptr;
+}
+
 Outcome dispatch_locally(Services& services, Client& client, const CommandDefinition& command,
                          Words words) {
   if (client.pipeline().waiting() && observes_earlier_commands(client, command))
+    return Outcome::held;
+  // The router takes the bounds when a read is sent, so they must not change before that.
+  if (client.info().bounded_reads && client.pipeline().waiting() && has_data_groups(services))
     return Outcome::held;
   if (command.has(state::flag_runs_transaction))
     client.pipeline().keep_large_reads_apart(services.clients().output().window_bytes());

@@ -50,6 +50,7 @@ NodeMonitor::NodeMonitor(world::NetWorld& world, const node::Node& node, Service
     : world_(world),
       node_(node.control()),
       groups_(node.groups()),
+      held_(node.held_groups()),
       services_(services),
       logins_(logins),
       options_(options),
@@ -65,7 +66,12 @@ monitor::Reading NodeMonitor::read() {
   reading.status = services_.view().status();
   reading.caught_up = caught_up_ = caught_up_ || reading.status.ready;
   reading.elections = events_.elections();
-  if (node_.replica() != nullptr) reading.leased_read_batches = node_.replica()->leased_rounds();
+  for (const auto& [id, group] : held_) {
+    const uint64_t rounds = group->replica() != nullptr ? group->replica()->leased_rounds() : 0;
+    const uint64_t before = std::exchange(leased_rounds_[id], rounds);
+    leased_read_batches_ += rounds >= before ? rounds - before : rounds;
+  }
+  reading.leased_read_batches = leased_read_batches_;
   if (const state::State* local = node_.local_state()) {
     reading.counted_bytes = state::counted_bytes(local->data());
     reading.credit_bytes = state::credit_bytes(local->data());

@@ -2,6 +2,7 @@
 // for, and lets only those see the pages who may read the status (docs/operate/monitoring.md).
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "coterie/server/http/http_server.h"
@@ -45,11 +46,15 @@ class NodeMonitor {
   world::NetWorld& world_;
   const node::ControlGroup& node_;
   const shard::NodeGroups& groups_;
+  const node::GroupMap& held_;
   Services& services_;
   HttpLogins& logins_;
   const ServeOptions& options_;
   const WallTime started_;
   world::TimerId timer_ = 0, census_timer_ = 0;
+  // Replicas come and go, and the sum must not fall.
+  std::map<GroupId, uint64_t> leased_rounds_;
+  uint64_t leased_read_batches_ = 0;
   bool caught_up_ = false;
   monitor::History history_;
   monitor::Events events_;

@@ -77,6 +77,15 @@ constexpr CommandDefinition shard_definitions[] = {
      .group = "internal",
      .summary = "Counts or lists the keys that share a slot with this one.",
      .arguments = "key [count]"},
+    {.number = number::read_part,
+     .name = "read-part",
+     .arity = 2,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::reads_without_locks),
+     .group = "internal",
+     .summary = "This group's part of a read across groups.",
+     .arguments = "request"},
 };
 
 // Serving a waiter changes whom the following commands are attributed to.

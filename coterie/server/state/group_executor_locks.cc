@@ -99,6 +99,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   using enum Locked::Outcome;
   const ShardState& shard = *state_.shard;
   if (shard.retired) return refuse_lock(moved);
+  if (lock.shared && !state_.has(Feature::reads_without_locks)) return refuse_lock(behind);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
   if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
   const GroupTransaction* known = shard.locks.find(lock.id);
@@ -110,7 +111,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
     return refuse_lock(stale_epoch);
   const std::optional<LockSet> locks = locks_of(lock);
   if (!locks) return refuse_lock(moved);
-  const bool is_free = shard.locks.is_free(lock.id, *locks);
+  const bool is_free = shard.locks.is_free(lock.id, *locks, lock.shared);
   if (!is_free && (!lock.waits || lock.extends)) return refuse_lock(busy);
   if (!lock.extends) {
     shard_for_write(state_).locks.add({.id = lock.id,
@@ -118,7 +119,8 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
                                        .home_epoch = lock.home_epoch,
                                        .is_home = lock.is_home,
                                        .patience_ms = lock.patience_ms,
-                                       .locks = *locks});
+                                       .locks = *locks,
+                                       .shared = lock.shared});
   }
   if (is_free) return grant(lock, *locks);
   wait(origin, {line_of("lock", lock.id)}, no_deadline);
@@ -129,17 +131,14 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   ShardState& shard = shard_for_write(state_);
   shard.locks.grant(lock.id, locks, state_.now_ms, tick_feed_clock(state_, lock.clock));
   Locked locked{.epoch = shard.epoch, .time_ms = state_.now_ms, .revision = state_.revision};
+  if (lock.shared) return encode_answer(locked);
+  note_uses(state_, lock.keys);
   locked.catalog = shard.catalog_version;
   locked.clock = shard.feed_clock;
   locked.feeds_version = shard.feeds_version;
   if (!lock.slots.empty()) locked.feed_rules = encode_feed_rules(state_, shard.feeds_version);
   if (lock.collects) locked.offered = offer_entries(state_, lock);
-  if (!lock.guards.empty()) {
-    const auto guards = decode_guards(lock.guards.view());
-    locked.guards_hold = guards && std::ranges::all_of(*guards, [&](const Guard& guard) {
-                           return unchanged_in_group(state_, guard);
-                         });
-  }
+  locked.guards_hold = guards_hold_in_group(state_, lock.guards.view());
   if (lock.db < databases) {
     locked.seen.reserve(lock.keys.size());
     for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));

@@ -18,6 +18,7 @@
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/read_part.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -52,6 +53,8 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
       reply.share(rehearse(request.value_or(Rehearse())));
     } else if (definition.number == probe_group_number) {
       reply_group_probe(*impl_, !args.empty(), reply);
+    } else if (definition.number == number::read_part && args.size() == 1) {
+      reply.share(answer_read_part(*impl_, args[0], chance));
     } else if (definition.number == number::key_usage && args.size() == 1) {
       GroupExecutor::tell_usage(*impl_, db, args[0], reply);
     } else {

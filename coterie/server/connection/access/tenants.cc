@@ -175,6 +175,7 @@ void Tenants::leave_user(Client& client) {
   if (share->user != nullptr) --share->user->connections;
   share->user = nullptr;
   share->user_name.reset();
+  client.info().user_has_order_per_group = false;
   share->at_user.credit = 0;
 }
 
@@ -186,6 +187,7 @@ void Tenants::join_user(Client& client, std::string_view user) {
   if (found == users_.end()) return;
   share.user = &found->second;
   ++share.user->connections;
+  client.info().user_has_order_per_group = user_limits_->find(user)->order_per_group;
 }
 
 std::string Tenants::source_refusal(const Client& client, std::string_view user) {

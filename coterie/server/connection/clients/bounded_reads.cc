@@ -14,35 +14,48 @@ namespace coterie::server {
 namespace {
 
 constexpr size_t token_part_digits = 16, token_separator_at = 32;
-constexpr int64_t clock_error_share = 1'000;  // a clock may be slow by one part in so many
+constexpr size_t token_head_size = token_separator_at + 1 + token_part_digits;
+constexpr std::string_view token_end = "-z";
 
-// How old the state can be for a read that was asked then. None: that is not known. The monotonic
-// clock stands still while a machine is suspended, so the wall clock is asked as well.
-std::optional<Duration> staleness_at(Now asked, const node::Freshness& freshness) {
-  if (freshness.next_round == 0) return Duration();
-  if (!freshness.complete_at) return std::nullopt;
-  const Now complete = *freshness.complete_at;
-  if (complete.monotonic >= asked.monotonic) return Duration();
-  const int64_t wall_ms =
-      std::clamp<int64_t>(asked.wall.ms - complete.wall.ms, 0, ReadBounds::staleness_ms_max + 1);
-  const Duration passed = std::max(asked.monotonic - complete.monotonic, milliseconds(wall_ms));
-  return passed + passed / clock_error_share;
+// "-group.index" for each, and then the end.
+std::optional<node::GroupIndexes> parse_group_indexes(std::string_view text) {
+  const auto take_number = [&](char sign, uint64_t& value) {
+    if (!text.starts_with(sign)) return false;
+    const auto [end, error] =
+        std::from_chars(text.data() + 1, text.data() + text.size(), value, 16);
+    text.remove_prefix(static_cast<size_t>(end - text.data()));
+    return error == std::errc();
+  };
+  node::GroupIndexes indexes;
+  while (text != token_end) {
+    GroupId group;
+    Index index;
+    if (!take_number('-', group.value) || !take_number('.', index.value) ||
+        indexes.size() == ReadToken::groups_max || !indexes.emplace(group, index).second)
+      return std::nullopt;
+  }
+  return indexes;
 }
 
 }  // namespace
 
 std::string ReadToken::text() const {
-  return fmt::format("{}-{:016x}", cluster.text(), index.value);
+  std::string text = fmt::format("{}-{:016x}", cluster.text(), index.value);
+  if (!groups) return text;
+  for (const auto& [group, reached] : *groups)
+    text += fmt::format("-{:x}.{:x}", group.value, reached.value);
+  return text.append(token_end);
 }
 
 std::optional<ReadToken> ReadToken::parse(std::string_view text) {
-  if (text.size() != token_separator_at + 1 + token_part_digits || text[token_separator_at] != '-')
-    return std::nullopt;
+  if (text.size() < token_head_size || text[token_separator_at] != '-') return std::nullopt;
   const auto read_part = [&](size_t at, uint64_t& value) {
     const char* end = text.data() + at + token_part_digits;
     return std::from_chars(text.data() + at, end, value, 16).ptr == end;
   };
   ReadToken token;
+  token.groups = parse_group_indexes(text.substr(token_head_size));
+  if (!token.groups && text.size() > token_head_size) return std::nullopt;
   if (read_part(0, token.cluster.high) && read_part(token_part_digits, token.cluster.low) &&
       read_part(token_separator_at + 1, token.index.value))
     return token;
@@ -55,7 +68,7 @@ ReadBounds BoundedReads::bounds_of(const Client& client) const {
 
 void BoundedReads::set_bounds(Client& client, const ReadBounds& bounds) {
   readers_[client.info().id] = {bounds, std::nullopt, false};
-  client.info().bounded_reads = true;
+  client.info().bounded_reads = std::make_shared<const ReadBounds>(bounds);
 }
 
 void BoundedReads::forget(Client& client) {
@@ -64,7 +77,7 @@ void BoundedReads::forget(Client& client) {
   readers_.erase(info.id);
   waiting_.erase(info.id);
   held_.erase(info.id);
-  info.bounded_reads = false;
+  info.bounded_reads = nullptr;
 }
 
 // The reads of a pipeline share one time, so one read index serves them all, and they share a timeout.

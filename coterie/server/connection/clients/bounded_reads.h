@@ -10,6 +10,9 @@
 //
 // A read that may not be served yet waits, with all that follows it on its connection, while the node
 // asks for a new read index. It is refused when its time is over.
+//
+// In a sharded cluster all this concerns the control group. The router applies the same bounds to the
+// replicas of data groups.
 #pragma once
 
 #include <map>
@@ -20,25 +23,23 @@
 
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/clients/scheduler.h"
+#include "coterie/server/node/messages/staleness.h"
 
 namespace coterie::server {
 
 struct ReadToken {
+  static constexpr size_t groups_max = 1'024;
+
   ClusterId cluster;
   Index index;
+  std::optional<node::GroupIndexes> groups = {};  // of a sharded cluster
 
-  // Of a fixed length, so that a token that was cut short is not taken for an older one.
+  // A token that was cut short is never taken for an older one.
   std::string text() const;
   static std::optional<ReadToken> parse(std::string_view text);
 };
 
-struct ReadBounds {
-  static constexpr int64_t staleness_ms_max = 86'400'000, timeout_ms_max = 60'000;
-
-  std::optional<Duration> staleness;  // none: any
-  Index after;
-  Duration timeout = seconds(1);
-};
+using node::ReadBounds;
 
 class BoundedReads {
  public:

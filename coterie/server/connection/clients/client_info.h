@@ -10,6 +10,10 @@
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
 
+namespace coterie::node {
+struct ReadBounds;  // server/node/messages/staleness.h
+}
+
 namespace coterie::state {
 struct Account;  // server/state/acl/users.h
 }
@@ -41,9 +45,14 @@ struct ClientInfo {
   bool input_after_refresh = false;  // bytes have arrived since its refresh began
   bool has_acted = false;            // it has sent a command that needs a login, and no RESET since
   bool stale_reads = false;          // READONLY
-  bool bounded_reads = false;        // COTERIE READONLY; see bounded_reads.h
   bool uses_data = false;            // it has sent a command that is not local
   bool direct = false;               // it has come in by the cluster port; see topology.h
+  enum class Order : uint8_t {
+    of_user,
+    strict,
+    per_group
+  } order = Order::of_user;               // COTERIE ORDER
+  bool user_has_order_per_group = false;  // set by Tenants
   bool no_evict = false;
   bool no_touch = false;
   bool reads_backup = false;   // it has sent COTERIE BACKUP
@@ -57,11 +66,16 @@ struct ClientInfo {
   // A connection that uses only the commands of a Sentinel, SENTINEL among them, is told by INFO that
   // it has reached one.
   enum class Use : uint8_t { unknown, sentinel, server } use = Use::unknown;
+  std::shared_ptr<const node::ReadBounds> bounded_reads;  // COTERIE READONLY; see bounded_reads.h
   std::shared_ptr<RdbTransfer> rdb_transfer;  // nullptr: it has not asked for an RDB file
   int64_t redirect_token = 0;  // Redirects::make_target; 0: it gets no other client's invalidations
   uint64_t token_queue_place = 0;  // TokenLogins::may_check; 0: it does not wait there
   const state::CommandDefinition* last_command = nullptr;  // nullptr: it has sent none
 
+  // In a sharded cluster, its commands keep their order only within each group.
+  bool has_order_per_group() const {
+    return order == Order::of_user ? direct || user_has_order_per_group : order == Order::per_group;
+  }
   // The reply to the current command is dropped.
   bool silent() const { return replies == Replies::off || replies == Replies::skip_this; }
 };

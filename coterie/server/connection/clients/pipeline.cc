@@ -8,7 +8,6 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/primaries/primaries.h"
-#include "coterie/server/node/messages/shards.h"
 #include "coterie/server/node/replica/pipelined_reads.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/text/replies.h"
@@ -27,15 +26,9 @@ RequestKind request_kind_of(const PendingReply& reply) {
 }
 
 node::Asker asker_of(const Primaries& primaries, const ClientInfo& client) {
-  if (!client.direct) return {client.id};
-  return {client.id, true, primaries.groups_here()};
-}
-
-// Bounds and tokens speak of the control group's log alone. A linearizable read keeps every bound.
-bool may_read_stale(const NodeContext& context, const ClientInfo& client) {
-  if (!client.bounded_reads) return true;
-  const node::Shards* shards = context.administration().shards();
-  return shards == nullptr || shards->map() == nullptr;
+  return {client.id, client.direct, client.has_order_per_group(),
+          client.direct ? primaries.groups_here() : std::span<const GroupId>(),
+          &client.bounded_reads};
 }
 
 }  // namespace
@@ -93,8 +86,7 @@ void Pipeline::answer(Reply reply) {
 void Pipeline::defer_read(const CommandDefinition& command, Words args) {
   auto& [reads, words] = shared_.requests.undecided_reads();
   const ClientInfo& info = owner_.info();
-  const bool stale = info.stale_reads && may_read_stale(shared_.context, info);
-  reads.emplace_back() = {&command,    info.db,         stale,
+  reads.emplace_back() = {&command,    info.db,         info.stale_reads,
                           args.size(), owe_reply(args), shared_.known_users.caller(info)};
   for (const std::string_view& word : args) words.emplace_back(word.data(), word.size());
 }
@@ -156,8 +148,9 @@ void Pipeline::recall() {
   uint64_t sequence = recalled_.empty() ? replies_.end_sequence() : recalled_.back().first;
   while (sequence-- > replies_.begin_sequence()) {
     PendingReply& reply = replies_.at(sequence);
-    // At the cluster port, a command that has overtaken others belongs to another group.
-    if (reply.ready && (reply.route == Route::none || owner_.info().direct)) continue;
+    // With order per group, a command that has overtaken others belongs to another group.
+    if (reply.ready && (reply.route == Route::none || owner_.info().has_order_per_group()))
+      continue;
     if (reply.ready || reply.route == Route::none) return;
     const auto* exec = std::get_if<ExecPlan>(reply.plan.get());
     if (exec != nullptr && !exec->answer.empty()) return;  // it has been executed
@@ -178,12 +171,11 @@ void Pipeline::ask_next_recalled() {
   std::vector<std::string_view> args;
   view.args(args);
   const node::Asker asker = asker_of(shared_.primaries, owner_.info());
-  const bool stale = request.stale && may_read_stale(shared_.context, owner_.info());
   node::Gateway& gateway = shared_.context.gateway();
   PendingReply& reply = replies_.at(sequence);
   reply.ticket = reply.route == Route::log
                      ? gateway.write(asker, command, view.db(), args, view.caller())
-                     : gateway.read(asker, command, view.db(), args, stale, view.caller());
+                     : gateway.read(asker, command, view.db(), args, request.stale, view.caller());
   shared_.requests.expect(reply.ticket, client_, sequence, owner_.info().no_touch);
 }
 
@@ -195,7 +187,6 @@ void Pipeline::ask_read(const CommandDefinition& command, uint8_t db, Words args
   replies_.at(sequence).plan = std::move(plan);
   const state::Caller caller = shared_.known_users.caller(owner_.info());
   const node::Asker asker = asker_of(shared_.primaries, owner_.info());
-  stale = stale && may_read_stale(shared_.context, owner_.info());
   expect(sequence, shared_.context.gateway().read(asker, command, db, args, stale, caller),
          Route::read);
 }

@@ -134,6 +134,10 @@ class Pipeline {
   void block_on(node::Ticket ticket);
   // The reply is that of the ticket, and later commands need not wait for it.
   void answer_by(node::Ticket ticket, Words args);
+  // For a reply that answer_later() has owed without a ticket, and that is the last.
+  void answer_last_by(node::Ticket ticket) {
+    expect(replies_.end_sequence() - 1, ticket, Route::none);
+  }
   // Through the log; rule 1 and 2. REQUIRES: !reads_under_way()
   void ask_log(const state::CommandDefinition& command, uint8_t db, Words args,
                std::unique_ptr<ReplyPlan> plan = nullptr);

@@ -79,6 +79,7 @@ Outcome run_reset(LocalCall& call) {
   info.stale_reads = false;
   info.no_evict = false;
   info.no_touch = false;
+  info.order = ClientInfo::Order::of_user;
   info.has_acted = false;
   call.services.recorder().set_monitor(info, false);
   info.replies = ClientInfo::Replies::on;

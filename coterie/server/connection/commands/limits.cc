@@ -71,12 +71,31 @@ Outcome run_coterie_change_limits(LocalCall& call) {
 // The list is replicated, so not even a restart would let its author in again.
 Outcome run_coterie_setlimits(LocalCall& call) {
   const ClientInfo& info = call.client.info();
-  const auto limit = state::changed_limit({}, call.words.subspan(3));
+  const auto limit = state::changed_limit({}, call.words.subspan(3), feature_level_known);
   if (!limit) return call.refuse(limit.error().message);
+  if (limit->order_per_group && !data_with_limits(call.services).has(Feature::reads_without_locks))
+    return call.refuse("ERR ORDER can be set for a user when all nodes run this version");
   if (call.words[2] != info.user || limit->from.allows_remote(info.remote))
     return run_coterie_change_limits(call);
   return call.refuse(
       "ERR FROM would lock out this connection: add its address, or log in as another user");
+}
+
+Outcome run_coterie_order(LocalCall& call) {
+  using enum ClientInfo::Order;
+  ClientInfo& info = call.client.info();
+  if (call.words.size() == 2) {
+    call.reply.bulk(info.has_order_per_group() ? "group" : "strict");
+    return Outcome::done;
+  }
+  constexpr std::pair<std::string_view, ClientInfo::Order> orders[] = {
+      {"strict", strict}, {"group", per_group}, {"default", of_user}};
+  for (const auto& [word, order] : orders) {
+    if (call.words.size() != 3 || !same_word(call.words[2], word)) continue;
+    info.order = order;
+    return call.ok();
+  }
+  return call.refuse("ERR syntax error: the command is COTERIE ORDER [STRICT | GROUP | DEFAULT]");
 }
 
 Outcome run_coterie_quotas(LocalCall& call) {
@@ -101,12 +120,13 @@ Outcome run_coterie_limits(LocalCall& call) {
   call.reply.array(limits != nullptr ? limits->by_name.size() : 0);
   if (limits == nullptr) return Outcome::done;
   for (const auto& [user, limit] : limits->by_name) {
-    call.reply.map(5);
+    call.reply.map(limit.order_per_group ? 6 : 5);
     reply_named_text(call.reply, "user", user);
     reply_named_number(call.reply, "connections", static_cast<uint64_t>(limit.connections_max));
     reply_named_number(call.reply, "rate", static_cast<uint64_t>(limit.request_rate));
     reply_named_text(call.reply, "from", limit.from.text());
     reply_named_number(call.reply, "connected", call.services.tenants().connections_of(user));
+    if (limit.order_per_group) reply_named_text(call.reply, "order", "group");
   }
   return Outcome::done;
 }

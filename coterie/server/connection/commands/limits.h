@@ -11,6 +11,7 @@ namespace coterie::server {
 
 Outcome run_coterie_change_limits(LocalCall& call);  // SETQUOTA, DELQUOTA and DELLIMITS
 Outcome run_coterie_setlimits(LocalCall& call);
+Outcome run_coterie_order(LocalCall& call);  // overrides the ORDER of the user
 Outcome run_coterie_quotas(LocalCall& call);
 Outcome run_coterie_limits(LocalCall& call);
 

@@ -127,17 +127,27 @@ Result<TrackingOptions> options_of(const Request& request, const Tracking::Track
 
 Outcome start_tracking(LocalCall& call, TrackingOptions options) {
   Tracking& tracking = call.services.tracking();
+  node::Gateway& gateway = call.services.gateway();
+  // In the other modes, a group learns of the interest from the read that is to be tracked.
+  const bool broadcasts = options.mode == TrackingOptions::Mode::broadcast;
   const ClientId redirect = options.redirect.id;
   if (redirect == 0 || call.services.clients().gives_out(redirect)) {
     if (redirect != 0)
       call.services.redirects().make_target(*call.services.clients().find(redirect));
     tracking.start(call.client, std::move(options));
-    return call.ok();
+    const node::Ticket reports = broadcasts ? gateway.await_reports() : 0;
+    if (reports == 0 || call.in_transaction) return call.ok();
+    call.client.pipeline().answer_later(reports);
+    return Outcome::done;
   }
-  const auto start = [&tracking, options](Client& client, RedirectTarget target) mutable {
+  const auto start = [&tracking, &gateway, broadcasts, options](Client& client,
+                                                                RedirectTarget target) mutable {
     options.redirect = target;
     tracking.start(client, std::move(options));
-    return reply_ok();
+    const node::Ticket reports = broadcasts ? gateway.await_reports() : 0;
+    if (reports == 0) return reply_ok();
+    client.pipeline().answer_last_by(reports);
+    return Reply();
   };
   call.services.redirects().look_up(call.client, redirect, start);
   return Outcome::done;

@@ -73,12 +73,22 @@ Outcome ask_to_change_drains(LocalCall& call, Words args, std::unique_ptr<ReplyP
 
 // --- Reads.
 
-Result<Index> index_of_token(const node::NodeView& view, std::string_view text) {
+void cover_token(ReadBounds& bounds, const ReadToken& token) {
+  bounds.after = std::max(bounds.after, token.index);
+  node::GroupIndexes& all = bounds.after_in_groups;
+  if (token.groups) {
+    for (const auto& [group, index] : *token.groups) all[group] = std::max(all[group], index);
+  }
+  bounds.lacks_groups |= !token.groups || all.size() > ReadToken::groups_max;
+  if (bounds.lacks_groups) all.clear();
+}
+
+Result<ReadToken> token_of_cluster(const node::NodeView& view, std::string_view text) {
   const auto token = ReadToken::parse(text);
   if (!token)
     return fail(Fault::invalid, "BADTOKEN this is no read token: COTERIE READTOKEN gives one");
   if (view.local_state() == nullptr) return fail(Fault::refused, std::string(no_cluster_yet_error));
-  if (token->cluster == view.cluster()) return token->index;
+  if (token->cluster == view.cluster()) return *token;
   return fail(Fault::invalid,
               "BADTOKEN the read token is from another cluster, or from before a restore");
 }
@@ -95,8 +105,8 @@ Result<ReadBounds> changed_bounds(ReadBounds bounds, const node::NodeView& view,
           ms, parse_bounded("TIMEOUT", args[i + 1], ReadBounds::timeout_ms_max, "milliseconds"));
       bounds.timeout = milliseconds(ms);
     } else if (same_word(args[i], "after")) {
-      COTERIE_TRY(index, index_of_token(view, args[i + 1]));
-      bounds.after = std::max(bounds.after, index);
+      COTERIE_TRY(token, token_of_cluster(view, args[i + 1]));
+      cover_token(bounds, token);
     } else {
       return fail(Fault::invalid, std::string(syntax_error));
     }
@@ -158,10 +168,12 @@ Outcome run_coterie_readtoken(LocalCall& call) {
   const node::NodeView& view = call.services.view();
   const state::State* state = view.local_state();
   if (state == nullptr) return call.refuse(no_cluster_yet_error);
-  Index index =
-      std::max(state->applied(), call.services.bounded_reads().bounds_of(call.client).after);
-  if (COTERIE_MUTANT("read-token-one-short") && index) --index.value;
-  call.reply.bulk(ReadToken{view.cluster(), index}.text());
+  ReadBounds bounds = call.services.bounded_reads().bounds_of(call.client);
+  cover_token(bounds, {view.cluster(), state->applied(), call.services.gateway().group_indexes()});
+  ReadToken token{view.cluster(), bounds.after};
+  if (!bounds.lacks_groups) token.groups = std::move(bounds.after_in_groups);
+  if (COTERIE_MUTANT("read-token-one-short") && token.index) --token.index.value;
+  call.reply.bulk(token.text());
   return Outcome::done;
 }
 

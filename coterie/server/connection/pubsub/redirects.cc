@@ -77,6 +77,7 @@ void Redirects::end_look_up(const LookUp& look_up, std::optional<int64_t> token)
   Reply reply = !token       ? no_answer_error(look_up.target)
                 : *token > 0 ? look_up.found(*client, {look_up.target, *token})
                              : reply_error(no_redirect_target_error);
+  if (reply.empty()) return;  // `found` has left it to a request
   client->on_answer(look_up.sequence, std::move(reply));
 }
 

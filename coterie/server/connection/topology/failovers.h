@@ -59,11 +59,13 @@ class Failovers {
         : db(client.db),
           stale_reads(client.stale_reads),
           no_evict(client.no_evict),
-          no_touch(client.no_touch) {}
+          no_touch(client.no_touch),
+          order(client.order) {}
     bool operator==(const Choices&) const = default;
 
     uint8_t db;
     bool stale_reads, no_evict, no_touch;
+    ClientInfo::Order order;
   };
   struct Listener {
     bool wants_endpoint = true;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +18,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/node/messages/staleness.h"
 #include "coterie/server/node/messages/status.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
@@ -60,10 +62,12 @@ class ClientSink {
 // The connection that a request comes from. A sharded cluster keeps the order of each one's requests.
 struct Asker {
   uint64_t connection = 0;  // 0: the node itself asks, and the request goes to the control group
-  // It has come in by the cluster port. Its requests keep their order only within a group, and commands
-  // about all keys concern only the groups that are shown at this node.
+  // It has come in by the cluster port. Commands about all keys concern only the groups that are shown
+  // at this node.
   bool direct = false;
+  bool order_per_group = false;         // its requests keep their order only within each group
   std::span<const GroupId> shown = {};  // those groups, ascending; valid during the call
+  const std::shared_ptr<const ReadBounds>* bounds = nullptr;  // of its stale reads; likewise
 };
 
 // A request that has had no effect, and may be asked again.
@@ -96,6 +100,12 @@ class Gateway {
   // Takes a request that waits in the state out of its line, by an entry. It is answered -UNBLOCKED,
   // unless it is served before. False: it does not wait there.
   virtual bool unblock(Ticket ticket) = 0;
+  // Answered with OK when the data groups report all changes of keys to this node, if ClientSink asks
+  // for them. 0: there is nothing to wait for.
+  virtual Ticket await_reports() { return 0; }
+  // All replies so far are from states up to these. None: the cluster is not sharded, or it has nodes
+  // that do not tell.
+  virtual std::optional<GroupIndexes> group_indexes() const { return {}; }
   // For the observer: of the request of this node's session that is being applied. 0: none.
   virtual Ticket ticket_of(uint64_t number) const = 0;
   // Bytes of requests that wait for an answer: connections stop reading from their clients above a

@@ -15,6 +15,9 @@ struct RouterCounters {
   uint64_t rehearsals = 0;   // how often the requests of a transaction were executed from the top
   uint64_t tried_steps = 0;  // by their owners, on a copy
   uint64_t resolved = 0;     // transactions of other coordinators that this node has ended
+  uint64_t reads = 0;        // across groups; a pipeline counts once
+  uint64_t read_rounds = 0;
+  uint64_t locking_reads = 0;  // those that had to take shared locks
 };
 
 }  // namespace coterie::node

@@ -122,14 +122,14 @@ bool DataGroup::keeps_up(Instant now) const {
          now - complete_at->monotonic <= node::in_proportion(usual_lag_max, election_timeout());
 }
 
-void DataGroup::read_for(CallId call, const GroupRead& read) {
+void DataGroup::read_for(CallId call, const GroupRead& read, bool stale, bool no_touch) {
   touch();
   if (const state::Observer* observer = host_.clients.observer())
     service_.keep_own_words_from(observer->wants_words_from());
-  const bool stale = read.stale || COTERIE_MUTANT("shard-replica-reads-unconfirmed");
-  local_reads_.emplace_hint(local_reads_.end(),
-                            Group::read(*read.command, read.db, read.args, stale, read.caller),
-                            LocalCall{call, read.ticket, !stale});
+  stale |= COTERIE_MUTANT("shard-replica-reads-unconfirmed");
+  const node::Ticket ticket = Group::read(*read.command, read.db, read.args, stale, read.caller);
+  local_reads_.emplace_hint(local_reads_.end(), ticket, LocalCall{call, read.ticket, !stale});
+  if (no_touch) service_.activity().not_touching.insert(ticket);
 }
 
 // The router asks again, and then reaches the leader.
@@ -137,6 +137,7 @@ void DataGroup::give_reads_back() {
   std::erase_if(local_reads_, [this](const auto& one) {
     if (!one.second.linearizable) return false;
     cancel(one.first);
+    service_.activity().not_touching.erase(one.first);
     host_.answers.emplace_back(one.second.call, state::encode_answer(state::RoutedOutcome{}));
     return true;
   });
@@ -153,6 +154,7 @@ void DataGroup::cancel_read(CallId call) {
       std::ranges::find_if(local_reads_, [&](auto one) { return one.second.call == call; });
   if (found == local_reads_.end()) return;
   cancel(found->first);
+  service_.activity().not_touching.erase(found->first);
   local_reads_.erase(found);
 }
 
@@ -164,6 +166,7 @@ void DataGroup::send_callers_away() {
 }
 
 void DataGroup::on_reply(node::Ticket ticket, Reply reply) {
+  service_.activity().not_touching.erase(ticket);
   if (const auto found = local_reads_.find(ticket); found != local_reads_.end()) {
     host_.answers.emplace_back(found->second.call, std::move(reply));
     local_reads_.erase(found);

@@ -44,7 +44,7 @@ class DataGroup final : private node::ClientSink, public node::Group {
   // It has lately had all that was committed, so a linearizable read will not wait long.
   bool keeps_up(Instant now) const;
   // From this replica's state, as in the control group. REQUIRES: can_read()
-  void read_for(CallId call, const GroupRead& read);
+  void read_for(CallId call, const GroupRead& read, bool stale, bool no_touch);
   // As Group::save. False: it has nothing to save yet.
   bool save_for(CallId call);
   void cancel_read(CallId call);

@@ -52,6 +52,7 @@ struct ToLink {
   StreamName link = {};
   StreamName service = {};
   Segment segment = {};  // its messages are LinkEvents
+  Index applied = {};    // by the sender, for read tokens
 };
 // The sender does not serve this stream.
 struct StreamRefused {
@@ -70,8 +71,40 @@ struct TopicMessage {
 // From a leader whose writes wait for a follower. Links take it as they take a node::Busy.
 struct WritesHeld {};
 
-using GroupMessage = std::variant<ToService, ToLink, StreamRefused, GroupStatus, WhoLeads,
-                                  WantsToLead, TopicMessage, WritesHeld>;
+// Which states of a replica may answer a stale read.
+struct StaleBound {
+  std::optional<Duration> age = {};  // none: any
+  Index after = {};
+
+  bool operator==(const StaleBound&) const = default;
+};
+struct RemoteRead {
+  uint64_t number = 0;
+  uint64_t catalog = 0;
+  Payload command = {};  // as state/format/batch.h encodes it
+  bool no_touch = false;
+  std::optional<StaleBound> stale = {};
+
+  static constexpr size_t wire_fields_min = 3;
+};
+struct ReadReply {
+  uint64_t number = 0;
+  Reply reply = {};
+};
+// A stale read for any replica, from a link that reaches no leader. One that cannot serve it is silent.
+struct FollowerRead {
+  uint64_t run = 0;  // of the link
+  RemoteRead read = {};
+};
+struct FollowerReply {
+  uint64_t run = 0;
+  ReadReply answer = {};
+  Index applied = {};
+};
+
+using GroupMessage =
+    std::variant<ToService, ToLink, StreamRefused, GroupStatus, WhoLeads, WantsToLead, TopicMessage,
+                 WritesHeld, FollowerRead, FollowerReply>;
 
 // --- What a link sends through its stream.
 
@@ -85,11 +118,6 @@ struct Attach {
 struct Blocks {
   uint64_t pass = 0;  // both as in node::Forward
   Payload blocks = {};
-};
-struct RemoteRead {
-  uint64_t number = 0;
-  uint64_t catalog = 0;
-  Payload command = {};  // as state/format/batch.h encodes it
 };
 struct CancelRead {
   uint64_t number = 0;
@@ -128,10 +156,6 @@ struct GapRefused {
   SessionId session = {};  // all as in node::ForwardRefused
   uint64_t pass = 0;
   uint64_t expected = 0;
-};
-struct ReadReply {
-  uint64_t number = 0;
-  Reply reply = {};
 };
 // What one entry has to say to the clients of all nodes.
 struct Notices {

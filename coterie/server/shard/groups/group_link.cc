@@ -15,6 +15,7 @@ namespace {
 constexpr Duration usual_link_patience = milliseconds(250);
 constexpr Duration usual_leader_silence_max = seconds(3);  // it sends its status every second
 constexpr Duration leader_search_interval = milliseconds(100);
+constexpr size_t follower_reads_max = 64;        // under way at once
 constexpr size_t requests_bytes_max = 1u << 20;  // of one message, but one request at least
 
 node::DiskRoom room_in(const GroupStatus& status) {
@@ -61,24 +62,24 @@ void GroupLink::write(CallId call, const state::CommandDefinition& command,
   session_.submit(call, command, 0, args, now);
 }
 
-void GroupLink::read(CallId call, Payload command, uint64_t catalog, Now now) {
+void GroupLink::read(RemoteRead read, Now now) {
   touch();
   if (idle()) asked_since_ = now.monotonic;
-  reads_.push_back({call, catalog, std::move(command), now.monotonic + options_.request_timeout});
+  reads_.push_back({std::move(read), now.monotonic + options_.request_timeout});
 }
 
 GroupLink::Read* GroupLink::find_read(CallId call) {
   const auto found = std::ranges::lower_bound(reads_, call, {}, &Read::call);
-  return found != reads_.end() && found->call == call ? &*found : nullptr;
+  return found != reads_.end() && found->call() == call ? &*found : nullptr;
 }
 
 void GroupLink::cancel(CallId call, Now now) {
   touch();
   Read* read = find_read(call);
   if (read == nullptr) return session_.cancel(call, now);
-  if (!read->reply && reads_sent_ > 0 && call <= reads_[reads_sent_ - 1].call)
+  if (!read->reply && reads_sent_ > 0 && call <= reads_[reads_sent_ - 1].call())
     cancelled_reads_.push_back(call);
-  *read = {.call = call, .command = {}, .deadline = read->deadline, .wanted = false};
+  *read = {.request = {call}, .deadline = read->deadline, .wanted = false};
   hand_out_reads(now.monotonic);
 }
 
@@ -94,7 +95,7 @@ std::vector<CallId> GroupLink::give_up() {
   std::vector<CallId> calls;
   for (const auto& [call, error] : session_.take_answers()) calls.push_back(call);
   for (const Read& read : std::exchange(reads_, {})) {
-    if (read.wanted) calls.push_back(read.call);
+    if (read.wanted) calls.push_back(read.call());
   }
   reads_sent_ = 0;
   return calls;
@@ -104,10 +105,10 @@ void GroupLink::hand_out_reads(Instant now) {
   while (!reads_.empty()) {
     Read& read = reads_.front();
     if (read.reply) {
-      answers_.emplace_back(read.call, *std::move(read.reply));
+      answers_.emplace_back(read.call(), *std::move(read.reply));
     } else if (read.wanted) {
       if (now < read.deadline) return;
-      answers_.emplace_back(read.call, reply_error("CLUSTERDOWN not executed: no majority"));
+      answers_.emplace_back(read.call(), reply_error("CLUSTERDOWN not executed: no majority"));
     }
     reads_.pop_front();
     if (reads_sent_ > 0) --reads_sent_;
@@ -130,8 +131,9 @@ void GroupLink::open_stream(NodeId leader) {
   leader_ = leader;
   ++name_.number;
   end_.emplace(patience_);
-  end_->send(
-      encode_message(LinkRequests{Attach{replica_, session_.id(), session_.awaited(), told_}}));
+  told_interests_ = interests();
+  end_->send(encode_message(
+      LinkRequests{Attach{replica_, session_.id(), session_.awaited(), told_}, told_interests_}));
 }
 
 void GroupLink::close_stream() {
@@ -190,6 +192,7 @@ void GroupLink::on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, N
   if (from != leader_ || message.link != name_) return;
   if (service_.run == 0) service_ = message.service;
   if (message.service != service_) return;
+  reached_ = std::max(reached_, message.applied);
   heard_at_ = now.monotonic;
   const auto messages = end_->receive(std::move(message.segment), now.monotonic);
   if (!messages) return close_stream();
@@ -258,9 +261,9 @@ Interests GroupLink::interests() const {
 
 node::Ticket GroupLink::ticket_of(const RequestName& name) const {
   if (name.number == 0 || !ticket_of_) return 0;
-  if (name.is_read) return ticket_of_(name.number, 0);
   constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
-  return ticket_of_(session_.ticket_of(name.number & number_bits),
+  const uint64_t number = name.number & number_bits;
+  return ticket_of_(name.is_read ? number : session_.ticket_of(number),
                     name.number >> state::routed_position_shift);
 }
 
@@ -309,12 +312,50 @@ void GroupLink::flush(Now now) {
     for (const NodeId node : candidates_)
       transport_.post(node, options_.group, identity_, WhoLeads{});
   }
+  ask_follower(now.monotonic);
   if (!end_) return;
   // What is not sent to a leader that seems dead can be answered "not executed".
   if (attached_ && is_reachable(now.monotonic)) send_requests(now);
   while (auto segment = end_->next_segment(now.monotonic, transport_.is_congested(leader_)))
     transport_.post(leader_, options_.group, identity_,
                     ToService{name_, service_, *std::move(segment)});
+}
+
+void GroupLink::ask_follower(Instant now) {
+  const Instant due = std::exchange(next_follower_at_, Instant::never());
+  if (is_reachable(now) || candidates_.empty() || COTERIE_MUTANT("shard-stale-read-needs-leader"))
+    return;
+  const bool is_silent = now >= due;
+  if (is_silent) {
+    ++follower_;
+    follower_has_ = 0;
+  }
+  size_t open = 0;
+  for (const Read& read : reads_) {
+    if (!read.request.stale || read.request.command.size() > requests_bytes_max) continue;
+    if (++open > follower_reads_max) break;
+    if (read.call() <= follower_has_) continue;
+    follower_has_ = read.call();
+    transport_.post(candidates_[follower_ % candidates_.size()], options_.group, identity_,
+                    FollowerRead{options_.run, read.request});
+  }
+  if (open > 0)
+    next_follower_at_ = is_silent || due == Instant::never() ? now + leader_search_interval : due;
+}
+
+// The reply need not wait for linearizable reads that were asked before.
+void GroupLink::on_follower_reply(NodeId from, FollowerReply&& reply, Now now) {
+  const CallId call = reply.answer.number;
+  const Read* read = reply.run == options_.run ? find_read(call) : nullptr;
+  if (read == nullptr || !read->request.stale || is_reachable(now.monotonic)) return;
+  follower_ = static_cast<size_t>(std::ranges::find(candidates_, from) - candidates_.begin());
+  reached_ = std::max(reached_, reply.applied);
+  answers_.emplace_back(call, std::move(reply.answer.reply));
+  cancel(call, now);
+  // Replies to later reads must not put off the repetition of one that was lost.
+  const auto oldest =
+      std::ranges::find_if(reads_, [](const Read& one) { return one.request.stale.has_value(); });
+  if (oldest == reads_.end() || oldest->call() > call) next_follower_at_ = Instant::never();
 }
 
 void GroupLink::send_requests(Now now) {
@@ -331,8 +372,8 @@ void GroupLink::send_requests(Now now) {
     }
     for (size_t bytes = 0; reads_sent_ < reads_.size() && bytes < requests_bytes_max;) {
       const Read& read = reads_[reads_sent_++];
-      if (read.wanted) requests.emplace_back(RemoteRead{read.call, read.catalog, read.command});
-      bytes += read.command.size();
+      if (read.wanted) requests.emplace_back(read.request);
+      bytes += read.request.command.size();
     }
     if (requests.empty()) return;
     if (leader_ == options_.node) {
@@ -355,7 +396,7 @@ void GroupLink::end_turn(Now now, Answers& answers) {
   flush(now);
   take_answers(answers);
   const bool sends = attached_ && is_reachable(now.monotonic) && end_->has_room();
-  due_at_ = std::min(session_.next_deadline(sends), asks_at());
+  due_at_ = std::min({session_.next_deadline(sends), asks_at(), next_follower_at_});
   if (sends && reads_sent_ < reads_.size()) touch();
   if (!reads_.empty()) due_at_ = std::min(due_at_, reads_.front().deadline);
   if (end_) due_at_ = std::min(due_at_, end_->next_deadline());

@@ -6,8 +6,10 @@
 // answer is what the state has kept of the session. So the death of a leader costs a pause, not an error.
 // Reads are then sent again. Their replies are handed out in the order of the calls, so that a read
 // that is repeated cannot see a newer state than a later one has.
+// While no leader is in reach, stale reads go to the other replicas, outside any stream.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -56,7 +58,7 @@ class GroupLink {
   // Calls rise.
   void write(CallId call, const state::CommandDefinition& command,
              std::span<const std::string_view> args, Now now);
-  void read(CallId call, Payload command, uint64_t catalog, Now now);
+  void read(RemoteRead read, Now now);  // its number is the call
   void cancel(CallId call, Now now);
   bool unblock(CallId call, Now now);
 
@@ -67,6 +69,7 @@ class GroupLink {
   void on_status(NodeId from, GroupStatus&& status, Now now);
   void on_segment(NodeId from, ToLink&& message, LinkEvents&& handed, Now now);
   void on_refused(NodeId from, const StreamRefused& refusal);
+  void on_follower_reply(NodeId from, FollowerReply&& reply, Now now);
   void on_link(NodeId peer, world::LinkChange change);
   void on_peer_busy(NodeId peer, Now now);
   void excuse(Duration time, Now now);           // see node/replica/long_work.h
@@ -82,6 +85,10 @@ class GroupLink {
 
   NodeId leader(Instant now) const { return is_reachable(now) ? leader_ : NodeId(); }
   const HeardStatus* status() const { return status_ ? &*status_ : nullptr; }
+  Index reached() const { return reached_; }  // no reply so far is from a later state
+  void note_reached(Index applied) {
+    reached_ = std::max(reached_, applied);
+  }  // by this node's replica
   // Requests that wait in the state do not count.
   bool idle() const { return session_.pending_bytes() == 0 && reads_.empty(); }
   // Idle, and the session has no request of its own either, such as one that accepts an offer.
@@ -89,12 +96,12 @@ class GroupLink {
 
  private:
   struct Read {
-    CallId call = 0;
-    uint64_t catalog = 0;
-    Payload command;
+    RemoteRead request;
     Instant deadline;
     std::optional<Reply> reply = {};  // it waits for the replies of earlier reads
     bool wanted = true;
+
+    CallId call() const { return request.number; }
   };
 
   bool is_reachable(Instant now) const { return leader_ && now - heard_at_ < silence_max_; }
@@ -111,6 +118,7 @@ class GroupLink {
   Read* find_read(CallId call);
   void hand_out_reads(Instant now);
   void send_requests(Now now);
+  void ask_follower(Instant now);
   Instant asks_at() const;
 
   Transport& transport_;
@@ -144,6 +152,10 @@ class GroupLink {
   std::deque<Read> reads_;
   size_t reads_sent_ = 0;  // from the front, in this stream
   std::vector<CallId> cancelled_reads_;
+  Index reached_;
+  size_t follower_ = 0;      // of `candidates_`: who gets the stale reads while there is no leader
+  CallId follower_has_ = 0;  // those up to this one
+  Instant next_follower_at_ = Instant::never();
   Answers answers_;  // beside those in the session
 };
 

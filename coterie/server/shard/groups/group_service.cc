@@ -9,6 +9,7 @@
 #include "coterie/server/state/offers.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::shard {
 
@@ -25,6 +26,11 @@ uint64_t bytes_of_notices(const Notices& notices) {
   for (const state::Published& one : notices.published)
     bytes += sizeof one + one.channel.size() + one.message.size();
   return bytes;
+}
+
+bool is_known_read(const RemoteRead& read) {
+  const Result<state::CommandView> command = state::CommandView::check(read.command.view());
+  return command && state::command_by_number(command->command()) != nullptr;
 }
 
 // The link cannot slow these down by asking less.
@@ -169,23 +175,61 @@ void GroupService::attach_link(Stream& stream, const Attach& attach) {
 }
 
 bool GroupService::start_read(NodeId from, Stream& stream, RemoteRead&& read) {
-  const Result<state::CommandView> command = state::CommandView::check(read.command.view());
-  const auto* definition = command ? state::command_by_number(command->command()) : nullptr;
-  if (definition == nullptr) return false;
+  if (!is_known_read(read)) return false;
   if (!has_catalog(state(), read.catalog)) {
     const state::RoutedOutcome behind{.refusal = state::Refusal::behind};
     add_event(stream, ReadReply{read.number, state::encode_answer(behind)});
   } else if (stream.reads_pause) {
     stream.paused_reads.push_back(std::move(read));
   } else {
-    command->args(args_);
-    const bool stale = command->command() == state::number::trial ||
+    // A trial checks its locks itself.
+    const bool is_trial =
+        state::CommandView::trusted(read.command.view()).command() == state::number::trial;
+    const bool stale = is_trial || (read.stale && keeps(*read.stale)) ||
                        COTERIE_MUTANT("shard-leader-reads-unconfirmed");
-    const node::Ticket ticket =
-        group_.read(*definition, command->db(), args_, stale, command->caller());
+    const node::Ticket ticket = give_to_replica(read, stale);
     reads_.emplace_hint(reads_.end(), ticket, ReadUnderWay{from, std::move(read)});
   }
   return true;
+}
+
+node::Ticket GroupService::give_to_replica(const RemoteRead& read, bool stale) {
+  const auto command = state::CommandView::trusted(read.command.view());
+  command.args(args_);
+  const node::Ticket ticket = group_.read(*state::command_by_number(command.command()),
+                                          command.db(), args_, stale, command.caller());
+  if (read.no_touch) activity_.not_touching.insert(ticket);
+  return ticket;
+}
+
+bool GroupService::keeps(const StaleBound& bound) const {
+  if (state().applied() < bound.after && !COTERIE_MUTANT("shard-token-ignores-groups"))
+    return false;
+  if (!bound.age || COTERIE_MUTANT("shard-bound-ignores-groups")) return true;
+  const std::optional<Duration> age = node::staleness_at(group_.now(), group_.freshness());
+  return age && *age <= *bound.age;
+}
+
+void GroupService::on_follower_read(NodeId from, const FollowerRead& message) {
+  const RemoteRead& read = message.read;
+  if (!read.stale || !keeps(*read.stale) || !is_known_read(read) || transport_.is_congested(from))
+    return;
+  follower_reads_[give_to_replica(read, true)] = {from, FollowerReply{message.run, {read.number}}};
+}
+
+void GroupService::answer_follower_read(node::Ticket ticket, Reply reply) {
+  const auto entry = follower_reads_.extract(ticket);
+  if (entry.empty() || group_.replica() == nullptr) return;
+  auto& [node, message] = entry.mapped();
+  if (transport_.is_congested(node) || state::failure_of(reply) == state::Failure::unreachable)
+    return;
+  message.answer.reply = reply.size() <= backlog_bytes_max
+                             ? std::move(reply)
+                             : reply_error(
+                                   "CLUSTERDOWN not executed: so large a reply needs a leader, or "
+                                   "a node with a replica");
+  message.applied = state().applied();
+  transport_.post(node, id_, group_.cluster(), std::move(message));
 }
 
 // Those of that node with these numbers, which are sorted; nullptr: all.
@@ -200,6 +244,7 @@ std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
       continue;
     }
     group_.cancel(at->first);
+    activity_.not_touching.erase(at->first);
     withdrawn.push_back(std::move(read));
     at = reads_.erase(at);
   }
@@ -208,7 +253,7 @@ std::vector<RemoteRead> GroupService::withdraw_reads(NodeId from,
 
 void GroupService::on_read_reply(node::Ticket ticket, Reply reply) {
   const auto found = reads_.find(ticket);
-  if (found == reads_.end()) return;
+  if (found == reads_.end()) return answer_follower_read(ticket, std::move(reply));
   add_event(streams_.at(found->second.from),
             ReadReply{found->second.read.number, std::move(reply)});
   reads_.erase(found);
@@ -259,9 +304,10 @@ void GroupService::follow_interests() {
 }
 
 std::pair<NodeId, RequestName> GroupService::asker_of_read(node::Ticket ticket) const {
-  const auto found = reads_.find(ticket);
+  const uint64_t position = ticket >> state::routed_position_shift << state::routed_position_shift;
+  const auto found = reads_.find(ticket - position);
   if (found == reads_.end()) return {};
-  return {found->second.from, {true, found->second.read.number}};
+  return {found->second.from, {true, found->second.read.number | position}};
 }
 
 void GroupService::report_executed() {
@@ -368,7 +414,8 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
       stream.events.pop_front();
     }
     if (node == self_) {
-      transport_.hand_over(id_, group_.cluster(), ToLink{stream.link, stream.service},
+      transport_.hand_over(id_, group_.cluster(),
+                           ToLink{stream.link, stream.service, {}, state().applied()},
                            std::move(events));
     } else {
       stream.end.send(encode_message(events));
@@ -376,7 +423,7 @@ void GroupService::send_events(NodeId node, Stream& stream, Instant now) {
   }
   while (auto segment = stream.end.next_segment(now, transport_.is_congested(node)))
     transport_.post(node, id_, group_.cluster(),
-                    ToLink{stream.link, stream.service, *std::move(segment)});
+                    ToLink{stream.link, stream.service, *std::move(segment), state().applied()});
 }
 
 bool GroupService::flush(Instant now) {

@@ -33,6 +33,9 @@ class GroupService final : public node::RemoteSessions {
 
   // `handed`: what this node's own link has handed over with the segment.
   void on_segment(NodeId from, ToService&& message, LinkRequests&& handed, Instant now);
+  // Also while the replica follows. REQUIRES of both: DataGroup::can_read()
+  void on_follower_read(NodeId from, const FollowerRead& message);
+  bool keeps(const StaleBound& bound) const;
   void announce_to(NodeId node);
   void on_link(NodeId peer, world::LinkChange change);
   void on_read_reply(node::Ticket ticket, Reply reply);
@@ -88,6 +91,8 @@ class GroupService final : public node::RemoteSessions {
   void refuse(NodeId node, StreamName link);
   bool take_requests(NodeId from, Stream& stream, LinkRequests&& requests);
   void attach_link(Stream& stream, const Attach& attach);
+  node::Ticket give_to_replica(const RemoteRead& read, bool stale);
+  void answer_follower_read(node::Ticket ticket, Reply reply);
   bool start_read(NodeId from, Stream& stream, RemoteRead&& read);
   std::vector<RemoteRead> withdraw_reads(NodeId from, const std::vector<uint64_t>* numbers);
   bool regulate_reads(NodeId node, Stream& stream);
@@ -111,6 +116,7 @@ class GroupService final : public node::RemoteSessions {
   uint64_t streams_made_ = 0;
   std::map<NodeId, Stream> streams_;
   std::map<node::Ticket, ReadUnderWay> reads_;
+  std::map<node::Ticket, std::pair<NodeId, FollowerReply>> follower_reads_;
   std::vector<std::string_view> args_;
   std::deque<Notices> history_;
   uint64_t history_bytes_ = 0;

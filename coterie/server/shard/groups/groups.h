@@ -11,6 +11,7 @@
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
 #include "coterie/base/time.h"
+#include "coterie/server/node/messages/staleness.h"
 #include "coterie/server/node/replica/apply_pace.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
@@ -37,6 +38,9 @@ struct GroupRead {
   uint64_t catalog = 0;  // a group with an older one refuses it as Refusal::behind
   uint64_t ticket = 0;   // of the client's request, for tracking and statistics; 0: there is none
   bool at_any_replica = false;  // a linearizable one needs nothing that only the leader has
+  // Of a stale one. If no replica at hand keeps them, the read is linearizable.
+  const node::ReadBounds* bounds = nullptr;
+  std::span<const uint64_t> further_tickets = {};  // for ReadPart::positions
 };
 
 // Messages between the routers and resolvers of two nodes. They may be lost.
@@ -92,6 +96,8 @@ class Groups {
   virtual node::ApplyPace::Handle add_frozen_copy(GroupId /*group*/) {
     return std::make_shared<node::ApplyPace::Copy>();
   }
+  // As in node::Gateway.
+  virtual node::GroupIndexes group_indexes() const { return {}; }
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known

@@ -7,7 +7,6 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/node/group/force_new_cluster.h"
-#include "coterie/server/state/data/key_events.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
@@ -17,14 +16,6 @@ namespace {
 constexpr Duration tend_interval = milliseconds(100);
 constexpr Duration usual_fresh_within = seconds(1);  // an idle node asks the leader every 300 ms
 constexpr uint64_t congested_bytes = 4u << 20;       // leaves room on the link for the groups' logs
-
-// A group leaves the map only without slots, so the router may look for the keys elsewhere.
-Reply answer_of_removed_group(uint16_t command) {
-  if (command == state::number::shard_operation || command == state::number::rehearse ||
-      command == state::number::trial)
-    return reply_error("UNBLOCKED not executed: the group was removed");
-  return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
-}
 
 std::vector<GroupId> groups_in_doubt(const state::ShardMap& map) {
   std::vector<GroupId> groups;
@@ -135,7 +126,8 @@ void NodeGroups::drop_outdated_link(const state::GroupRecord& record) {
 bool NodeGroups::turns_away(GroupId group, const state::CommandDefinition& command) const {
   if (has_left(group)) return true;
   return std::ranges::count(in_doubt_, group) > 0 &&
-         (command.number == state::number::routed || command.kind != state::CommandClass::internal);
+         (command.number == state::number::routed || command.number == state::number::read_part ||
+          command.kind != state::CommandClass::internal);
 }
 
 bool NodeGroups::has_left(GroupId group) const {
@@ -173,6 +165,14 @@ CallId NodeGroups::expect(CallId id, Call call) {
   return id;
 }
 
+// A group leaves the map only without slots, so the router may look for the keys elsewhere.
+Reply NodeGroups::answer_of_removed_group(uint16_t command) {
+  if (command == state::number::shard_operation || command == state::number::rehearse ||
+      command == state::number::trial)
+    return reply_error("UNBLOCKED not executed: the group was removed");
+  return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
+}
+
 CallId NodeGroups::refuse(Call call, Reply reply) {
   answers_.emplace_back(control_.take_ticket(), std::move(reply));
   return expect(answers_.back().first, std::move(call));
@@ -201,40 +201,6 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
     return refuse(std::move(call), answer_of_removed_group(command.number));
   const CallId id = control_.take_ticket();
   link_to(group).write(id, command, args, time_of_calls());
-  return expect(id, std::move(call));
-}
-
-// nullptr: the read goes to the leader.
-DataGroup* NodeGroups::replica_for(GroupId group, const GroupRead& read) {
-  DataGroup* replica = find(group) != nullptr ? replicas_.find(group) : nullptr;
-  if (replica == nullptr || !replica->can_read(read.catalog)) return nullptr;
-  // Only the leader's stream has reads and later changes in their order, as tracking needs them.
-  const state::Activity* activity = clients_.key_activity();
-  if (activity != nullptr && activity->lists_accesses) return nullptr;
-  // A replica that is still catching up serves only if there is no leader.
-  if (read.stale) return replica->freshness().complete_at || !leader(group) ? replica : nullptr;
-  // Only the leader can publish to all nodes that a key was missed.
-  const int64_t events = replica->local_state()->data().settings.notify_keyspace_events;
-  if (!read.at_any_replica || includes(events, state::EventClass::key_miss)) return nullptr;
-  return replica->keeps_up(time_of_calls().monotonic) ? replica : nullptr;
-}
-
-CallId NodeGroups::read(GroupId group, const GroupRead& read, Done done) {
-  Call call{group, read.command->number, std::move(done), read.ticket};
-  if (group == state::control_group) {
-    return expect(control_.read(*read.command, read.db, read.args, read.stale, read.caller),
-                  std::move(call));
-  }
-  if (turns_away(group, *read.command))
-    return refuse(std::move(call), answer_of_removed_group(read.command->number));
-  const CallId id = control_.take_ticket();
-  if (DataGroup* replica = replica_for(group, read)) {
-    replica->read_for(id, read);
-  } else {
-    PayloadBuilder command;
-    state::encode_command(command, read.command->number, read.db, read.args, read.caller);
-    link_to(group).read(id, command.take(), read.catalog, time_of_calls());
-  }
   return expect(id, std::move(call));
 }
 
@@ -441,6 +407,10 @@ void NodeGroups::deliver(Received&& received, Now now) {
     replica->touch();
     replica->service().on_segment(received.from, std::move(*segment), std::move(received.requests),
                                   now.monotonic);
+  } else if (const auto* asked = std::get_if<FollowerRead>(&received.message)) {
+    if (replica == nullptr || !replica->can_read(asked->read.catalog)) return;
+    replica->touch();
+    replica->service().on_follower_read(received.from, *asked);
   } else if (std::holds_alternative<WhoLeads>(received.message)) {
     if (replica != nullptr) replica->service().announce_to(received.from);
   } else if (std::holds_alternative<WantsToLead>(received.message)) {
@@ -462,6 +432,8 @@ void NodeGroups::deliver_to_link(Received&& received, Now now) {
     link->on_status(received.from, std::move(*status), now);
   } else if (const auto* refusal = std::get_if<StreamRefused>(&received.message)) {
     link->on_refused(received.from, *refusal);
+  } else if (auto* reply = std::get_if<FollowerReply>(&received.message)) {
+    link->on_follower_reply(received.from, std::move(*reply), now);
   } else if (std::holds_alternative<WritesHeld>(received.message)) {
     link->on_peer_busy(received.from, now);
   }
@@ -552,6 +524,10 @@ void NodeGroups::run_replicas() {
   }
   deliver_inbox();
   replicas_.end_turn(now.monotonic);
+  for (const auto& [group, replica] : replicas_.all()) {
+    if (const state::State* own = local_state(group))
+      find_link(group)->note_reached(own->applied());
+  }
   if (map_ && control_.replica() != nullptr)
     control_.replica()->ceiling().divide_by(map_->groups[0].slots.empty() ? control_group_divisor
                                                                           : 1);

@@ -43,6 +43,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   bool unblock(CallId call) override;
   const state::ShardMap* map() const override { return map_.get(); }
   const state::State* local_state(GroupId group) const override;
+  node::GroupIndexes group_indexes() const override;
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
@@ -126,8 +127,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   node::Ticket ticket_of(CallId call, uint64_t position) const;
   GroupLink& link_to(GroupId group);
   GroupLink* find_link(GroupId group) const;
-  DataGroup* replica_for(GroupId group, const GroupRead& read);
+  bool read_here(GroupId group, const GroupRead& read, const RemoteRead& remote);
   CallId expect(CallId id, Call call);
+  static Reply answer_of_removed_group(uint16_t command);
   CallId refuse(Call call, Reply reply);
   Now time_of_calls();
   void deliver_inbox();

@@ -171,6 +171,27 @@ bool Lanes::unblock(node::Ticket ticket) {
   return lane != nullptr && lane->unblock(ticket);
 }
 
+// A link tells its interests ahead of any read, and at the beginning of each stream.
+void Lanes::await_reports(node::Ticket ticket) {
+  const auto missing = std::make_shared<size_t>(1);
+  const Done count = [this, missing, ticket](const Reply& /*reply*/) {
+    if (--*missing == 0) answer(ticket, reply_ok());
+  };
+  for (const GroupId group : routing_.founded_groups()) {
+    if (group == state::control_group || !routing_.groups.leader(group) ||
+        COTERIE_MUTANT("shard-broadcast-begins-late"))
+      continue;
+    ++*missing;
+    catch_up_with(routing_.groups, group, count);
+  }
+  count({});
+}
+
+std::optional<node::GroupIndexes> Lanes::group_indexes() const {
+  if (!routing_.has(Feature::reads_without_locks)) return std::nullopt;
+  return routing_.groups.group_indexes();
+}
+
 Instant Lanes::next_deadline() const {
   if (routing_.groups.map() == nullptr) return Instant::never();
   const Instant next = std::min({routing_.coordinator.next_deadline(), resolver_.next_deadline(),

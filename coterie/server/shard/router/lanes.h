@@ -36,6 +36,8 @@ class Lanes final : private Lane::Owner {
   bool cancel(node::Ticket ticket);
   bool unblock(node::Ticket ticket);
   std::optional<node::Recalled> recall(node::Ticket ticket);  // as in node::Gateway
+  void await_reports(node::Ticket ticket);                    // likewise
+  std::optional<node::GroupIndexes> group_indexes() const;
 
   // Starts what can be started. Due in every turn before the groups send, and again if has_work().
   void turn();

@@ -41,6 +41,17 @@ bool Router::unblock(node::Ticket ticket) {
          control_.unblock(ticket);
 }
 
+node::Ticket Router::await_reports() {
+  if (!uses_lanes()) return 0;
+  const node::Ticket ticket = control_.take_ticket();
+  lanes_->await_reports(ticket);
+  return ticket;
+}
+
+std::optional<node::GroupIndexes> Router::group_indexes() const {
+  return lanes_ != nullptr ? lanes_->group_indexes() : std::nullopt;
+}
+
 uint64_t Router::pending_bytes() const {
   return control_.pending_bytes() + (lanes_ != nullptr ? lanes_->pending_bytes() : 0);
 }

@@ -41,6 +41,8 @@ class Router final : public node::Gateway {
   node::Ticket ticket_of(uint64_t number) const override {
     return control_.replica()->session().ticket_of(number);
   }
+  node::Ticket await_reports() override;
+  std::optional<node::GroupIndexes> group_indexes() const override;
   uint64_t pending_bytes() const override;
   size_t arguments_max() const override;
 

@@ -14,10 +14,16 @@ namespace coterie::state {
 
 namespace {
 
-tl::unexpected<Error> wrong_limits_syntax() {
-  return fail(Fault::invalid,
-              "ERR syntax error: the command is COTERIE SETLIMITS user [CONNECTIONS count] [RATE "
-              "requests] [FROM networks]");
+// In a snapshot, beside the number of connections.
+constexpr int64_t order_per_group_bit = int64_t{1} << 62;
+
+tl::unexpected<Error> wrong_limits_syntax(uint16_t level) {
+  return fail(
+      Fault::invalid,
+      fmt::format(
+          "ERR syntax error: the command is COTERIE SETLIMITS user [CONNECTIONS count] [RATE "
+          "requests] [FROM networks]{}",
+          level_has(level, Feature::reads_without_locks) ? " [ORDER STRICT|GROUP]" : ""));
 }
 
 bool is_limited_name(std::string_view user) {
@@ -42,8 +48,9 @@ const UserLimit* UserLimits::find(std::string_view user) const {
   return found == by_name.end() ? nullptr : &found->second;
 }
 
-Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_view> options) {
-  if (options.empty() || options.size() % 2 != 0) return wrong_limits_syntax();
+Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_view> options,
+                                uint16_t level) {
+  if (options.empty() || options.size() % 2 != 0) return wrong_limits_syntax(level);
   for (size_t i = 0; i < options.size(); i += 2) {
     const std::string_view value = options[i + 1];
     const bool rate = same_word(options[i], "rate");
@@ -54,8 +61,11 @@ Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_vie
                                                 number.error().message));
       }
       (rate ? limit.request_rate : limit.connections_max) = *number;
+    } else if (same_word(options[i], "order") && level_has(level, Feature::reads_without_locks)) {
+      limit.order_per_group = same_word(value, "group");
+      if (!limit.order_per_group && !same_word(value, "strict")) return wrong_limits_syntax(level);
     } else if (!same_word(options[i], "from")) {
-      return wrong_limits_syntax();
+      return wrong_limits_syntax(level);
     } else if (value.size() > UserLimits::list_bytes_max) {
       return fail(Fault::invalid, fmt::format("ERR FROM: the list may have at most {} bytes",
                                               UserLimits::list_bytes_max));
@@ -69,14 +79,15 @@ Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_vie
 }
 
 Result<void> set_user_limits(StateData& state, std::span<const std::string_view> words) {
-  if (words.empty()) return wrong_limits_syntax();
+  if (words.empty()) return wrong_limits_syntax(state.feature_level);
   if (!is_limited_name(words[0])) {
     return fail(Fault::invalid, fmt::format("ERR a user with limits has a name of 1 to {} bytes",
                                             UserLimits::name_bytes_max));
   }
   const UserLimits* table = state.user_limits.get();
   const UserLimit* old = table != nullptr ? table->find(words[0]) : nullptr;
-  COTERIE_TRY(limit, changed_limit(old != nullptr ? *old : UserLimit(), words.subspan(1)));
+  COTERIE_TRY(limit, changed_limit(old != nullptr ? *old : UserLimit(), words.subspan(1),
+                                   state.feature_level));
   if (old == nullptr && table != nullptr && table->by_name.size() >= UserLimits::count_max) {
     return fail(Fault::refused,
                 fmt::format("ERR at most {} users can have limits: use COTERIE DELLIMITS first",
@@ -97,7 +108,7 @@ void write_user_limits(const StateData& state, snapshot::FrameWriter& frame) {
   frame.begin(snapshot::FrameKind::user_limits);
   for (const auto& [user, limit] : state.user_limits->by_name) {
     frame.put_bytes(user);
-    frame.put(limit.connections_max);
+    frame.put(limit.connections_max | (limit.order_per_group ? order_per_group_bit : 0));
     frame.put(limit.request_rate);
     frame.put_bytes(limit.from.text());
   }
@@ -111,6 +122,8 @@ bool read_user_limits(StateData& state, snapshot::FrameReader& in) {
     const std::string_view user = in.get_bytes();
     UserLimit limit;
     limit.connections_max = in.get<int64_t>();
+    limit.order_per_group = (limit.connections_max & order_per_group_bit) != 0;
+    limit.connections_max &= ~order_per_group_bit;
     limit.request_rate = in.get<int64_t>();
     auto list = AllowList::parse(in.get_bytes());
     if (!list) return false;

@@ -28,6 +28,7 @@ struct UserLimit {
   int64_t connections_max = 0;  // 0: no limit
   int64_t request_rate = 0;     // a second; 0: no limit
   AllowList from;
+  bool order_per_group = false;  // as COTERIE ORDER GROUP; from feature level 13 on
 
   bool operator==(const UserLimit&) const = default;
 };
@@ -44,9 +45,10 @@ class UserLimits {
   const UserLimit* find(std::string_view user) const;  // nullptr: it has none
 };
 
-// `options`: [CONNECTIONS count] [RATE requests] [FROM networks], at least one. What they do not name
-// stays as in `limit`. An error has its code.
-Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_view> options);
+// `options`: [CONNECTIONS count] [RATE requests] [FROM networks] [ORDER STRICT|GROUP], at least one.
+// What they do not name stays as in `limit`. An error has its code.
+Result<UserLimit> changed_limit(UserLimit limit, std::span<const std::string_view> options,
+                                uint16_t level);
 // `words`: the user, then those options. After an error nothing has changed.
 Result<void> set_user_limits(StateData& state, std::span<const std::string_view> words);
 bool delete_user_limits(StateData& state, std::string_view user);  // false: it has none

@@ -1,8 +1,12 @@
 // See admission.h.
 #include "coterie/server/state/sharding/admission.h"
 
+#include <algorithm>
+
 #include "coterie/base/mutant.h"
+#include "coterie/base/random.h"
 #include "coterie/server/script/characters.h"
+#include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/sharding/group_probe.h"
 
 namespace coterie::state {
@@ -19,6 +23,17 @@ Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_vi
       obstacle = {Refusal::locked, holder};
   }
   return obstacle;
+}
+
+Obstacle obstacle_to_reading(const StateData& state, std::span<const std::string_view> keys) {
+  const LockTable& locks = state.shard->locks;
+  if (!locks.holds_any()) return {};
+  for (const std::string_view key : keys) {
+    if (const GroupTransaction* writer =
+            locks.writer_of(lock_of_key(state.keyspace, KeyPlace(key))))
+      return {Refusal::locked, writer};
+  }
+  return {};
 }
 
 Obstacle obstacle_to(const StateData& state, const Scope& scope, bool scripts_complete) {
@@ -40,23 +55,27 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse || command.number == number::trial ||
-      command.number == probe_group_number)
+  if (command.number == number::rehearse || command.number == number::read_part ||
+      command.number == number::trial || command.number == probe_group_number)
     return std::nullopt;
   Scope scope;
   scope.assign(table, command, args);
-  Refusal refusal = obstacle_to(state, scope, false).refusal;
+  Obstacle obstacle = obstacle_to(state, scope, false);
+  // A script would meet a reader's lock at its first call.
+  if (obstacle.refusal == Refusal::locked && command.reach != Reach::script)
+    obstacle = obstacle_to_reading(state, scope.keys);
+  Refusal& refusal = obstacle.refusal;
   if (refusal == Refusal::locked &&
       (command.number == number::key_usage || COTERIE_MUTANT("shard-read-ignores-locks")))
     return std::nullopt;
   if (state.shard->map == nullptr)
-    return refusal == Refusal::none ? std::nullopt : std::optional(refusal_answer(refusal));
+    return refusal == Refusal::none ? std::nullopt : std::optional(refusal_of_read(obstacle));
   // Nodes ask the control group for the revision of any key in order to catch up with it.
   if (command.number == number::revisions && refusal == Refusal::moved) return std::nullopt;
   // A node that does not know of the shards yet has not kept the request, so it gets it back.
   if (command.reach == Reach::script || scope.unsupported != nullptr) refusal = Refusal::spans;
   if (refusal == Refusal::none) return std::nullopt;
-  return refusal_answer(refusal, request.bytes());
+  return refusal_of_read(obstacle, request.bytes());
 }
 
 bool script_may_call(const StateData& state, const CommandDefinition& command,
@@ -77,8 +96,36 @@ bool unchanged_in_group(const StateData& state, const Guard& guard) {
   return unchanged(state, guard);
 }
 
+bool guards_hold_in_group(const StateData& state, std::string_view guards) {
+  if (guards.empty()) return true;
+  const auto decoded = decode_guards(guards);
+  return decoded && std::ranges::all_of(*decoded, [&](const Guard& guard) {
+           return unchanged_in_group(state, guard);
+         });
+}
+
+void note_uses(const StateData& state, std::span<const std::string> keys) {
+  if (state.activity == nullptr || !state.activity->touches() ||
+      COTERIE_MUTANT("shard-fetch-is-no-use"))
+    return;
+  for (uint8_t db = 0; db < databases; ++db) {
+    if (state.keyspace.records(db) == 0) continue;
+    for (const std::string& key : keys) {
+      if (const Record* record = state.keyspace.find(db, KeyPlace(key), state.now_ms))
+        state.activity->used(db, key, record->usage, state.settings);
+    }
+  }
+}
+
 Reply refusal_answer(Refusal refusal, std::string_view command) {
   return encode_answer(RoutedOutcome{.refusal = refusal, .command = Payload::copy_of(command)});
+}
+
+Reply refusal_of_read(const Obstacle& obstacle, std::string_view command) {
+  RoutedOutcome outcome{.refusal = obstacle.refusal, .command = Payload::copy_of(command)};
+  if (const GroupTransaction* holder = obstacle.holder)
+    outcome.holder = mix_seed(holder->id.run, holder->id.number) | 1;
+  return encode_answer(outcome);
 }
 
 }  // namespace coterie::state

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "coterie/server/state/sharding/scope.h"
@@ -18,6 +19,8 @@ struct Obstacle {
 };
 
 Obstacle obstacle_to_keys(const StateData& state, std::span<const std::string_view> keys);
+// Only the locks of writers.
+Obstacle obstacle_to_reading(const StateData& state, std::span<const std::string_view> keys);
 // `scripts_complete`: as in RoutedHeader.
 Obstacle obstacle_to(const StateData& state, const Scope& scope, bool scripts_complete);
 
@@ -32,7 +35,12 @@ bool script_may_call(const StateData& state, const CommandDefinition& command,
 
 // As unchanged() in data/transaction.h, for a key that may have come from another group.
 bool unchanged_in_group(const StateData& state, const Guard& guard);
+bool guards_hold_in_group(const StateData& state,
+                          std::string_view guards);  // empty: there are none
+// Tells eviction of keys whose commands are executed at another node.
+void note_uses(const StateData& state, std::span<const std::string> keys);
 
 Reply refusal_answer(Refusal refusal, std::string_view command = {});
+Reply refusal_of_read(const Obstacle& obstacle, std::string_view command = {});
 
 }  // namespace coterie::state

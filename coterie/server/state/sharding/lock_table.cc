@@ -63,6 +63,13 @@ const GroupTransaction* LockTable::find(const TransactionId& id) const {
 }
 
 const GroupTransaction* LockTable::holder_of(LockName name) const {
+  for (const TransactionId& id : readers_) {
+    if (const GroupTransaction* reader = find(id); reader->locks.covers(name)) return reader;
+  }
+  return writer_of(name);
+}
+
+const GroupTransaction* LockTable::writer_of(LockName name) const {
   if (const auto found = names_.find(name); found != names_.end()) return find(found->second);
   for (const TransactionId& id : slot_holders_) {
     if (const GroupTransaction* holder = find(id); holder->locks.covers(name)) return holder;
@@ -70,7 +77,7 @@ const GroupTransaction* LockTable::holder_of(LockName name) const {
   return nullptr;
 }
 
-bool LockTable::is_free(const TransactionId& id, const LockSet& wanted) const {
+bool LockTable::is_free(const TransactionId& id, const LockSet& wanted, bool shared) const {
   for (const LockName name : wanted.names) {
     if (const auto held = names_.find(name); held != names_.end() && held->second != id)
       return false;
@@ -85,9 +92,14 @@ bool LockTable::is_free(const TransactionId& id, const LockSet& wanted) const {
     if (other != id && find(other)->locks.overlaps(wanted)) return false;
   }
   const GroupTransaction* own = find(id);
+  shared |= own != nullptr && own->shared;
+  for (const TransactionId& reader : readers_) {
+    if (!shared && find(reader)->locks.overlaps(wanted)) return false;
+  }
   const bool holds = own != nullptr && own->stage == GroupTransaction::Stage::holding;
   for (const auto& [arrival, other] : waiting_) {
     if (other == id) break;
+    if (shared && find(other)->shared) continue;
     // One that waits for this transaction anyway loses nothing by letting it pass.
     const LockSet& awaited = find(other)->locks;
     if (awaited.overlaps(wanted) && !(holds && awaited.overlaps(own->locks))) return false;
@@ -118,7 +130,12 @@ void LockTable::add(GroupTransaction transaction) {
   restore(std::move(transaction));
 }
 
-void LockTable::index(const TransactionId& id, const LockSet& locks) {
+void LockTable::index(const GroupTransaction& holder, const LockSet& locks) {
+  const TransactionId& id = holder.id;
+  if (holder.shared) {
+    readers_.insert(id);
+    return;
+  }
   for (const LockName name : locks.names) names_.emplace(name, id);
   if (!locks.slots.empty() && std::ranges::count(slot_holders_, id) == 0)
     slot_holders_.push_back(id);
@@ -137,7 +154,7 @@ void LockTable::grant(const TransactionId& id, const LockSet& locks, int64_t now
   ++transaction.granted;
   transaction.clock = clock;
   transaction.locks.add(locks);
-  index(id, locks);
+  index(transaction, locks);
 }
 
 void LockTable::release(GroupTransaction& transaction) {
@@ -145,6 +162,7 @@ void LockTable::release(GroupTransaction& transaction) {
   if (transaction.stage != GroupTransaction::Stage::holding) return;
   for (const LockName name : transaction.locks.names) names_.erase(name);
   std::erase(slot_holders_, transaction.id);
+  readers_.erase(transaction.id);
   transaction.locks = {};
   --holders_;
 }
@@ -171,7 +189,7 @@ bool LockTable::restore(GroupTransaction transaction) {
   if (transaction.stage == waiting && !waiting_.emplace(transaction.arrival, id).second)
     return false;
   if (transaction.stage == holding) {
-    index(id, transaction.locks);
+    index(transaction, transaction.locks);
     ++holders_;
   }
   transactions_.emplace(id, std::move(transaction));

@@ -1,5 +1,5 @@
 // The transactions across groups that hold locks in one group, wait for them, or were committed there.
-// Locks are exclusive. They are replicated state, and only an entry releases them.
+// Only readers share locks. Locks are replicated state, and only an entry releases them.
 //
 // A key is locked by a 64-bit hash of its name, in all databases. Two keys with one hash share a lock,
 // which costs a wait and nothing else. Transactions that wait are served in their order of arrival, and a
@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -34,6 +35,7 @@ struct LockSet {
   bool covers(LockName name) const;
   bool overlaps(const LockSet& other) const;
   void add(const LockSet& other);
+  bool operator==(const LockSet&) const = default;
 };
 
 struct GroupTransaction {
@@ -51,6 +53,9 @@ struct GroupTransaction {
   LockSet locks = {};    // held, or waited for
   Payload parts = {};    // of a committed one: those of the other groups (encode_parts)
   uint64_t clock = 0;    // the group's clock for feeds at its last Lock
+  bool shared = false;   // as in Lock
+
+  static constexpr size_t wire_fields_min = 12;
 };
 
 class LockTable {
@@ -61,8 +66,9 @@ class LockTable {
 
   // nullptr: nobody holds it.
   const GroupTransaction* holder_of(LockName name) const;
+  const GroupTransaction* writer_of(LockName name) const;  // likewise, without readers
   // Whether `id` can have these locks now: no other holds one, and none that came earlier waits for one.
-  bool is_free(const TransactionId& id, const LockSet& wanted) const;
+  bool is_free(const TransactionId& id, const LockSet& wanted, bool shared = false) const;
   // In their order of arrival.
   std::vector<TransactionId> waiting() const;
   // Keys that expire after this time must not be removed, because a holder may still see them.
@@ -79,12 +85,13 @@ class LockTable {
   bool restore(GroupTransaction transaction);
 
  private:
-  void index(const TransactionId& id, const LockSet& locks);
+  void index(const GroupTransaction& holder, const LockSet& locks);
   void release(GroupTransaction& transaction);
 
   std::map<TransactionId, GroupTransaction> transactions_;
   std::map<LockName, TransactionId> names_;  // that are held
   std::vector<TransactionId> slot_holders_;
+  std::set<TransactionId> readers_;  // they hold shared locks, which are in neither of these two
   std::map<uint64_t, TransactionId> waiting_;  // by arrival
   size_t holders_ = 0;
 };

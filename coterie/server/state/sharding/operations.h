@@ -26,6 +26,7 @@ inline constexpr uint16_t rehearse = 1802;         // a read. Args: a Rehearse
 // A read that never stands in the log. Args: a key. The reply is null, or its idle seconds and its
 // frequency, as the leader has counted them.
 inline constexpr uint16_t key_usage = 1803;
+inline constexpr uint16_t read_part = 1835;  // a read. Args: a ReadPart (read_part.h)
 // As `rehearse`, but the leader answers without confirming that it still leads.
 inline constexpr uint16_t trial = 1840;
 }  // namespace number
@@ -64,6 +65,9 @@ struct RoutedOutcome {
   Refusal refusal = Refusal::none;
   Payload command = {};  // the encoding to send again, if it is unrouted or interrupted
   std::optional<int64_t> deadline_ms = {};  // of one that was interrupted
+  uint64_t holder = 0;  // for a read past the log that has met a lock: a hash of its transaction
+
+  static constexpr size_t wire_fields_min = 4;
 };
 
 // --- Transactions across groups.
@@ -141,6 +145,9 @@ struct Lock {
   bool wakes = false;        // when the keys are unlocked, the next Await for each is woken
   std::optional<FeedName> collects = {};  // its outbox is sent back
   uint64_t clock = 0;                     // the group's clock for feeds is raised to this
+  bool shared = false;                    // it only keeps writers away, and nothing is sent back
+
+  static constexpr size_t wire_fields_min = 19;
 };
 
 struct Fetched {
