@@ -26,7 +26,7 @@ constexpr std::string_view backup_command = "coterie backup";
 backup::Requests backup_requests;
 
 struct BackupWishes {
-  std::string to, retain, new_chain_after = "7d", interval = "1s", patience = "30s";
+  std::string to, without_groups, retain, new_chain_after = "7d", interval = "1s", patience = "30s";
   bool continuous = false, full = false, fast = false, verify = false, change_key = false;
 };
 
@@ -43,6 +43,8 @@ void declare_backup_flags(Flags& flags, BackupWishes& wishes) {
   flags.text("--new-chain-after", "DURATION", wishes.new_chain_after,
              "take a new snapshot when the last one is older than this, or than --retain");
   flags.on("--full", wishes.full, "take a new snapshot now");
+  flags.text("--without-groups", "N,...", wishes.without_groups,
+             "of a sharded cluster, take one snapshot that leaves out these lost groups");
   flags.on("--fast", wishes.fast,
            "copy the snapshot at full speed: in half the time, but the node's clients wait longer");
   flags.on("--verify", wishes.verify, "afterwards restore the chain into memory, to verify it");
@@ -97,6 +99,14 @@ Result<backup::BackupOptions> backup_options(const Flags& flags, const BackupWis
                 "it, at intervals");
   }
   backup::BackupOptions options;
+  if (flags.given("--without-groups")) {
+    const auto groups = read_numbers(wishes.without_groups);
+    if (!groups) return fail(Fault::invalid, "--without-groups: " + groups.error().message);
+    if (wishes.continuous)
+      return fail(Fault::invalid,
+                  "--without-groups takes one snapshot, so it excludes --continuous");
+    options.left_out = std::vector<GroupId>(groups->begin(), groups->end());
+  }
   options.full = wishes.full;
   options.fast = wishes.fast;
   options.may_change_key = wishes.change_key;
@@ -144,6 +154,7 @@ Result<void> verify_new_backup(object_store::ObjectStore& store, backup::Source&
                                             marked ? "The next backup begins a new chain"
                                                    : "Take a new backup with --full"));
   }
+  if (!head.left_out.empty()) return {};
   auto node = backup::NodeFinder(source, head.cluster).connect();
   const auto recorded =
       node ? node->reader.record(true, head.until_ms) : tl::unexpected(node.error());
@@ -213,6 +224,10 @@ std::string backup_text(const backup::BackupReport& report, bool verified) {
 int report_backup(const backup::BackupReport& report, const BackupWishes& wishes, bool json) {
   const std::optional<Error> failure = wishes.continuous ? std::nullopt : report.removal_failure;
   boost::json::object object = backup_json(report, wishes.verify);
+  if (!report.head.left_out.empty()) {
+    object["without_groups"] = left_out_json(report.head);
+    print_backup_note("warning: this backup is " + left_out_text(report.head));
+  }
   if (failure) {
     object["error"] = failure->message;
     object["fault"] = fault_name(failure->fault);

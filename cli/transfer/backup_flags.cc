@@ -11,6 +11,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/server/encryption/key_source.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::cli {
 
@@ -76,6 +77,29 @@ backup::Reading reading_with(const store::Keyring* keys, Progress& progress) {
                   (total_bytes == 0 ? "" : " of " + backup_size_text(total_bytes)));
   };
   return {keys, show};
+}
+
+Result<std::set<uint64_t>> read_numbers(std::string_view text) {
+  std::set<uint64_t> numbers;
+  for (size_t first = 0, end = 0; end != text.npos; first = end + 1) {
+    end = text.find(',', first);
+    const int64_t number = state::parse_integer(text.substr(first, end - first)).value_or(0);
+    if (number < 1 || !numbers.insert(static_cast<uint64_t>(number)).second)
+      return fail(Fault::invalid, "give different numbers from 1 on, separated by commas");
+  }
+  return numbers;
+}
+
+std::string left_out_text(const backup::PartHeader& header) {
+  if (header.left_out.empty()) return "";
+  return fmt::format("without the keys of group{} {}", header.left_out.size() == 1 ? "" : "s",
+                     fmt::join(header.left_out, ", "));
+}
+
+boost::json::array left_out_json(const backup::PartHeader& header) {
+  boost::json::array groups;
+  for (const GroupId group : header.left_out) groups.emplace_back(group.value);
+  return groups;
 }
 
 int wrong_backup_flags(std::string_view who, const std::string& mistake, bool json) {

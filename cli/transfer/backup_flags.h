@@ -3,8 +3,11 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
+
+#include <boost/json/array.hpp>
 
 #include "cli/common/flags.h"
 #include "cli/operate/progress.h"
@@ -50,6 +53,12 @@ std::string backup_size_text(uint64_t bytes);  // "1.5 MiB"
 
 // The subcommands of `coterie backup`.
 int verify_backup(Arguments arguments);
+// "1,2,3". Fault::invalid: it is no such list, or a number is 0 or stands twice.
+Result<std::set<uint64_t>> read_numbers(std::string_view text);
+// For a report: "without the keys of group 3". Empty: none is left out.
+std::string left_out_text(const backup::PartHeader& header);
+boost::json::array left_out_json(const backup::PartHeader& header);
+
 int list_backups(Arguments arguments);
 
 }  // namespace coterie::cli

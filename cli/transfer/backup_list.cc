@@ -35,6 +35,7 @@ void print_chains(const std::vector<backup::Chain>& chains) {
       fmt::print("{}  cannot be restored\n", chain.name);
     }
     for (const std::string& problem : chain.problems) fmt::print("  {}\n", problem);
+    if (!chain.head.left_out.empty()) fmt::print("  {}\n", left_out_text(chain.head));
     if (chain.is_marked) fmt::print("  `coterie backup verify` has found damage in it\n");
   }
 }
@@ -42,7 +43,7 @@ void print_chains(const std::vector<backup::Chain>& chains) {
 boost::json::object chain_json(const backup::Chain& chain) {
   boost::json::object out{{"chain", chain.name},
                           {"stored_bytes", chain.stored_bytes},
-                          {"segments", chain.segments.size()},
+                          {"segments", chain.all_segments().size()},
                           {"marked_damaged", chain.is_marked},
                           {"problems", boost::json::value_from(chain.problems)}};
   if (!chain.manifest) return out;
@@ -53,6 +54,7 @@ boost::json::object chain_json(const backup::Chain& chain) {
   out["until_ms"] = chain.end_ms();
   out["first_index"] = chain.manifest->position.index.value;
   out["last_index"] = chain.head.position.index.value;
+  if (!chain.head.left_out.empty()) out["without_groups"] = left_out_json(chain.head);
   out["key"] = store::key_id_text(chain.manifest->master_key);
   return out;
 }

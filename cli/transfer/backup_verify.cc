@@ -76,7 +76,8 @@ Result<void> record_verification(const std::vector<client::RedisUrl>& urls,
   COTERIE_TRY(node, backup::NodeFinder(source).connect());
   int64_t until_ms = 0;
   for (const Verified& one : all) {
-    if (one.verdict.problems.empty() && one.chain.manifest->cluster == node.about.cluster)
+    if (one.verdict.problems.empty() && one.chain.head.left_out.empty() &&
+        one.chain.manifest->cluster == node.about.cluster)
       until_ms = std::max(until_ms, one.chain.end_ms());
   }
   if (until_ms > 0) return node.reader.record(true, until_ms);
@@ -91,6 +92,7 @@ void print_verdicts(const std::vector<Verified>& all) {
       fmt::print("{}: verified from {} to {}; keys: {}, digests compared: {}\n", chain.name,
                  backup::time_text(chain.begin_ms()), backup::time_text(chain.end_ms()),
                  verdict.keys, verdict.digests_compared);
+      if (!chain.head.left_out.empty()) fmt::print("  {}\n", left_out_text(chain.head));
       continue;
     }
     fmt::print("{}: {}\n", chain.name,

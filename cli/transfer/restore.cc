@@ -3,6 +3,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <set>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
@@ -16,6 +17,7 @@
 #include "cli/transfer/restore_warnings.h"
 #include "coterie/base/readable.h"
 #include "coterie/operate/backup/new_cluster.h"
+#include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/stream.h"
 #include "coterie/os/shell_word.h"
 
@@ -30,6 +32,7 @@ struct RestoreWishes {
   std::string from, data, chain;
   backup::Moment moment;
   uint64_t node = 1;
+  std::set<NodeId> nodes;  // empty: the cluster is restored as one group
   ServeSettings settings;  // only those for the key of the directory
   std::shared_ptr<const store::Keyring> backup_keys, directory_keys;
 
@@ -39,13 +42,14 @@ struct RestoreWishes {
 
 // Without the state, whose memory may be needed for a later snapshot.
 struct Restored {
-  ClusterId cluster;  // the new one
+  ClusterId cluster;  // the new one; zero: another node has its control group
   backup::RestoredPoint point;
   int64_t until_ms = 0;
   uint64_t keys = 0, digests_compared = 0, tokens_above = 0;
   store::KeyId master_key = 0;
   std::shared_ptr<const state::ShardMap> shards;
   std::vector<std::string> warnings = {};
+  std::vector<uint64_t> groups = {};  // in this directory, with --nodes
 };
 
 Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
@@ -56,11 +60,27 @@ Restored summary_of(const backup::Replayed& replayed, ClusterId cluster) {
                     {state.applied(), state.applied_term(), 0, state.now_ms()},
                     state.users()},
           .until_ms = replayed.until_ms,
-          .keys = state.keys(),
+          .keys = replayed.keys(),
           .digests_compared = replayed.digests_compared,
           .tokens_above = state.revision().value,
           .master_key = replayed.master_key,
           .shards = replayed.shards};
+}
+
+WallTime restore_clock() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
+}
+
+void warn_of_slow_clock(WallTime now, int64_t end_ms, Progress& progress) {
+  if (end_ms - now.ms > restore_clock_tolerance_ms) {
+    progress.clear();
+    fmt::print(
+        stderr,
+        "{}: warning: this machine's clock is {} s behind the end of the backup. If it is wrong, "
+        "set it before the node starts: new fencing tokens are derived from it\n",
+        restore_command, (end_ms - now.ms) / 1'000);
+  }
 }
 
 // What can be refused without reading the data is refused before the directory is touched.
@@ -77,32 +97,51 @@ Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) 
   }
   COTERIE_TRY(directory, backup::NewDirectory::claim(wishes.data));
   Progress progress{std::string(restore_command)};
-  const backup::Reading reading = reading_with(wishes.backup_keys.get(), progress);
-  COTERIE_TRY(replayed, chains.empty()
-                            ? load_stream(wishes.from, reading)
-                            : backup::replay(*stored.store, chains, wishes.moment, reading));
-  const WallTime now{std::chrono::duration_cast<std::chrono::milliseconds>(
-                         std::chrono::system_clock::now().time_since_epoch())
-                         .count()};
-  const int64_t end_ms = chains.empty() ? replayed.until_ms : chains.front()->end_ms();
-  if (end_ms - now.ms > restore_clock_tolerance_ms) {
-    progress.clear();
-    fmt::print(
-        stderr,
-        "{}: warning: this machine's clock is {} s behind the end of the backup. If it is wrong, "
-        "set it before the node starts: new fencing tokens are derived from it\n",
-        restore_command, (end_ms - now.ms) / 1'000);
-  }
-  COTERIE_TRY(state, backup::for_new_cluster(replayed.state, std::max(now, WallTime{end_ms})));
-  replayed.state = std::move(state);
+  backup::Reading reading = reading_with(wishes.backup_keys.get(), progress);
   const auto show = [&progress](uint64_t bytes) {
     if (progress.due()) progress.show("wrote " + backup_size_text(bytes));
   };
-  COTERIE_TRY(cluster,
-              directory.fill(replayed.state, NodeId(wishes.node), wishes.directory_keys, show));
-  Restored restored = summary_of(replayed, cluster);
+  const NodeId node(wishes.node);
+  std::vector<uint64_t> written;
+  std::optional<backup::RestoredGroups> groups;
+  const WallTime began =
+      std::max(restore_clock(), WallTime{chains.empty() ? 0 : chains.front()->end_ms()});
+  if (!wishes.nodes.empty()) {
+    reading.needs_keys = false;
+    reading.each_group = &groups.emplace(
+        wishes.nodes, node, began, [&](const state::GroupRecord& group, const state::State& state) {
+          written.push_back(group.id.value);
+          return directory.add_group(group.id, group.identity, state, node, wishes.directory_keys,
+                                     show);
+        });
+  }
+  COTERIE_TRY(replayed, chains.empty()
+                            ? load_stream(wishes.from, reading)
+                            : backup::replay(*stored.store, chains, wishes.moment, reading));
+  const WallTime now = restore_clock();
+  const int64_t end_ms = chains.empty() ? replayed.until_ms : chains.front()->end_ms();
+  warn_of_slow_clock(now, end_ms, progress);
+  COTERIE_TRY(state, backup::for_new_cluster(replayed.state,
+                                             groups ? began : std::max(now, WallTime{end_ms})));
+  replayed.state = std::move(state);
+  Result<ClusterId> cluster = ClusterId();
+  if (groups && !groups->has_control_group()) {
+    COTERIE_CHECK(directory.finish());
+    replayed.keys_of_shards -= groups->control().keys();
+  } else {
+    cluster = directory.fill(groups ? groups->control() : replayed.state, node,
+                             wishes.directory_keys, show);
+    written.push_back(state::control_group.value);
+  }
+  if (!cluster) return tl::unexpected(cluster.error());
+  Restored restored = summary_of(replayed, *cluster);
+  std::ranges::sort(written);
+  restored.groups = std::move(written);
+  if (groups) restored.tokens_above = groups->control().revision().value;
   if (!chains.empty() && wishes.is_of_the_end())
     restored.warnings = warnings_about_chains(stored, *chains.front());
+  if (!replayed.snapshot.left_out.empty())
+    restored.warnings.push_back("this backup was taken " + left_out_text(replayed.snapshot));
   if (wishes.moment.time_ms == restored.point.position.stamp_ms) {
     restored.warnings.emplace_back(
         "--at includes the writes of that very millisecond. To leave out a command that `coterie "
@@ -163,23 +202,53 @@ bool needs_no_password(const Restored& restored) {
   return user.on && user.nopass;
 }
 
-void print_restored(const Restored& restored, const RestoreWishes& wishes) {
-  fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", restored.keys,
-             restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms),
-             restored.point.position.index, restored.point.cluster.text());
+// All directories must be of the same point, also if the backup has gone on meanwhile.
+std::string flags_of_other_nodes(const Restored& restored, const RestoreWishes& wishes) {
+  const std::string nodes = fmt::format("--nodes {}", fmt::join(wishes.nodes, ","));
+  return backup::is_stream(wishes.from)
+             ? nodes
+             : fmt::format("{} --chain {} --at index:{}", nodes, restored.point.chain,
+                           restored.point.position.index);
+}
+
+void print_steps_for_groups(const Restored& restored, const RestoreWishes& wishes) {
+  fmt::print(
+      "this directory is node {} of a new sharded cluster, and has {}; new fencing tokens are "
+      "above {}\n",
+      wishes.node,
+      restored.groups.empty()
+          ? "no group yet"
+          : fmt::format("the group{} {}", restored.groups.size() == 1 ? "" : "s",
+                        fmt::join(restored.groups, ", ")),
+      restored.tokens_above);
+  fmt::print("restore each other node with its --node and `{}`\n",
+             flags_of_other_nodes(restored, wishes));
+  fmt::print("then start all nodes with the same --cluster, this one with `{}`\n",
+             command_to_start(wishes));
+}
+
+void print_steps_for_one_group(const Restored& restored, const RestoreWishes& wishes) {
   fmt::print("this directory is node {} of the new cluster {}; new fencing tokens are above {}\n",
              wishes.node, restored.cluster.text(), restored.tokens_above);
   fmt::print(
       "start it with `{}`, then further nodes with empty directories. Add --peer-listen if they "
       "are to --join it\n",
       command_to_start(wishes));
+}
+
+void print_restored(const Restored& restored, const RestoreWishes& wishes) {
+  fmt::print("restored {} key{} as of {} (index {} of cluster {})\n", restored.keys,
+             restored.keys == 1 ? "" : "s", backup::time_text(restored.until_ms),
+             restored.point.position.index, restored.point.cluster.text());
+  wishes.nodes.empty() ? print_steps_for_one_group(restored, wishes)
+                       : print_steps_for_groups(restored, wishes);
   fmt::print(
       "a backup does not hold the flags that protect a node. Add those that the old nodes had, "
       "such as --requirepass-file, --tls-dir, {}--audit-log, --http-auth and --jwt-keys-file\n",
       wishes.encrypts() ? "" : "--encryption-key-file, ");
   if (needs_no_password(restored))
     fmt::print("without --requirepass-file, this node serves clients that give no password\n");
-  if (restored.shards == nullptr) return;
+  if (restored.shards == nullptr || !wishes.nodes.empty()) return;
   fmt::print(
       "the cluster was sharded, and is restored as one group. To shard it as before:\n    {}\n",
       fmt::join(commands_to_shard(*restored.shards), "\n    "));
@@ -205,8 +274,13 @@ boost::json::object restored_json(const Restored& restored, const backup::Undone
                           {"needs_requirepass", needs_no_password(restored)},
                           {"undone_users", users},
                           {"warnings", boost::json::value_from(restored.warnings)}};
-  if (restored.shards != nullptr)
+  if (!wishes.nodes.empty()) {
+    if (!restored.cluster) out["cluster"] = nullptr;
+    out["groups"] = boost::json::value_from(restored.groups);
+    out["restore_others_with"] = flags_of_other_nodes(restored, wishes);
+  } else if (restored.shards != nullptr) {
     out["shard_with"] = boost::json::value_from(commands_to_shard(*restored.shards));
+  }
   return out;
 }
 
@@ -223,7 +297,7 @@ void report_restored(Restored restored, const StoredBackup& stored, const Restor
   if (!json) print_restored(restored, wishes);
   std::fflush(stdout);
   backup::UndoneUsers undone;
-  if (!wishes.is_of_the_end()) {
+  if (!wishes.is_of_the_end() && restored.cluster) {
     Progress progress{fmt::format("{}: looking for later changes of users", restore_command)};
     undone = backup::find_undone_users(*stored.store, stored.ends, restored.point,
                                        reading_with(wishes.backup_keys.get(), progress));
@@ -250,7 +324,7 @@ int restore(Arguments arguments) {
       "start empty and copy from it.");
   RestoreWishes wishes;
   ServeSettings& settings = wishes.settings;
-  std::string at;
+  std::string at, nodes;
   bool json = false;
   flags.text("--from", "PLACE", wishes.from,
              "a directory, s3://BUCKET/PREFIX, a file, or - for standard input");
@@ -260,6 +334,9 @@ int restore(Arguments arguments) {
              "backup");
   flags.text("--chain", "NAME", wishes.chain, "use only this chain (see `coterie backup list`)");
   flags.number("--node", "N", wishes.node, "the number of the node that will have the directory");
+  flags.text("--nodes", "N,...", nodes,
+             "keep a sharded cluster's groups, and divide them among these nodes. Run the restore "
+             "once for each");
   const BackupKeyFlags key_flags(flags);
   flags.text("--encryption-key-file", "FILE", settings.encryption_key_file,
              "encrypt the directory, as for `coterie serve`");
@@ -272,6 +349,12 @@ int restore(Arguments arguments) {
   if (wishes.from.empty() || wishes.data.empty())
     return wrong("name the backup with --from, and an empty data directory with --data");
   if (wishes.node == 0) return wrong("--node: a node is a number from 1 on");
+  if (flags.given("--nodes")) {
+    const auto numbers = read_numbers(nodes);
+    if (!numbers) return wrong("--nodes: " + numbers.error().message);
+    if (!numbers->contains(wishes.node)) return wrong("--node must be one of --nodes");
+    for (const uint64_t number : *numbers) wishes.nodes.emplace(number);
+  }
   if (flags.given("--chain") && wishes.chain.empty())
     return wrong("--chain is empty: give a name that `coterie backup list` shows");
   if (flags.given("--at")) {

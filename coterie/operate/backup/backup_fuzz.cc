@@ -64,11 +64,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   } else if (way == 4) {
     header.kind = PartKind::snapshot;
     put_part(store, part_name(header.chain, header.kind), header, FrameKind::data, given);
-    MergedGroups groups(true);
+    MergedGroups merged(Reading{});
+    GroupSnapshots groups(merged);
     const Payload list = to_wire(node::GroupList{{state::control_group}});
     COTERIE_ASSERT(groups.feed(std::string(node::groups_magic) + list.text()));
-    if (groups.feed(given)) (void)groups.finish(Index(1));
+    if (groups.feed(given)) (void)merged.finish();
   } else if (way < 7) {
+    if (const auto point = from_wire<node::Point>(Payload::copy_of(given))) {
+      header.point = *point;
+      store.objects[segment_name(header.chain, Index(1), Index(1), GroupId(2))] = given;
+    }
     put_part(store, segment, header, way == 5 ? FrameKind::data : FrameKind::digests, given);
   } else {
     const Entry entry = make_entry({.group = GroupId(1),

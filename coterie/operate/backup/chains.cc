@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "coterie/base/mutant.h"
+#include "coterie/operate/backup/points.h"
 
 namespace coterie::backup {
 
@@ -46,6 +47,17 @@ Index index_in(std::string_view digits) {
   return Index(value);
 }
 
+// 0: it is of the chain's own log. None: it is no segment.
+std::optional<GroupId> group_of_segment(std::string_view leaf) {
+  if (has_shape(leaf, segment_shape)) return GroupId();
+  uint64_t group = 0;
+  if (!leaf.empty()) std::from_chars(leaf.data() + 1, leaf.data() + leaf.size(), group);
+  const std::string prefix = fmt::format("g{}-", group);
+  const bool fits =
+      group > 1 && leaf.starts_with(prefix) && has_shape(leaf.substr(prefix.size()), segment_shape);
+  return fits ? std::optional(GroupId(group)) : std::nullopt;
+}
+
 Result<std::vector<ObjectInfo>> list_parts(ObjectStore& store, const std::string& chain,
                                            const Meanwhile& meanwhile) {
   COTERIE_CHECK(object_store::give_way(meanwhile));
@@ -53,7 +65,7 @@ Result<std::vector<ObjectInfo>> list_parts(ObjectStore& store, const std::string
   std::erase_if(objects, [&](const ObjectInfo& object) {
     const std::string_view leaf = std::string_view(object.name).substr(chain.size() + 1);
     return leaf != "snapshot" && leaf != "manifest" && leaf != "head" &&
-           object.name != mark_name(chain) && !has_shape(leaf, segment_shape);
+           object.name != mark_name(chain) && !group_of_segment(leaf);
   });
   return objects;
 }
@@ -103,9 +115,11 @@ void take_stock(const std::vector<ObjectInfo>& parts, Chain& chain) {
     if (part.name == snapshot) snapshot_bytes = part.size_bytes;
     if (part.name == mark_name(chain.name)) chain.is_marked = true;
     const std::string_view leaf = std::string_view(part.name).substr(chain.name.size() + 1);
-    if (!has_shape(leaf, segment_shape)) continue;
-    chain.segments.push_back({part.name, index_in(leaf.substr(leaf.find('-') + 1)),
-                              index_in(leaf.substr(leaf.rfind('-') + 1)), part.size_bytes});
+    const std::optional<GroupId> group = group_of_segment(leaf);
+    if (!group) continue;
+    (*group ? chain.group_segments[*group] : chain.segments)
+        .push_back({part.name, index_in(leaf.substr(leaf.rfind('-') - index_digits)),
+                    index_in(leaf.substr(leaf.rfind('-') + 1)), part.size_bytes});
   }
   if (!chain.manifest) return;
   chain.has_snapshot = snapshot_bytes == chain.manifest->snapshot_bytes;
@@ -122,8 +136,10 @@ void find_missing_segments(Chain& chain) {
   std::optional<Index> first_gap;
   const auto missing_up_to = [&](Index index) {
     if (!first_gap) first_gap = last;
-    chain.problems.push_back(fmt::format("{}: the log with the entries {} to {} is missing",
-                                         chain.name, last.next(), index));
+    const GroupId group = chain.manifest->group;
+    chain.problems.push_back(
+        fmt::format("{}: the log{} with the entries {} to {} is missing", chain.name,
+                    group ? fmt::format(" of group {}", group) : "", last.next(), index));
   };
   for (const Segment& segment : chain.segments) {
     if (segment.first > last.next()) missing_up_to(segment.first.previous());
@@ -137,7 +153,16 @@ void find_missing_segments(Chain& chain) {
 Chain with_parts(Chain chain, const std::vector<ObjectInfo>& parts) {
   chain.is_listed = true;
   take_stock(parts, chain);
-  if (chain.manifest) find_missing_segments(chain);
+  if (!chain.manifest) return chain;
+  find_missing_segments(chain);
+  for (size_t i = 1; i < chain.head.point.size(); ++i) {
+    Chain log = log_of_group(chain, chain.head.point[i].group);
+    // Later ones are not needed yet, and may be written during the listing.
+    std::erase_if(log.segments,
+                  [&](const Segment& one) { return one.first > log.head.position.index; });
+    find_missing_segments(log);
+    chain.problems.insert(chain.problems.end(), log.problems.begin(), log.problems.end());
+  }
   return chain;
 }
 
@@ -220,6 +245,18 @@ Result<std::vector<const Chain*>> latest_of(const std::vector<Chain>& chains,
 
 }  // namespace
 
+std::vector<Segment> Chain::all_segments() const {
+  std::vector<Segment> all = segments;
+  for (const auto& [group, own] : group_segments) all.insert(all.end(), own.begin(), own.end());
+  return all;
+}
+
+bool Chain::has_objects() const {
+  size_t of_groups = 0;
+  for (const auto& [group, own] : group_segments) of_groups += own.size();
+  return objects.size() > of_groups;
+}
+
 std::string chain_name(int64_t time_ms, uint32_t random) {
   std::string time = time_text(time_ms);
   std::erase_if(time, [](char c) { return c == '-' || c == ':' || c == '.'; });
@@ -238,8 +275,9 @@ std::string part_name(const std::string& chain, PartKind kind) {
                                                : "/head");
 }
 
-std::string segment_name(const std::string& chain, Index first, Index last) {
-  return fmt::format("{}/log-{:020}-{:020}", chain, first.value, last.value);
+std::string segment_name(const std::string& chain, Index first, Index last, GroupId data_group) {
+  return fmt::format("{}/{}log-{:020}-{:020}", chain,
+                     data_group ? fmt::format("g{}-", data_group) : "", first.value, last.value);
 }
 
 bool is_damage(const Error& error) {
@@ -324,7 +362,7 @@ Result<void> list_chain(ObjectStore& store, Chain& chain, const Meanwhile& meanw
 
 Result<std::vector<Chain>> list_chains(ObjectStore& store, std::vector<Chain> chains) {
   for (Chain& chain : chains) COTERIE_CHECK(list_chain(store, chain));
-  std::erase_if(chains, [](const Chain& chain) { return chain.objects.empty(); });
+  std::erase_if(chains, [](const Chain& chain) { return !chain.has_objects(); });
   return chains;
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,7 +39,11 @@ struct Chain {
   std::vector<std::string> objects = {};
   // What can be seen without reading the snapshot and the segments. Each names its part.
   std::vector<std::string> problems = {};
+  std::map<GroupId, std::vector<Segment>> group_segments = {};  // of data groups
 
+  std::vector<Segment> all_segments() const;
+  // False also while the logs of data groups are being shipped beside a snapshot that is not stored yet.
+  bool has_objects() const;
   int64_t begin_ms() const { return manifest->position.stamp_ms; }
   int64_t end_ms() const { return head.until_ms; }
 };
@@ -48,7 +53,8 @@ std::string chain_name(int64_t time_ms, uint32_t random);
 // A name that orders after those of `chains`, even if a clock has gone back.
 std::string next_chain_name(const std::vector<Chain>& chains, int64_t time_ms, uint32_t random);
 std::string part_name(const std::string& chain, PartKind kind);  // not of a segment
-std::string segment_name(const std::string& chain, Index first, Index last);
+std::string segment_name(const std::string& chain, Index first, Index last,
+                         GroupId data_group = {});
 
 // The chains, in the order in which they began. Objects with other names are ignored. Backups may be running meanwhile.
 Result<std::vector<Chain>> read_chains(object_store::ObjectStore& store);

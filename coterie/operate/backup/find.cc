@@ -10,6 +10,7 @@
 #include "coterie/base/readable.h"
 #include "coterie/base/written_text.h"
 #include "coterie/operate/backup/logged_commands.h"
+#include "coterie/operate/backup/points.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/user_changes.h"
 #include "coterie/server/state/execution/nesting.h"
@@ -46,6 +47,15 @@ bool is_being_removed(const Chain& oldest, const std::vector<Chain>& chains) {
   return !oldest.manifest &&
          std::ranges::count(oldest.objects, part_name(oldest.name, PartKind::manifest)) == 0 &&
          std::ranges::any_of(chains, supersedes);
+}
+
+void add_finding(Findings& findings, Found found) {
+  ++findings.count;
+  const auto later = std::ranges::partition_point(findings.newest, [&](const Found& one) {
+    return one.chain != found.chain || one.position.index <= found.position.index;
+  });
+  findings.newest.insert(later, std::move(found));
+  if (findings.newest.size() > Findings::kept_max) findings.newest.pop_front();
 }
 
 class CommandSearch {
@@ -101,6 +111,36 @@ class CommandSearch {
   std::optional<std::string> found_;
 };
 
+// A command of a data group is shown with the index of the first point that includes it. The parts of
+// one transaction then look the same, and count once.
+Result<void> search_data_groups(object_store::ObjectStore& store, const Chain& chain,
+                                const Reading& reading, Index searched, CommandSearch& search,
+                                Findings& findings) {
+  COTERIE_TRY(points, read_points(store, chain, reading.keys));
+  for (const auto& of_group : chain.group_segments) {
+    const GroupId group = of_group.first;
+    auto point = points.all.begin();
+    const auto look = [&](const Entry& entry, const node::StateDigest*) {
+      point = std::find_if(point, points.all.end(), [&](const StoredPoint& one) {
+        const node::GroupPosition* place = place_of(one.groups, group);
+        return place != nullptr && place->position.index >= entry.index;
+      });
+      if (point == points.all.end()) return false;
+      const LogPosition position{point->position.index, point->position.term, 0, entry.stamp_ms};
+      auto text = position.index > searched ? search.in(entry) : std::nullopt;
+      const auto is_same = [&](const Found& one) {
+        return one.position.index == position.index && one.command == text;
+      };
+      if (text && std::ranges::none_of(findings.newest, is_same))
+        add_finding(findings, {chain.name, position, *std::move(text)});
+      return true;
+    };
+    COTERIE_TRY(walk, walk_log(store, log_of_group(chain, group), reading, look));
+    findings.problems.insert(findings.problems.end(), walk.damage.begin(), walk.damage.end());
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Findings> find_command(object_store::ObjectStore& store, const std::vector<Chain>& chains,
@@ -122,14 +162,12 @@ Result<Findings> find_command(object_store::ObjectStore& store, const std::vecto
     LogPosition& before = searched[chain.manifest->cluster];
     const auto look = [&](const Entry& entry, const node::StateDigest*) {
       if (entry.index <= before.index && entry.stamp_ms <= before.stamp_ms) return true;
-      if (auto text = search.in(entry)) {
-        ++findings.count;
-        findings.newest.push_back({chain.name, LogPosition::of(entry), *std::move(text)});
-        if (findings.newest.size() > Findings::kept_max) findings.newest.pop_front();
-      }
+      if (auto text = search.in(entry))
+        add_finding(findings, {chain.name, LogPosition::of(entry), *std::move(text)});
       return true;
     };
     COTERIE_TRY(walk, walk_log(store, chain, reading, look));
+    COTERIE_CHECK(search_data_groups(store, chain, reading, before.index, search, findings));
     if (walk.last.stamp_ms >= before.stamp_ms) before = walk.last;
     findings.problems.insert(findings.problems.end(), walk.damage.begin(), walk.damage.end());
   }

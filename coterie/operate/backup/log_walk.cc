@@ -21,7 +21,8 @@ class SegmentWalk {
     PartReader part(in);
     COTERIE_TRY(header, part.open(keys));
     if (header.kind != PartKind::segment || header.cluster != chain_.manifest->cluster ||
-        header.chain != chain_.name || header.position.index.next() != segment.first ||
+        header.chain != chain_.name || header.group != chain_.manifest->group ||
+        header.position.index.next() != segment.first ||
         part.master_key() != chain_.manifest->master_key)
       return fail(Fault::corrupt, "it is another part than its name says");
     COTERIE_CHECK(pass(header.position));

@@ -11,6 +11,8 @@
 
 namespace coterie::backup {
 
+class GroupTaker;  // snapshot_reader.h
+
 // What all readers of a backup are given.
 struct Reading {
   const store::Keyring* keys = nullptr;
@@ -18,6 +20,8 @@ struct Reading {
   std::function<void(uint64_t bytes, uint64_t total_bytes)> progress = [](auto, auto) {};
   // False: the state is only checked, and may lack the keys of a sharded cluster.
   bool needs_keys = true;
+  // Gets each group as it is at the moment that is restored, and chooses which are loaded at all.
+  GroupTaker* each_group = nullptr;
 };
 
 struct LogWalk {

@@ -5,10 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
-#include "coterie/server/node/messages/backup_piece.h"
-#include "coterie/server/state/containers/reclaim.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -17,8 +14,6 @@
 namespace coterie::backup {
 
 namespace {
-
-constexpr uint64_t digest_step_bytes = 64u << 20;
 
 bool has_only_own_keys(const state::StateData& group) {
   for (uint8_t db = 0; db < state::databases; ++db) {
@@ -30,8 +25,9 @@ bool has_only_own_keys(const state::StateData& group) {
   return true;
 }
 
-// The streams lack the changes that were still on their way from other groups. Emptying a stream and
-// skipping an id tells all its readers so.
+}  // namespace
+
+// Emptying a stream and skipping an id tells all its readers that they have missed something.
 void overtake_feed_readers(state::StateData& state) {
   if (state.feeds == nullptr) return;
   const uint64_t epoch = state::next_feed_epoch(state);
@@ -48,55 +44,38 @@ void overtake_feed_readers(state::StateData& state) {
   }
 }
 
-}  // namespace
-
-Result<void> compare_digest(const state::State& state, uint64_t recorded) {
-  state::PartialDigest digest = node::digest_for_backup(state);
-  std::optional<uint64_t> value;
-  while (!value) value = digest.step(digest_step_bytes);
-  if (*value == recorded) return {};
-  return fail(Fault::corrupt, "the restored data differ from those that the node had");
+Result<void> MergedGroups::begin(const PartHeader& snapshot) {
+  snapshot_ = snapshot;
+  return next_ != nullptr ? next_->begin(snapshot) : Result<void>();
 }
 
-Result<void> MergedGroups::feed(std::string_view data) {
-  if (list_.groups.empty()) {
-    data.remove_prefix(std::min(data.size(), node::groups_magic.size()));
-    auto list = from_wire<node::GroupList>(Payload::copy_of(data));
-    if (!list || list->groups.empty())
-      return fail(Fault::corrupt, "its list of groups is malformed");
-    list_ = *std::move(list);
-    return {};
-  }
-  const auto piece = from_wire<node::GroupPiece>(Payload::copy_of(data));
-  if (!piece || loaded_ == list_.groups.size() || piece->group != list_.groups[loaded_])
-    return fail(Fault::corrupt, "the pieces of its groups are malformed or out of order");
-  if (!loader_) loader_.emplace();
-  if (!piece->data.empty()) COTERIE_CHECK(loader_->feed(piece->data.view()));
-  if (!piece->last) return {};
-  Result<void> added = end_group(piece->digest);
-  if (!added)
-    added.error().message = fmt::format("group {}: {}", piece->group, added.error().message);
-  ++loaded_;
-  loader_.reset();
-  state::reclaim_all();
-  return added;
-}
-
-Result<void> MergedGroups::end_group(uint64_t digest) {
-  COTERIE_TRY(group, loader_->finish());
-  COTERIE_CHECK(compare_digest(group, digest));
-  const state::StateData& data = group.data();
-  if (data.shard == nullptr || data.shard->group != list_.groups[loaded_] ||
-      (data.shard->map != nullptr) != (loaded_ == 0))
+Result<void> MergedGroups::check(GroupId group, const state::StateData& data) {
+  const bool is_control = group == state::control_group;
+  if (is_control && !merged_ && data.shard == nullptr) return {};
+  if (data.shard == nullptr || data.shard->group != group || is_control == merged_.has_value() ||
+      is_control != (data.shard->map != nullptr && !data.shard->map->groups.empty()) ||
+      (merged_ && merged_->data().shard == nullptr))
     return fail(Fault::corrupt, "it holds the state of another group");
   if ((slots_ & data.shard->owned).any() || !has_only_own_keys(data))
     return fail(Fault::corrupt, "it has slots that belong to another group");
   slots_ |= data.shard->owned;
-  keys_ += group.keys();
-  if (!merged_) {
-    merged_ = group;
-    return {};
+  return {};
+}
+
+Result<void> MergedGroups::take(GroupId group, state::State state) {
+  COTERIE_CHECK(check(group, state.data()));
+  keys_ += state.keys();
+  ++groups_;
+  if (next_ != nullptr) COTERIE_CHECK(next_->take(group, state));
+  if (merged_) {
+    merge(state.data());
+  } else {
+    merged_ = std::move(state);
   }
+  return {};
+}
+
+void MergedGroups::merge(const state::StateData& data) {
   state::StateData all = merged_->data();
   merged_.reset();
   if (keeps_keys_) all.keyspace.take_slots(data.keyspace);
@@ -110,17 +89,27 @@ Result<void> MergedGroups::end_group(uint64_t digest) {
   all.feature_level = std::max(all.feature_level, data.feature_level);
   all.last_feed_epoch = std::max(all.last_feed_epoch, data.last_feed_epoch);
   merged_.emplace(std::move(all));
-  return {};
 }
 
-Result<MergedGroups::Whole> MergedGroups::finish(Index applied) {
-  if (!merged_ || loaded_ < list_.groups.size() || !slots_.all())
+Result<Replayed> MergedGroups::finish() {
+  if (!merged_) return fail(Fault::corrupt, "the control group is missing");
+  Replayed whole{*std::exchange(merged_, {}), snapshot_, snapshot_.master_key, snapshot_.until_ms,
+                 groups_};
+  if (whole.state.data().shard == nullptr) return whole;
+  state::StateData all = whole.state.data();
+  for (const state::GroupRecord& record : all.shard->map->groups) {
+    if (!wants(record.id) || std::ranges::count(snapshot_.left_out, record.id) > 0)
+      slots_ |= state::slot_set_of(record.slots);
+  }
+  if (!slots_.all())
     return fail(Fault::corrupt, "some of the cluster's groups or slots are missing");
-  state::StateData all = merged_->data();
   overtake_feed_readers(all);
-  all.applied = std::max(all.applied, applied);
-  std::shared_ptr<const state::ShardMap> map = std::exchange(all.shard, nullptr)->map;
-  return Whole{state::State(std::move(all)), std::move(map), keys_, loaded_};
+  // A snapshot without a point is known by an index that the control group has reached a little later.
+  all.applied = std::max(all.applied, snapshot_.position.index);
+  whole.shards = std::exchange(all.shard, nullptr)->map;
+  whole.keys_of_shards = keys_;
+  whole.state = state::State(std::move(all));
+  return whole;
 }
 
 }  // namespace coterie::backup

@@ -1,51 +1,41 @@
-// Loads the snapshot of a sharded cluster (server/node/messages/backup_groups.h) as the state of a
-// cluster with one group: the control group's state, with the keys of all groups.
+// Checks that the states of some groups are one sharded cluster, and makes them the state of a cluster
+// with one group: the control group's state, with the keys of all groups. The state of an unsharded cluster
+// passes unchanged.
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <optional>
-#include <string_view>
 
-#include "coterie/server/node/messages/backup_groups.h"
-#include "coterie/server/state/sharding/shard_map.h"
-#include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/operate/backup/replay.h"
+#include "coterie/operate/backup/snapshot_reader.h"
 
 namespace coterie::backup {
 
-// Fault::corrupt unless the state is the one that the node had, whose digest_for_backup() is `recorded`.
-Result<void> compare_digest(const state::State& state, uint64_t recorded);
+// For streams that may lack changes which were still on their way from other groups.
+void overtake_feed_readers(state::StateData& state);
 
-// Any bytes will do. Errors are Fault::corrupt, or those of state::SnapshotLoader.
-class MergedGroups {
+// Errors are Fault::corrupt, or those of Reading::each_group.
+class MergedGroups final : public GroupTaker {
  public:
-  struct Whole {
-    state::State state;
-    std::shared_ptr<const state::ShardMap> map;  // that the cluster had
-    uint64_t keys = 0;
-    uint64_t groups = 0;
-  };
-
-  // Without `keeps_keys` the keys of each data group are only checked and counted, so that one
+  // Without Reading::needs_keys the keys of each data group are only checked and counted, so that one
   // group is in memory at a time.
-  explicit MergedGroups(bool keeps_keys) : keeps_keys_(keeps_keys) {}
+  explicit MergedGroups(const Reading& reading)
+      : keeps_keys_(reading.needs_keys), next_(reading.each_group) {}
 
-  static bool begins_with(std::string_view data) { return data.starts_with(node::groups_magic); }
-  Result<void> feed(std::string_view data);  // of one frame
-  // `applied`: the index that the backup is known by. The control group has moved on to it after its
-  // copy was frozen.
-  Result<Whole> finish(Index applied);
+  Result<void> begin(const PartHeader& snapshot) override;
+  bool wants(GroupId group) const override { return next_ == nullptr || next_->wants(group); }
+  Result<void> take(GroupId group, state::State state) override;
+  Result<Replayed> finish();  // once
 
  private:
-  Result<void> end_group(uint64_t digest);
+  Result<void> check(GroupId group, const state::StateData& data);
+  void merge(const state::StateData& data);
 
   const bool keeps_keys_;
-  node::GroupList list_;
-  size_t loaded_ = 0;  // groups
-  std::optional<state::SnapshotLoader> loader_;
+  GroupTaker* const next_;
+  PartHeader snapshot_;
   std::optional<state::State> merged_;
   state::SlotSet slots_;
-  uint64_t keys_ = 0;
+  uint64_t keys_ = 0, groups_ = 0;
 };
 
 }  // namespace coterie::backup

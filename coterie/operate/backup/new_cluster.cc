@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <list>
 #include <optional>
 
 #include <fmt/format.h>
@@ -17,6 +18,7 @@
 #include "coterie/server/net/net_world.h"
 #include "coterie/server/node/messages/wire.h"
 #include "coterie/server/node/replica/snapshots.h"
+#include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/state/data/revision_skip.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -28,6 +30,8 @@ constexpr size_t restored_piece_bytes = 256u << 10;
 constexpr Duration disk_look_interval = milliseconds(5);
 
 bool is_file_of_log(std::string_view name) {
+  const auto of_group = shard::parse_file_of_group(name);
+  if (of_group) name = of_group->second;
   return name == store::identity_file || name == store::identity_file_new ||
          name == store::state_file || name == store::state_file_new ||
          store::segment_sequence(name) || store::is_unfinished_segment(name) ||
@@ -82,16 +86,22 @@ struct NewDirectory::Impl final : world::Process {
   Result<void> remove(std::string_view name) { return await(store::removal(world->disk(), name)); }
 
   Result<void> clear();
-  Result<void> write_snapshot(const state::State& state, const raft::Membership& members,
-                              const store::Keyring* keys,
+  Result<void> write_snapshot(world::Disk& disk, const state::State& state,
+                              const raft::Membership& members, const store::Keyring* keys,
                               const std::function<void(uint64_t)>& progress);
-  Result<void> write(const state::State& state, const store::ReplicaIdentity& identity,
-                     const raft::Membership& members,
+  Result<void> write(world::Disk& disk, const state::State& state,
+                     const store::ReplicaIdentity& identity, const raft::Membership& members,
                      const std::shared_ptr<const store::Keyring>& keys,
                      const std::function<void(uint64_t)>& progress);
 
+  Result<void> write_replica(world::Disk& disk, ClusterId cluster, const state::State& state,
+                             NodeId node, const std::shared_ptr<const store::Keyring>& keys,
+                             const std::function<void(uint64_t)>& progress);
+  Result<void> clear_if_failed(const Result<void>& done);
+
   std::string path;
   std::unique_ptr<world::NetWorld> world;
+  std::list<shard::GroupFiles> groups;
 };
 
 Result<void> NewDirectory::Impl::clear() {
@@ -107,12 +117,12 @@ Result<void> NewDirectory::Impl::clear() {
   return {};
 }
 
-Result<void> NewDirectory::Impl::write_snapshot(const state::State& state,
+Result<void> NewDirectory::Impl::write_snapshot(world::Disk& disk, const state::State& state,
                                                 const raft::Membership& members,
                                                 const store::Keyring* keys,
                                                 const std::function<void(uint64_t)>& progress) {
   const node::SnapshotHeader header{members, state.now_ms()};
-  store::SnapshotWriter writer(world->disk(),
+  store::SnapshotWriter writer(disk,
                                {state.applied(), state.applied_term(), to_wire(header).text()},
                                store::snapshot_body_bytes_max, keys);
   state::SnapshotSource source(state);
@@ -133,19 +143,19 @@ Result<void> NewDirectory::Impl::write_snapshot(const state::State& state,
   });
 }
 
-Result<void> NewDirectory::Impl::write(const state::State& state,
+Result<void> NewDirectory::Impl::write(world::Disk& disk, const state::State& state,
                                        const store::ReplicaIdentity& identity,
                                        const raft::Membership& members,
                                        const std::shared_ptr<const store::Keyring>& keys,
                                        const std::function<void(uint64_t)>& progress) {
   std::optional<Error> failure;
   store::Log log(
-      world->disk(), {.keys = keys, .restoring = true}, [](uint64_t) {},
+      disk, {.keys = keys, .restoring = true}, [](uint64_t) {},
       [&failure](Error error) { failure = std::move(error); });
   COTERIE_CHECK(log.open());
   COTERIE_CHECK(
       await([&](world::Disk::Done done) { log.write_identity(identity, std::move(done)); }));
-  COTERIE_CHECK(write_snapshot(state, members, keys.get(), progress));
+  COTERIE_CHECK(write_snapshot(disk, state, members, keys.get(), progress));
   log.reset(state.applied().next());
   log.write(1, HardState{state.applied_term().next(), {}, false}, {});
   bool closing = false, closed = false;
@@ -202,34 +212,56 @@ Result<NewDirectory> NewDirectory::claim(const std::string& path) {
   return NewDirectory(std::move(impl));
 }
 
+Result<void> NewDirectory::Impl::write_replica(world::Disk& disk, ClusterId cluster,
+                                               const state::State& state, NodeId node,
+                                               const std::shared_ptr<const store::Keyring>& keys,
+                                               const std::function<void(uint64_t)>& progress) {
+  store::ReplicaIdentity identity;
+  identity.node = node;
+  identity.cluster = cluster;
+  identity.replica.high = world->entropy();
+  identity.replica.low = world->entropy();
+  node::BootstrapRecord record;
+  record.cluster = cluster;
+  record.membership.members = {{node, identity.replica, true}};
+  identity.bootstrap = to_wire(record).text();
+  return clear_if_failed(write(disk, state, identity, record.membership, keys, progress));
+}
+
+Result<void> NewDirectory::Impl::clear_if_failed(const Result<void>& done) {
+  if (done) return {};
+  (void)clear();  // the next restore would do it too
+  const bool full = done.error().fault == Fault::no_space;
+  return fail(done.error().fault,
+              fmt::format("{} cannot be written: {}{}", readable(path), done.error().message,
+                          full ? ". Free some space there, and run the restore again" : ""));
+}
+
+Result<void> NewDirectory::add_group(GroupId group, ClusterId identity, const state::State& state,
+                                     NodeId node, const std::shared_ptr<const store::Keyring>& keys,
+                                     const std::function<void(uint64_t)>& progress) {
+  shard::GroupFiles& files =
+      impl_->groups.emplace_back(*impl_->world, group, std::vector<world::FileInfo>());
+  files.set_joining(false);  // a full disk is an error here
+  return impl_->write_replica(files, identity, state, node, keys, progress);
+}
+
 Result<ClusterId> NewDirectory::fill(const state::State& state, NodeId node,
                                      const std::shared_ptr<const store::Keyring>& keys,
                                      const std::function<void(uint64_t)>& progress) {
-  world::NetWorld& world = *impl_->world;
-  store::ReplicaIdentity identity;
-  identity.node = node;
-  identity.cluster.high = world.entropy();
-  identity.cluster.low = world.entropy();
-  identity.replica.high = world.entropy();
-  identity.replica.low = world.entropy();
-  node::BootstrapRecord record;
-  record.cluster = identity.cluster;
-  record.membership.members = {{node, identity.replica, true}};
-  identity.bootstrap = to_wire(record).text();
-  Result<void> done = impl_->write(state, identity, record.membership, keys, progress);
-  if (done) done = impl_->remove(store::unfinished_restore_file);
-  if (!done) {
-    (void)impl_->clear();  // the next restore would do it too
-    const bool full = done.error().fault == Fault::no_space;
-    return fail(
-        done.error().fault,
-        fmt::format("{} cannot be written: {}{}", readable(impl_->path), done.error().message,
-                    full ? ". Free some space there, and run the restore again" : ""));
-  }
+  ClusterId cluster;
+  cluster.high = impl_->world->entropy();
+  cluster.low = impl_->world->entropy();
+  COTERIE_CHECK(impl_->write_replica(impl_->world->disk(), cluster, state, node, keys, progress));
+  COTERIE_CHECK(finish());
+  return cluster;
+}
+
+Result<void> NewDirectory::finish() {
+  COTERIE_CHECK(impl_->clear_if_failed(impl_->remove(store::unfinished_restore_file)));
   // Creating any file makes a removal durable. This one has a name that a start cleans up.
   COTERIE_CHECK(impl_->create(store::state_file_new));
-  COTERIE_CHECK(impl_->remove(store::state_file_new));
-  return identity.cluster;
+  return impl_->remove(store::state_file_new);
 }
 
 }  // namespace coterie::backup

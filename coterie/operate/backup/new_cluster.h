@@ -19,7 +19,7 @@ namespace coterie::backup {
 // Fault::invalid: `now` is no plausible time.
 Result<state::State> for_new_cluster(const state::State& restored, WallTime now);
 
-// From claim() until fill() has succeeded, no node starts in the directory, whatever ends this process
+// From claim() until fill() or finish() has succeeded, no node starts in the directory, whatever ends this process
 // (store::unfinished_restore_file).
 class NewDirectory {
  public:
@@ -30,6 +30,12 @@ class NewDirectory {
   NewDirectory(NewDirectory&&) noexcept;
   ~NewDirectory();
 
+  // Before fill() or finish(): a data group's replica, as the only member of its group.
+  Result<void> add_group(GroupId group, ClusterId identity, const state::State& state, NodeId node,
+                         const std::shared_ptr<const store::Keyring>& keys,
+                         const std::function<void(uint64_t)>& progress);
+  // In place of fill(), for a node that gets the control group from another.
+  Result<void> finish();
   // Returns the new cluster's identity. The files are encrypted if `keys` has a current key. After a
   // failure they are removed. `progress` is told the bytes written. Once.
   Result<ClusterId> fill(const state::State& state, NodeId node,

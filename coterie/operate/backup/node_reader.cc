@@ -39,8 +39,8 @@ tl::unexpected<Error> NodeReader::failure(Fault fault, std::string_view why) {
   return fail(fault, fmt::format("{}: {}", address_, why));
 }
 
-Result<void> NodeReader::send(std::initializer_list<std::string_view> words) {
-  const Result<void> sent = link_->send(std::span(words.begin(), words.size()));
+Result<void> NodeReader::send(const std::vector<std::string_view>& words) {
+  const Result<void> sent = link_->send(words);
   if (!sent) return failure(Fault::timed_out, sent.error().message);
   return {};
 }
@@ -78,12 +78,13 @@ Result<resp::Value> NodeReader::unless_error(resp::Value value) {
                    "this server cannot be backed up: it must run Coterie, in a version that has "
                    "`coterie backup`");
   const bool refused = text.starts_with("NOPERM") || text.starts_with("NOAUTH") ||
-                       text.starts_with("DENIED") || text.find("feature level") != text.npos;
+                       text.starts_with("DENIED") || text.find("feature level") != text.npos ||
+                       (text.starts_with("ERR") && text.find("sharded cluster") != text.npos);
   return failure(refused ? Fault::refused : Fault::timed_out, text);
 }
 
 Result<client::NodeView> NodeReader::status() {
-  COTERIE_CHECK(send({"COTERIE", "STATUS"}));
+  COTERIE_CHECK(send({std::string_view("COTERIE"), "STATUS"}));
   COTERIE_TRY(any, any_reply(status_patience));
   // A node closes the connection after it has said that it takes no client from there.
   failed_ = failed_ || client::is_error_with(any, "DENIED");
@@ -100,7 +101,12 @@ Result<void> NodeReader::announce_continuous() {
 Result<void> NodeReader::ask_next() { return send({"COTERIE", "BACKUP", "NEXT"}); }
 
 Result<Piece> NodeReader::receive() {
-  COTERIE_TRY(value, reply());
+  COTERIE_TRY(any, any_reply(piece_patience));
+  return piece_in(std::move(any));
+}
+
+Result<Piece> NodeReader::piece_in(resp::Value reply) {
+  COTERIE_TRY(value, unless_error(std::move(reply)));
   if (value.elements.size() == 2 && value.elements[1].text.size() <= frame_bytes_max) {
     if (auto about = from_wire<node::BackupPiece>(Payload::copy_of(value.elements[0].text)))
       return Piece{*std::move(about), std::move(value.elements[1].text)};
@@ -108,9 +114,28 @@ Result<Piece> NodeReader::receive() {
   return failure(Fault::timed_out, "its reply is no piece of a backup");
 }
 
-Result<Piece> NodeReader::snapshot() {
-  COTERIE_CHECK(send({"COTERIE", "BACKUP", "SNAPSHOT"}));
+Result<Piece> NodeReader::snapshot(const std::vector<GroupId>& left_out) {
+  std::vector<std::string> words{"COTERIE", "BACKUP", "SNAPSHOT"};
+  if (!left_out.empty()) words.emplace_back("WITHOUT");
+  for (const GroupId group : left_out) words.push_back(std::to_string(group.value));
+  COTERIE_CHECK(send(std::vector<std::string_view>(words.begin(), words.end())));
   return receive();
+}
+
+Result<Piece> NodeReader::point(bool is_new) {
+  std::vector<std::string_view> words{"COTERIE", "BACKUP", "POINT"};
+  if (is_new) words.emplace_back("NEW");
+  COTERIE_CHECK(send(words));
+  return receive();
+}
+
+// Trouble with one group is no reason to leave the node.
+Result<Piece> NodeReader::group_log(GroupId group, Index first, Index last) {
+  COTERIE_CHECK(send({"COTERIE", "BACKUP", "GROUPLOG", std::to_string(group.value),
+                      std::to_string(first.value), std::to_string(last.value)}));
+  COTERIE_TRY(any, any_reply(piece_patience));
+  if (!client::is_error_with(any, "TRYAGAIN")) return piece_in(std::move(any));
+  return fail(Fault::timed_out, fmt::format("{}: {}", address_, readable(any.text)));
 }
 
 Result<Piece> NodeReader::log(Index first) {

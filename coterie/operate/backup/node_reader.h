@@ -57,9 +57,12 @@ class NodeReader {
   Result<client::NodeView> status();
   // Tells the node that sharding would end this backup. An older node does not understand it.
   Result<void> announce_continuous();
-  Result<Piece> snapshot();
+  Result<Piece> snapshot(const std::vector<GroupId>& left_out = {});
   Result<Piece> log(Index first);  // 0: no entries, but the cluster's identity and time
   Result<Piece> next();
+  // Both REQUIRE: BackupPiece::has_points. Their arguments are those of node::BackupRequest.
+  Result<Piece> point(bool is_new);
+  Result<Piece> group_log(GroupId group, Index first, Index last);
   // next() in two halves, so that several requests can be under way.
   Result<void> ask_next();
   Result<Piece> receive();
@@ -73,7 +76,8 @@ class NodeReader {
  private:
   NodeReader(std::unique_ptr<Link> link, std::string address)
       : link_(std::move(link)), address_(std::move(address)) {}
-  Result<void> send(std::initializer_list<std::string_view> words);
+  Result<void> send(const std::vector<std::string_view>& words);
+  Result<Piece> piece_in(resp::Value reply);
   Result<resp::Value> any_reply(Duration patience);  // an error reply is a value
   Result<resp::Value> unless_error(resp::Value value);
   Result<resp::Value> reply();

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "coterie/base/result.h"
 #include "coterie/operate/object_store/object_store.h"
@@ -40,6 +41,12 @@ struct PartHeader {
   // beyond this chain's end, because both a history and a clock can go back.
   Index earlier_index = {};
   int64_t earlier_until_ms = 0;
+  // The rest is for sharded clusters.
+  node::Point point = {};              // at which the part ends (points.h)
+  GroupId group = {};                  // of a data group's segment
+  std::vector<GroupId> left_out = {};  // groups that the snapshot lacks
+
+  static constexpr size_t wire_fields_min = 11;
 };
 
 class PartWriter {

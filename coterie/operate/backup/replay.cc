@@ -2,209 +2,212 @@
 #include "coterie/operate/backup/replay.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "coterie/base/features.h"
-#include "coterie/base/mutant.h"
+#include "coterie/operate/backup/log_replay.h"
 #include "coterie/operate/backup/merged_groups.h"
-#include "coterie/server/node/replica/state_checks.h"
+#include "coterie/operate/backup/points.h"
 #include "coterie/server/state/containers/reclaim.h"
-#include "coterie/server/state/data/cluster_settings.h"
-#include "coterie/server/state/snapshot/snapshot.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::backup {
 
 namespace {
 
-// Each digest of the log reads a 127th of the state. Those of a chain's last minutes are all
-// compared, and of the earlier ones only some.
-constexpr int64_t all_digests_within_ms = 300'000;
-constexpr uint64_t earlier_digests_one_in = 16;
-
-// False only if the same parts of the state have another digest.
-bool agrees_with(const node::StateDigest& recorded, int64_t before_ms, Replayed& replayed) {
-  node::StateChecks checks;
-  checks.applied(replayed.state, before_ms);
-  while (!checks.idle()) {
-    for (const node::StateDigest& own : checks.work(checks.next_deadline())) {
-      if (own.parts != recorded.parts) continue;
-      ++replayed.digests_compared;
-      return own.value == recorded.value || COTERIE_MUTANT("backup-digests-ignored");
-    }
-  }
-  return true;
-}
-
-struct Attempt {
-  std::optional<Replayed> replayed;  // none: the snapshot is of no use
-  LogWalk walk;
+struct ReplayedChain {
+  std::optional<Replayed> replayed;  // as far as it has got
+  bool has_reached = false;          // the moment
   std::optional<LogPosition> restorable;
-  bool differs = false;  // the state is not the one that the node had
+  std::vector<std::string> problems;
+  std::set<std::string> read;  // the segments that were opened
 };
 
-Result<Replayed> load_snapshot_of(object_store::ObjectStore& store, const Chain& chain,
-                                  const Reading& reading) {
-  COTERIE_TRY(in, store.open(part_name(chain.name, PartKind::snapshot)));
-  COTERIE_TRY(replayed, load_snapshot(*in, reading, chain.stored_bytes));
-  const PartHeader& manifest = *chain.manifest;
-  if (replayed.snapshot.chain != chain.name || replayed.snapshot.cluster != manifest.cluster ||
-      !replayed.snapshot.position.is_same_entry(manifest.position) ||
-      replayed.master_key != manifest.master_key)
-    return fail(Fault::corrupt, "it is another snapshot than the manifest names");
-  return replayed;
-}
-
-// Finds where a restore to a point in time ends: before the first entry with a later stamp, unless that
-// stamp was wrong, and log time was set back afterwards (state/time_reset.h).
-class TimeLimit {
+// Takes each group from the snapshot through its log, before the next one is loaded.
+class ChainReplay final : private GroupTaker {
  public:
-  TimeLimit(object_store::ObjectStore& store, const Chain& chain, const Reading& reading,
-            std::optional<int64_t> time_ms)
-      : store_(store), chain_(chain), quiet_{.keys = reading.keys}, time_ms_(time_ms) {}
+  // REQUIRES: chain.manifest
+  ChainReplay(object_store::ObjectStore& store, const Chain& chain, const Moment& moment,
+              const Reading& reading)
+      : store_(store), chain_(chain), moment_(moment), reading_(reading), merged_(reading) {}
 
-  // `before`: the state to which the entry would be applied.
-  bool excludes(const Entry& entry, const state::State& before) {
-    if (!time_ms_ || entry.stamp_ms <= *time_ms_) return false;
-    // The rest of the log is read only if log time has leapt.
-    const bool has_leapt = !before.settings().time_resets.leaps.empty() ||
-                           entry.stamp_ms - before.now_ms() > state::TimeLeap::span_ms_least;
-    if (!last_reset_ && has_leapt && level_has(entry.feature_level, Feature::time_resets))
-      find_last_reset();
-    return entry.index > last_reset_.value_or(Index());
-  }
-  const Result<void>& outcome() const { return outcome_; }
+  // `verifies`: groups that only earlier points have are replayed too.
+  Result<ReplayedChain> run(bool verifies);
 
  private:
-  void find_last_reset() {
-    last_reset_ = Index();
-    int64_t previous_ms = chain_.begin_ms();
-    const auto walk = walk_log(store_, chain_, quiet_, [&](const Entry& entry, auto /*digest*/) {
-      if (entry.stamp_ms < previous_ms && entry.stamp_ms <= *time_ms_) last_reset_ = entry.index;
-      previous_ms = entry.stamp_ms;
-      return true;
-    });
-    if (!walk) outcome_ = tl::unexpected(walk.error());
+  Result<void> begin(const PartHeader& snapshot) override;
+  bool wants(GroupId group) const override {
+    return (point_ == nullptr || goals_.contains(group)) && merged_.wants(group);
   }
+  Result<void> take(GroupId group, state::State state) override;
+  Result<void> take_without_point(state::State state);
+  Result<void> load_groups();
+  void finish();
+  void note(const AppliedLog& log);
+  void note(const std::string& problem);
+  bool can_restore(const StoredPoint& point) const;
 
   object_store::ObjectStore& store_;
   const Chain& chain_;
-  const Reading quiet_;
-  const std::optional<int64_t> time_ms_;
-  std::optional<Index> last_reset_;  // to `time_ms_` or earlier; none: not looked for
-  Result<void> outcome_;
+  const Moment& moment_;
+  const Reading& reading_;
+  MergedGroups merged_;
+  StoredPoints points_;
+  const StoredPoint* point_ = nullptr;  // null: the chain's own log is all there is
+  std::map<GroupId, LogPosition> goals_;
+  std::map<GroupId, Index> reached_;
+  bool falls_short_ = false;  // some group has not got to `point_`
+  uint64_t digests_compared_ = 0;
+  ReplayedChain result_;
 };
 
-// REQUIRES: chain.manifest
-Result<Attempt> replay_chain(object_store::ObjectStore& store, const Chain& chain,
-                             const Moment& moment, const Reading& reading) {
+Result<ReplayedChain> ChainReplay::run(bool verifies) {
   state::reclaim_all();  // the state of the chain before
-  Attempt attempt;
-  auto loaded = load_snapshot_of(store, chain, reading);
-  if (!loaded) {
-    if (!is_damage(loaded.error())) return tl::unexpected(loaded.error());
-    if (chain.has_snapshot) {
-      attempt.walk.damage.push_back(
-          damage_text(part_name(chain.name, PartKind::snapshot), loaded.error()));
+  result_.problems = chain_.problems;
+  COTERIE_TRY(points, read_points(store_, chain_, reading_.keys));
+  points_ = std::move(points);
+  for (const std::string& damage : points_.damage) note(damage);
+  for (const StoredPoint& point : points_.all) {
+    if (!point.is_within(moment_)) continue;
+    point_ = &point;
+    if (!verifies) goals_.clear();
+    for (const node::GroupPosition& place : point.groups) goals_[place.group] = place.position;
+  }
+  if (const Result<void> loaded = load_groups(); loaded) {
+    finish();
+  } else if (is_damage(loaded.error())) {
+    if (chain_.has_snapshot)
+      note(damage_text(part_name(chain_.name, PartKind::snapshot), loaded.error()));
+    result_.has_reached = false;
+    result_.restorable.reset();
+  } else {
+    return tl::unexpected(loaded.error());
+  }
+  return std::move(result_);
+}
+
+Result<void> ChainReplay::load_groups() {
+  COTERIE_TRY(in, store_.open(part_name(chain_.name, PartKind::snapshot)));
+  COTERIE_CHECK(read_snapshot(*in, reading_, chain_.stored_bytes, *this));
+  for (const auto& [group, goal] : goals_) {
+    state::reclaim_all();
+    if (!reached_.contains(group) && wants(group)) COTERIE_CHECK(take(group, state::State()));
+  }
+  if (falls_short_) return {};
+  COTERIE_TRY(whole, merged_.finish());
+  result_.replayed = std::move(whole);
+  return {};
+}
+
+Result<void> ChainReplay::begin(const PartHeader& snapshot) {
+  const PartHeader& manifest = *chain_.manifest;
+  if (snapshot.chain != chain_.name || snapshot.cluster != manifest.cluster ||
+      !snapshot.position.is_same_entry(manifest.position) || snapshot.point != manifest.point ||
+      snapshot.master_key != manifest.master_key)
+    return fail(Fault::corrupt, "it is another snapshot than the manifest names");
+  return merged_.begin(snapshot);
+}
+
+Result<void> ChainReplay::take(GroupId group, state::State state) {
+  if (point_ == nullptr)
+    return group == state::control_group ? take_without_point(std::move(state))
+                                         : merged_.take(group, std::move(state));
+  const Chain own = log_of_group(chain_, group);
+  if (state.applied() != own.manifest->position.index)
+    return fail(Fault::corrupt, "it holds the state at another entry than its header says");
+  const LogPosition& goal = goals_.at(group);
+  Moment end;
+  end.index = goal.index;
+  COTERIE_TRY(log, apply_log(store_, own, end, false, reading_, state));
+  note(log);
+  reached_[group] = log.restorable.index;
+  const bool is_there = !log.differs && log.restorable.is_same_entry(goal);
+  if (!is_there && result_.problems.empty())
+    note(fmt::format("{}: the log of group {} does not lead to entry {}", chain_.name, group,
+                     goal.index));
+  if (place_of(point_->groups, group) == nullptr) return {};
+  falls_short_ |= !is_there;
+  return falls_short_ ? Result<void>() : merged_.take(group, std::move(state));
+}
+
+Result<void> ChainReplay::take_without_point(state::State state) {
+  COTERIE_TRY(log, apply_log(store_, chain_, moment_, true, reading_, state));
+  note(log);
+  const Index last = log.walk.last.index;
+  const bool may_miss_a_point = state.data().shard != nullptr && points_.all.empty() &&
+                                (!chain_.has_head || !chain_.head.point.empty());
+  result_.restorable = log.restorable;
+  result_.has_reached =
+      !log.differs && ((log.walk.stopped && !may_miss_a_point) || moment_.index == last ||
+                       (moment_.time_ms && *moment_.time_ms <= chain_.manifest->until_ms) ||
+                       (!moment_.index && chain_.has_head &&
+                        last >= std::max(chain_.head.position.index, chain_.reaches)));
+  return merged_.take(state::control_group, std::move(state));
+}
+
+void ChainReplay::finish() {
+  if (point_ != nullptr) {
+    result_.has_reached = !falls_short_ && (points_.are_complete || point_ != &points_.all.back() ||
+                                            moment_.index == point_->position.index);
+    result_.restorable = chain_.manifest->position;
+    for (const StoredPoint& point : points_.all) {
+      if (can_restore(point)) result_.restorable = point.position;
     }
-    return attempt;
   }
-  Replayed& replayed = attempt.replayed.emplace(*std::move(loaded));
-  LogPosition agreed = chain.manifest->position;
-  state::ApplyEffects effects;
-  uint64_t digests = 0;
-  TimeLimit limit(store, chain, reading, moment.time_ms);
-  const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
-    if (replayed.shards != nullptr) return false;  // no log belongs to such a snapshot
-    const bool late =
-        limit.excludes(entry, replayed.state) && !COTERIE_MUTANT("backup-restores-past-the-time");
-    if (late || (moment.index && entry.index > *moment.index)) return false;
-    const int64_t before_ms = replayed.state.now_ms();
-    effects.clear();
-    replayed.state.apply(entry, effects);
-    if (digest == nullptr || (entry.stamp_ms < chain.end_ms() - all_digests_within_ms &&
-                              ++digests % earlier_digests_one_in != 0))
-      return true;
-    attempt.differs = !agrees_with(*digest, before_ms, replayed);
-    if (!attempt.differs) agreed = LogPosition::of(entry);
-    return !attempt.differs;
-  };
-  COTERIE_TRY(walk, walk_log(store, chain, reading, apply));
-  COTERIE_CHECK(limit.outcome());
-  attempt.walk = std::move(walk);
-  attempt.restorable = attempt.differs ? agreed : attempt.walk.last;
-  if (attempt.differs) {
-    attempt.walk.damage.push_back(
-        fmt::format("{}: after entry {} the restored data differ from those that the node had",
-                    chain.name, replayed.state.applied()));
-  }
-  return attempt;
+  if (!result_.replayed) return;
+  Replayed& replayed = *result_.replayed;
+  replayed.digests_compared += digests_compared_;
+  const int64_t state_ms = point_ != nullptr ? point_->position.stamp_ms : replayed.state.now_ms();
+  replayed.until_ms =
+      moment_.index ? state_ms : moment_.time_ms.value_or(std::max(chain_.end_ms(), state_ms));
+  // The writes between the point and the time that was asked for are left out.
+  if (moment_.time_ms && replayed.shards != nullptr && !points_.all.empty() &&
+      point_ != &points_.all.back())
+    replayed.until_ms =
+        std::min(replayed.until_ms, point_ != nullptr ? point_->until_ms : state_ms);
 }
 
-bool has_reached(const Attempt& attempt, const Chain& chain, const Moment& moment) {
-  if (!attempt.replayed || attempt.differs) return false;
-  const LogWalk& walk = attempt.walk;
-  if (walk.stopped || moment.index == walk.last.index) return true;
-  if (moment.time_ms && *moment.time_ms <= chain.manifest->until_ms) return true;
-  return !moment.index && chain.has_head &&
-         walk.last.index >= std::max(chain.head.position.index, chain.reaches);
+bool ChainReplay::can_restore(const StoredPoint& point) const {
+  return std::ranges::all_of(point.groups, [&](const node::GroupPosition& place) {
+    const auto found = reached_.find(place.group);
+    return found == reached_.end() || place.position.index <= found->second;
+  });
 }
 
-std::vector<std::string> problems_of(const Attempt& attempt, const Chain& chain) {
-  std::vector<std::string> problems = chain.problems;
-  problems.insert(problems.end(), attempt.walk.damage.begin(), attempt.walk.damage.end());
-  return problems;
+void ChainReplay::note(const AppliedLog& log) {
+  for (const std::string& damage : log.walk.damage) note(damage);
+  result_.read.insert(log.walk.read.begin(), log.walk.read.end());
+  // A verification must still check the rest of a segment that reaches beyond the point.
+  if (log.walk.stopped && !log.walk.read.empty()) result_.read.erase(*log.walk.read.rbegin());
+  digests_compared_ += log.digests_compared;
+}
+
+void ChainReplay::note(const std::string& problem) {
+  if (std::ranges::count(result_.problems, problem) == 0) result_.problems.push_back(problem);
 }
 
 }  // namespace
 
 Result<Replayed> load_snapshot(object_store::ObjectReader& in, const Reading& reading,
                                uint64_t total_bytes) {
-  PartReader part(in);
-  COTERIE_TRY(header, part.open(reading.keys));
-  if (header.kind != PartKind::snapshot)
-    return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
-  state::SnapshotLoader loader;
-  std::optional<MergedGroups> groups;
-  for (bool first = true;; first = false) {
-    COTERIE_TRY(frame, part.next());
-    if (!frame) break;
-    if (first && MergedGroups::begins_with(frame->bytes)) groups.emplace(reading.needs_keys);
-    if (frame->kind == FrameKind::data)
-      COTERIE_CHECK(groups ? groups->feed(frame->bytes) : loader.feed(frame->bytes));
-    reading.progress(part.stored_bytes(), total_bytes);
-  }
-  const int64_t until_ms = header.until_ms;
-  if (groups) {
-    COTERIE_TRY(whole, groups->finish(header.position.index));
-    return Replayed{std::move(whole.state), std::move(header),    part.master_key(), until_ms,
-                    whole.groups,           std::move(whole.map), whole.keys};
-  }
-  COTERIE_TRY(state, loader.finish());
-  if (!state.applied() || state.applied() != header.position.index ||
-      state.applied_term() != header.position.term)
-    return fail(Fault::corrupt, "it holds the state at another entry than its header says");
-  COTERIE_CHECK(compare_digest(state, part.digest()));
-  return Replayed{std::move(state), std::move(header), part.master_key(), until_ms, 1};
+  MergedGroups merged(reading);
+  COTERIE_CHECK(read_snapshot(in, reading, total_bytes, merged));
+  return merged.finish();
 }
 
 Result<Replayed> replay(object_store::ObjectStore& store, const std::vector<const Chain*>& chains,
                         const Moment& moment, const Reading& reading) {
   std::string failure;
   for (const Chain* chain : chains) {
-    COTERIE_TRY(attempt, replay_chain(store, *chain, moment, reading));
-    if (has_reached(attempt, *chain, moment)) {
-      Replayed& replayed = *attempt.replayed;
-      replayed.until_ms =
-          moment.index
-              ? replayed.state.now_ms()
-              : moment.time_ms.value_or(std::max(chain->end_ms(), replayed.state.now_ms()));
-      return std::move(replayed);
-    }
+    COTERIE_TRY(attempt, ChainReplay(store, *chain, moment, reading).run(false));
+    if (attempt.has_reached) return *std::move(attempt.replayed);
     if (!failure.empty()) continue;
-    failure = fmt::format("{}; {}", fmt::join(problems_of(attempt, *chain), "; "),
+    failure = fmt::format("{}; {}", fmt::join(attempt.problems, "; "),
                           restorable_text(*chain, attempt.restorable));
+    if (reading.each_group != nullptr) break;  // it may have got some groups of this chain
   }
   return fail(Fault::corrupt, failure);
 }
@@ -216,19 +219,22 @@ Result<Verdict> verify(object_store::ObjectStore& store, const Chain& chain,
   if (!chain.manifest) return verdict;
   Reading checking = reading;
   checking.needs_keys = false;
-  COTERIE_TRY(attempt, replay_chain(store, chain, {}, checking));
-  verdict.problems = problems_of(attempt, chain);
+  const Moment end{};
+  COTERIE_TRY(attempt, ChainReplay(store, chain, end, checking).run(true));
+  verdict.problems = std::move(attempt.problems);
   verdict.restorable = attempt.restorable;
   if (attempt.replayed) {
     verdict.keys = attempt.replayed->keys();
     verdict.digests_compared = attempt.replayed->digests_compared;
   }
-  for (const Segment& segment : chain.segments) {
-    if (attempt.walk.read.contains(segment.name)) continue;
+  for (const Segment& segment : chain.all_segments()) {
+    if (attempt.read.contains(segment.name)) continue;
     const Result<void> checked = check_part(store, segment.name);
     if (checked) continue;
     if (!is_damage(checked.error())) return tl::unexpected(checked.error());
-    verdict.problems.push_back(damage_text(segment.name, checked.error()));
+    std::string problem = damage_text(segment.name, checked.error());
+    if (std::ranges::count(verdict.problems, problem) == 0)
+      verdict.problems.push_back(std::move(problem));
   }
   return verdict;
 }

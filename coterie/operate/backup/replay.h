@@ -31,6 +31,7 @@ Result<Replayed> load_snapshot(object_store::ObjectReader& in, const Reading& re
                                uint64_t total_bytes = 0);
 
 // The state at `moment`, from the first of the chains_for() it that is whole up to there.
+// For a sharded cluster that is its last point (points.h) which is not after the moment.
 // Fault::corrupt names the damage, and up to where a restore is possible.
 Result<Replayed> replay(object_store::ObjectStore& store, const std::vector<const Chain*>& chains,
                         const Moment& moment, const Reading& reading);

@@ -21,7 +21,7 @@ class Retention {
 
   Result<bool> is_superseded(Chain& old, std::span<Chain> later_ones) {
     for (auto later = later_ones.rbegin(); later != later_ones.rend(); ++later) {
-      if (!later->manifest) continue;
+      if (!later->manifest || !later->manifest->left_out.empty()) continue;
       COTERIE_CHECK(list_chain(store_, old, meanwhile_));
       if (old.objects.empty()) break;
       COTERIE_CHECK(list_chain(store_, *later, meanwhile_));
@@ -50,8 +50,9 @@ class Retention {
     if (const auto known = good_.find(chain.name); known != good_.end()) return known->second;
     Result<void> checked =
         check_part(store_, part_name(chain.name, PartKind::snapshot), meanwhile_);
-    for (size_t i = 0; checked && i < chain.segments.size(); ++i)
-      checked = check_part(store_, chain.segments[i].name, meanwhile_);
+    const std::vector<Segment> segments = chain.all_segments();
+    for (size_t i = 0; checked && i < segments.size(); ++i)
+      checked = check_part(store_, segments[i].name, meanwhile_);
     if (!checked && !is_damage(checked.error())) return tl::unexpected(checked.error());
     return good_[chain.name] = checked.has_value();
   }

@@ -6,11 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "coterie/base/codec.h"
-#include "coterie/base/mutant.h"
 #include "coterie/operate/backup/key_change.h"
 #include "coterie/operate/backup/retention.h"
-#include "coterie/server/node/replica/backup_readers.h"
 
 namespace coterie::backup {
 
@@ -22,26 +19,27 @@ constexpr int pieces_under_way = 8;
 constexpr Duration rest_per_piece_max = milliseconds(10);
 constexpr Duration learn_interval = seconds(60);  // and whenever the members change
 constexpr Duration record_interval = seconds(60);
+constexpr Duration ahead_interval = seconds(5);
 constexpr Duration mark_interval = seconds(60);
 constexpr Duration removal_interval = seconds(3'600);
 constexpr Duration snapshot_retry = seconds(60);
 constexpr Duration pause_min = milliseconds(100), pause_max = seconds(10);
 constexpr Duration memory_pause_min = seconds(1), memory_pause_max = seconds(32);
 constexpr Duration reminder_interval = seconds(600);  // of a failure that lasts
-constexpr int64_t idle_head_interval_ms = 10'000;
-// A chain ends when its log takes longer to restore than a new snapshot would. Opening an object
-// counts as reading this many bytes.
-constexpr uint64_t segment_cost_bytes = 64u << 10;
+// A chain ends when its log takes longer to restore than a new snapshot would.
 constexpr uint64_t log_cost_min = uint64_t{1} << 30;
 
 PartHeader header_of_snapshot(const node::BackupPiece& about, Source& source,
+                              const BackupOptions& options,
                               const std::vector<Chain>& earlier = {}) {
   return {.kind = PartKind::snapshot,
           .cluster = about.cluster,
           .chain = next_chain_name(earlier, about.until_ms, source.random()),
           .position = about.position,
           .until_ms = std::max(about.until_ms, about.position.stamp_ms),
-          .keys = about.keys};
+          .keys = about.keys,
+          .point = about.point,
+          .left_out = options.left_out};
 }
 
 void note_ends_of(const std::vector<Chain>& earlier, PartHeader& manifest) {
@@ -91,12 +89,13 @@ const PartHeader* last_manifest(const std::vector<Chain>& chains, ClusterId clus
 
 tl::unexpected<Error> no_continuous_backup() {
   return fail(Fault::refused,
-              "a sharded cluster has no continuous backup, because each group has its own log: run "
-              "`coterie backup` at intervals, without --continuous");
+              "a sharded cluster has no continuous backup below feature level 13: upgrade all "
+              "nodes, or run `coterie backup` at intervals, without --continuous");
 }
 
 // A backup is of use without the record, so a failure is only noted.
 bool record_time(NodeReader& reader, int64_t until_ms, const BackupOptions& options) {
+  if (!options.left_out.empty()) return false;  // the cluster as a whole is not backed up
   const Result<void> recorded = reader.record(false, until_ms);
   if (!recorded)
     options.note("the cluster has not recorded the time of this backup: " +
@@ -105,13 +104,6 @@ bool record_time(NodeReader& reader, int64_t until_ms, const BackupOptions& opti
 }
 
 }  // namespace
-
-// The entries that have been received and not stored.
-struct Shipper::Unwritten {
-  LogPosition last;
-  std::vector<std::pair<FrameKind, std::string>> frames = {};
-  uint64_t bytes = 0;
-};
 
 Result<void> Shipper::round() {
   for (Duration pause = memory_pause_min;; pause = pause * 2) {
@@ -140,9 +132,10 @@ Result<void> Shipper::work() {
   // First, since it may make the room that the rest needs.
   if (source_.now() >= remove_at_ && !last_round_) remove_old();
   COTERIE_CHECK(connect());
-  if (sharded_) {
+  if (takes_only_snapshots()) {
     chain_.reset();
-    reason_ = node::sharded_cluster_has_no_log;
+    reason_ = options_.left_out.empty() ? "the cluster is sharded, so each backup is a snapshot"
+                                        : "some groups are left out";
   }
   if (chain_) COTERIE_CHECK(continue_chain());
   learn_members();
@@ -163,13 +156,13 @@ Result<void> Shipper::work() {
 Result<void> Shipper::run() {
   continuous_ = true;
   COTERIE_CHECK(connect());
-  if (sharded_) return no_continuous_backup();
+  if (takes_only_snapshots()) return no_continuous_backup();
   COTERIE_CHECK(round());
   std::string failure;
   Instant failed_at, remind_at;
   Duration refused_for;  // since the last round that succeeded
   for (Duration pause = options_.interval;;) {
-    if (has_sharded_snapshot_) return no_continuous_backup();
+    if (has_last_snapshot_) return no_continuous_backup();
     source_.wait(pause);
     if (source_.stopping()) break;
     const Result<void> done = attempt();
@@ -223,6 +216,7 @@ Result<void> Shipper::read_from(Result<ReachedNode> node) {
   if (node_) options_.note("reading from " + node->reader.address());
   cluster_ms_ = node->about.until_ms;
   sharded_ = node->about.sharded;
+  has_points_ = node->about.has_points;
   reader_ = std::move(node->reader);
   node_ = node->route;
   linked_ = false;
@@ -272,7 +266,7 @@ Result<void> Shipper::resume() {
   for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
     if (chain->manifest && chain->manifest->cluster != nodes_.cluster()) continue;
     COTERIE_CHECK(list_chain(store_, *chain));
-    if (chain->objects.empty()) continue;
+    if (!chain->has_objects() || !chain->head.left_out.empty()) continue;
     resume_chain(*chain);
     break;
   }
@@ -300,123 +294,12 @@ void Shipper::resume_chain(const Chain& newest) {
     broken_at_ms_ = newest.end_ms();
   } else {
     chain_ = {*newest.manifest, newest.head, options_.keys, newest.head.until_ms};
-    for (const Segment& segment : newest.segments)
+    for (const Segment& segment : newest.all_segments())
       chain_->log_cost += segment.stored_bytes + segment_cost_bytes;
     report_.head = newest.head;
     report_.encrypted = key != 0;
     reason_ = options_.full ? "a full backup was asked for" : "";
   }
-}
-
-// A node that has joined lately has less of the log than the others.
-Result<void> Shipper::continue_chain() {
-  const RouteId first = node_;
-  const std::string reason_before = reason_;
-  COTERIE_TRY(shipped, ship_log());
-  const std::string first_reason = reason_;
-  for (const RouteId other : nodes_.routes()) {
-    if (shipped || other == first || !read_from(nodes_.connect_to(other))) continue;
-    COTERIE_TRY(from_other, ship_log());
-    shipped = from_other;
-  }
-  ship_at_ = source_.now() + options_.interval;
-  reason_ = shipped ? reason_before : first_reason;
-  if (shipped) return {};
-  broken_at_ms_ = chain_->head.until_ms;
-  chain_.reset();
-  // The snapshot comes from the node that was chosen.
-  return node_ == first ? Result<void>() : read_from(nodes_.connect_to(first));
-}
-
-Result<bool> Shipper::ship_log() {
-  Unwritten log{chain_->head.position};
-  if (COTERIE_MUTANT("backup-continues-other-history")) linked_ = true;
-  // The chain's last entry is read again, to see that the node has the same one.
-  Result<Piece> piece = source_.now() < std::exchange(following_until_, Instant{INT64_MIN})
-                            ? reader_->next()
-                            : reader_->log(linked_ ? log.last.index.next() : log.last.index);
-  for (uint64_t received = 0; piece; piece = reader_->next()) {
-    COTERIE_TRY(fits, gather(*piece, log));
-    if (!fits) return false;
-    options_.progress("the log", received += piece->data.size());
-    cluster_ms_ = piece->about.until_ms;
-    if (piece->about.last) {
-      const Instant kept_until = source_.now() + node::BackupReaders::idle_limit / 2;
-      COTERIE_TRY(written, write_log(log, piece->about.until_ms));
-      if (written) following_until_ = kept_until;
-      return written;
-    }
-    if (log.bytes < options_.segment_bytes) continue;
-    COTERIE_TRY(written, write_log(log, 0));
-    if (!written) return false;
-  }
-  // What has arrived is stored: the node may be gone for good.
-  if (log.bytes > 0) COTERIE_CHECK(write_log(log, 0));
-  if (piece.error().fault != Fault::not_found) return tl::unexpected(piece.error());
-  reason_ = piece.error().message;
-  return false;
-}
-
-Result<bool> Shipper::gather(const Piece& piece, Unwritten& log) {
-  size_t repeated_bytes = 0;
-  bool fits = true;
-  COTERIE_CHECK(each_entry(piece.data, [&](const Entry& entry) -> Result<bool> {
-    if (!linked_) {
-      repeated_bytes = entry.bytes.size();
-      return fits = linked_ = log.last.is_same_entry(LogPosition::of(entry));
-    }
-    if (entry.index != log.last.index.next())
-      return fail(Fault::corrupt, reader_->address() + ": its entries are out of order");
-    log.last = LogPosition::of(entry);
-    if (entry.kind == EntryKind::membership) learn_at_ = {INT64_MIN};
-    return true;
-  }));
-  if (!fits || (!linked_ && piece.about.last)) {
-    reason_ = fmt::format(
-        "{}: its log does not have the last chain's entry {}: the cluster has "
-        "lost the end of that history",
-        reader_->address(), log.last.index);
-    return false;
-  }
-  if (piece.data.size() == repeated_bytes) return true;
-  if (!piece.about.digests.empty())
-    log.frames.emplace_back(FrameKind::digests, to_wire(piece.about.digests).text());
-  log.frames.emplace_back(FrameKind::data, piece.data.substr(repeated_bytes));
-  log.bytes += piece.data.size() - repeated_bytes;
-  return true;
-}
-
-Result<bool> Shipper::write_log(Unwritten& log, int64_t until_ms) {
-  PartHeader head = chain_->head;
-  const Index before = head.position.index;
-  head.until_ms = std::max({head.until_ms, until_ms, log.last.stamp_ms});
-  if (log.bytes > 0) {
-    PartHeader header = head;
-    header.kind = PartKind::segment;
-    COTERIE_TRY(out, store_.create(segment_name(head.chain, before.next(), log.last.index)));
-    PartWriter part(*out, header, chain_->keys.get());
-    for (const auto& [kind, bytes] : log.frames) COTERIE_CHECK(part.add(kind, bytes));
-    COTERIE_CHECK(part.finish());
-    chain_->log_cost += part.stored_bytes() + segment_cost_bytes;
-    report_.stored_bytes += part.stored_bytes();
-  } else if (continuous_ && !last_round_ &&
-             head.until_ms - chain_->stored_until_ms < idle_head_interval_ms) {
-    return true;
-  }
-  // Another backup's retention, or the operator, may have removed the chain.
-  if (auto manifest = read_header_part(store_, head.chain, PartKind::manifest); !manifest) {
-    if (!is_damage(manifest.error())) return tl::unexpected(manifest.error());
-    reason_ = damage_text(part_name(head.chain, PartKind::manifest), manifest.error());
-    return false;
-  }
-  head.position = log.last;
-  COTERIE_TRY(head_bytes, write_header_part(store_, head));
-  report_.stored_bytes += head_bytes;
-  report_.entries += log.last.index.value - before.value;
-  report_.head = chain_->head = head;
-  chain_->stored_until_ms = head.until_ms;
-  log = {log.last};
-  return true;
 }
 
 bool Shipper::new_chain_is_due() {
@@ -460,7 +343,7 @@ Meanwhile Shipper::meanwhile() {
 
 // A failure is left to the next round.
 void Shipper::ship_if_possible() {
-  if (chain_ && connect() && !sharded_ && continue_chain()) learn_members();
+  if (chain_ && connect() && !takes_only_snapshots() && continue_chain()) learn_members();
   ship_at_ = source_.now() + options_.interval;
 }
 
@@ -477,19 +360,31 @@ Result<void> Shipper::begin_chain() {
   auto reader = nodes_.open(route);
   if (!reader) return leave_node(reader.error());
   if (continuous_) (void)reader->announce_continuous();  // a failure shows in the next request
-  auto first = reader->snapshot();
+  auto first = reader->snapshot(options_.left_out);
   if (!first) return leave_node(first.error());
   if (first->about.cluster != nodes_.cluster())
     return leave_node({Fault::timed_out, reader->address() + " leads to two clusters"});
-  const bool sharded = sharded_ = first->about.sharded;
-  const PartHeader header = header_of_snapshot(first->about, source_, earlier);
+  sharded_ = first->about.sharded;
+  has_points_ = first->about.has_points;
+  const bool is_last = takes_only_snapshots();
+  const PartHeader header = header_of_snapshot(first->about, source_, options_, earlier);
   const BackupOptions options = options_;  // the keys may be read again during the copy
   const std::string reason = reason_;
   COTERIE_TRY(out, store_.create(part_name(header.chain, PartKind::snapshot)));
-  const auto bytes =
-      copy_snapshot(source_, *reader, *std::move(first), header, *out, options, meanwhile());
-  if (!bytes) return reader->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
   OpenChain chain{header, header, options.keys, header.until_ms};
+  if (!header.point.empty())
+    chain.groups.emplace(store_, header, options.keys, options.segment_bytes);
+  // The groups are copied one after the other, which may take longer than they keep their logs.
+  const Meanwhile keep_up = [&, ahead_at = source_.now() + ahead_interval]() mutable {
+    if (continuous_ && chain.groups && source_.now() >= ahead_at) {
+      if (connect()) chain.groups->ship_ahead(*reader_);
+      ahead_at = source_.now() + ahead_interval;
+    }
+    return meanwhile()();
+  };
+  const auto bytes =
+      copy_snapshot(source_, *reader, *std::move(first), header, *out, options, keep_up);
+  if (!bytes) return reader->failed() ? leave_node(bytes.error()) : tl::unexpected(bytes.error());
   chain.head.kind = PartKind::head;
   chain.manifest.kind = PartKind::manifest;
   chain.manifest.snapshot_bytes = *bytes;
@@ -500,7 +395,7 @@ Result<void> Shipper::begin_chain() {
   report_.stored_bytes += *bytes + head_bytes + manifest_bytes;
   ship_if_possible();
   adopt_chain(std::move(chain), reason);
-  has_sharded_snapshot_ = sharded;
+  has_last_snapshot_ = is_last;
   reader_ = *std::move(reader);  // its node has kept the log since the snapshot
   node_ = route;
   linked_ = true;
@@ -556,9 +451,9 @@ Result<BackupReport> write_snapshot(Source& source, object_store::ObjectWriter& 
                                     const BackupOptions& options) {
   COTERIE_TRY(node, NodeFinder(source).connect());
   NodeReader& reader = node.reader;
-  COTERIE_TRY(first, reader.snapshot());
+  COTERIE_TRY(first, reader.snapshot(options.left_out));
   BackupReport report;
-  report.head = header_of_snapshot(first.about, source);
+  report.head = header_of_snapshot(first.about, source, options);
   COTERIE_TRY(bytes,
               copy_snapshot(source, reader, std::move(first), report.head, out, options, {}));
   report.encrypted = current_key(options.keys.get()) != 0;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "coterie/operate/backup/chains.h"
+#include "coterie/operate/backup/group_shipper.h"
 #include "coterie/operate/backup/node_finder.h"
 
 namespace coterie::backup {
@@ -30,6 +31,7 @@ struct BackupOptions {
   std::function<void(const std::string&)> note = [](const std::string&) {};
   // Called often, with the bytes that have been received of a snapshot or of the log.
   std::function<void(std::string_view what, uint64_t bytes)> progress = [](auto, auto) {};
+  std::vector<GroupId> left_out = {};  // if any, the backup is a snapshot of the other groups
 };
 
 // Of all rounds so far.
@@ -60,8 +62,8 @@ class Shipper {
   Result<void> round();
   // Rounds until the source says to stop, and then a last one. Any error of the first or the last
   // round ends it. The others are tried again, on another node if need be, but Fault::refused and
-  // Fault::invalid only for BackupOptions::patience. A sharded cluster ends it with Fault::refused:
-  // at once, or after a snapshot if it has been sharded meanwhile.
+  // Fault::invalid only for BackupOptions::patience. A sharded cluster below feature level 13 ends it
+  // with Fault::refused: at once, or after a snapshot if it has been sharded meanwhile.
   Result<void> run();
 
   const BackupReport& report() const { return report_; }
@@ -73,8 +75,10 @@ class Shipper {
     int64_t stored_until_ms = 0;  // as the stored head has it
     uint64_t log_cost = 0;
     Instant look_for_mark_at{INT64_MIN};
+    std::optional<GroupShipper> groups = {};  // once the cluster is sharded
   };
-  struct Unwritten;
+  // Opening an object counts as reading this many bytes.
+  static constexpr uint64_t segment_cost_bytes = 64u << 10;
 
   Result<void> attempt();
   Result<void> work();
@@ -87,11 +91,18 @@ class Shipper {
   Result<void> resume();
   void prefer_cluster(ClusterId cluster);
   void resume_chain(const Chain& newest);
+  // In shipper_log.cc, up to write_head().
   Result<void> continue_chain();
   // False: the chain cannot be continued from this node, for `reason_`.
   Result<bool> ship_log();
-  Result<bool> gather(const Piece& piece, Unwritten& log);
-  Result<bool> write_log(Unwritten& log, int64_t until_ms);
+  Result<bool> gather(const Piece& piece, UnwrittenLog& log);
+  Result<bool> write_log(UnwrittenLog& log, int64_t until_ms);
+  Result<bool> ship_point();
+  Result<bool> can_take_points();
+  Result<bool> write_head(const PartHeader& head);
+  bool takes_only_snapshots() const {
+    return (sharded_ && !has_points_) || !options_.left_out.empty();
+  }
   bool new_chain_is_due();
   bool is_found_damaged();
   Meanwhile meanwhile();
@@ -115,9 +126,10 @@ class Shipper {
   RouteId node_;
   std::optional<NodeReader> reader_;
   int64_t cluster_ms_ = 0;  // the newest time that a node has told
-  bool sharded_ = false;
-  bool has_sharded_snapshot_ = false;
-  bool linked_ = false;  // the reader's node is known to have the chain's history
+  bool sharded_ = false, has_points_ = false;
+  bool has_last_snapshot_ = false;  // of a cluster that is sharded and has no points
+  bool lacks_point_ = false;        // the last one could not be taken
+  bool linked_ = false;             // the reader's node is known to have the chain's history
   // Until then the node keeps the reader's place, which is after the chain's end.
   Instant following_until_{INT64_MIN};
 

@@ -1,0 +1,112 @@
+// See log_replay.h.
+#include "coterie/operate/backup/log_replay.h"
+
+#include <fmt/format.h>
+
+#include "coterie/base/features.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/node/replica/state_checks.h"
+#include "coterie/server/state/data/state_data.h"
+
+namespace coterie::backup {
+
+namespace {
+
+// Each digest of the log reads a 127th of the state. Those of a chain's last minutes are all
+// compared, and of the earlier ones only some.
+constexpr int64_t all_digests_within_ms = 300'000;
+constexpr uint64_t earlier_digests_one_in = 16;
+
+// False only if the same parts of the state have another digest.
+bool agrees_with(const node::StateDigest& recorded, int64_t before_ms, const state::State& state,
+                 uint64_t& compared) {
+  node::StateChecks checks;
+  checks.applied(state, before_ms);
+  while (!checks.idle()) {
+    for (const node::StateDigest& own : checks.work(checks.next_deadline())) {
+      if (own.parts != recorded.parts) continue;
+      ++compared;
+      return own.value == recorded.value || COTERIE_MUTANT("backup-digests-ignored");
+    }
+  }
+  return true;
+}
+
+// Finds where a restore to a point in time ends: before the first entry with a later stamp, unless that
+// stamp was wrong, and log time was set back afterwards (state/time_reset.h).
+class TimeLimit {
+ public:
+  TimeLimit(object_store::ObjectStore& store, const Chain& chain, const Reading& reading,
+            std::optional<int64_t> time_ms)
+      : store_(store), chain_(chain), quiet_{.keys = reading.keys}, time_ms_(time_ms) {}
+
+  // `before`: the state to which the entry would be applied.
+  bool excludes(const Entry& entry, const state::State& before) {
+    if (!time_ms_ || entry.stamp_ms <= *time_ms_) return false;
+    // The rest of the log is read only if log time has leapt.
+    const bool has_leapt = !before.settings().time_resets.leaps.empty() ||
+                           entry.stamp_ms - before.now_ms() > state::TimeLeap::span_ms_least;
+    if (!last_reset_ && has_leapt && level_has(entry.feature_level, Feature::time_resets))
+      find_last_reset();
+    return entry.index > last_reset_.value_or(Index());
+  }
+  const Result<void>& outcome() const { return outcome_; }
+
+ private:
+  void find_last_reset() {
+    last_reset_ = Index();
+    int64_t previous_ms = chain_.begin_ms();
+    const auto walk = walk_log(store_, chain_, quiet_, [&](const Entry& entry, auto /*digest*/) {
+      if (entry.stamp_ms < previous_ms && entry.stamp_ms <= *time_ms_) last_reset_ = entry.index;
+      previous_ms = entry.stamp_ms;
+      return true;
+    });
+    if (!walk) outcome_ = tl::unexpected(walk.error());
+  }
+
+  object_store::ObjectStore& store_;
+  const Chain& chain_;
+  const Reading quiet_;
+  const std::optional<int64_t> time_ms_;
+  std::optional<Index> last_reset_;  // to `time_ms_` or earlier; none: not looked for
+  Result<void> outcome_;
+};
+
+}  // namespace
+
+Result<AppliedLog> apply_log(object_store::ObjectStore& store, const Chain& chain,
+                             const Moment& moment, bool until_sharded, const Reading& reading,
+                             state::State& state) {
+  AppliedLog log;
+  LogPosition agreed = chain.manifest->position;
+  state::ApplyEffects effects;
+  uint64_t digests = 0;
+  TimeLimit limit(store, chain, reading, moment.time_ms);
+  const auto apply = [&](const Entry& entry, const node::StateDigest* digest) {
+    if (until_sharded && state.data().shard != nullptr) return false;
+    const bool late =
+        limit.excludes(entry, state) && !COTERIE_MUTANT("backup-restores-past-the-time");
+    if (late || (moment.index && entry.index > *moment.index)) return false;
+    const int64_t before_ms = state.now_ms();
+    effects.clear();
+    state.apply(entry, effects);
+    if (digest == nullptr || (entry.stamp_ms < chain.end_ms() - all_digests_within_ms &&
+                              ++digests % earlier_digests_one_in != 0))
+      return true;
+    log.differs = !agrees_with(*digest, before_ms, state, log.digests_compared);
+    if (!log.differs) agreed = LogPosition::of(entry);
+    return !log.differs;
+  };
+  COTERIE_TRY(walk, walk_log(store, chain, reading, apply));
+  COTERIE_CHECK(limit.outcome());
+  log.walk = std::move(walk);
+  log.restorable = log.differs ? agreed : log.walk.last;
+  if (!log.differs) return log;
+  const GroupId group = chain.manifest->group;
+  log.walk.damage.push_back(
+      fmt::format("{}: after entry {}{} the restored data differ from those that the node had",
+                  chain.name, state.applied(), group ? fmt::format(" of group {}", group) : ""));
+  return log;
+}
+
+}  // namespace coterie::backup

@@ -1,0 +1,103 @@
+// See snapshot_reader.h.
+#include "coterie/operate/backup/snapshot_reader.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "coterie/base/codec.h"
+#include "coterie/server/state/containers/reclaim.h"
+#include "coterie/server/state/sharding/shard_state.h"
+
+namespace coterie::backup {
+
+namespace {
+
+constexpr uint64_t digest_step_bytes = 64u << 20;
+
+Result<void> compare_digest(const state::State& state, uint64_t recorded) {
+  state::PartialDigest digest = node::digest_for_backup(state);
+  std::optional<uint64_t> value;
+  while (!value) value = digest.step(digest_step_bytes);
+  if (*value == recorded) return {};
+  return fail(Fault::corrupt, "the restored data differ from those that the node had");
+}
+
+}  // namespace
+
+Result<void> GroupSnapshots::feed(std::string_view data) {
+  if (list_.groups.empty()) {
+    data.remove_prefix(std::min(data.size(), node::groups_magic.size()));
+    auto list = from_wire<node::GroupList>(Payload::copy_of(data));
+    if (!list || list->groups.empty() || list->groups.front() != state::control_group ||
+        std::ranges::adjacent_find(list->groups, std::greater_equal<>()) != list->groups.end())
+      return fail(Fault::corrupt, "its list of groups is malformed");
+    list_ = *std::move(list);
+    return {};
+  }
+  const auto piece = from_wire<node::GroupPiece>(Payload::copy_of(data));
+  if (!piece || ended_ == list_.groups.size() || piece->group != list_.groups[ended_])
+    return fail(Fault::corrupt, "the pieces of its groups are malformed or out of order");
+  if (piece->last) ++ended_;
+  if (!taker_.wants(piece->group)) return {};
+  if (!loader_) loader_.emplace();
+  if (!piece->data.empty()) COTERIE_CHECK(loader_->feed(piece->data.view()));
+  if (!piece->last) return {};
+  Result<void> taken = end_group(*piece);
+  if (!taken)
+    taken.error().message = fmt::format("group {}: {}", piece->group, taken.error().message);
+  state::reclaim_all();
+  return taken;
+}
+
+Result<void> GroupSnapshots::end_group(const node::GroupPiece& last) {
+  Result<state::State> state = loader_->finish();
+  loader_.reset();
+  if (!state) return tl::unexpected(state.error());
+  COTERIE_CHECK(compare_digest(*state, last.digest));
+  if (state->data().shard == nullptr) return fail(Fault::corrupt, "it is of an unsharded cluster");
+  return taker_.take(last.group, *std::move(state));
+}
+
+Result<void> GroupSnapshots::finish() const {
+  if (ended_ > 0 && ended_ == list_.groups.size()) return {};
+  return fail(Fault::corrupt, "some of the cluster's groups are missing");
+}
+
+Result<void> read_snapshot(object_store::ObjectReader& in, const Reading& reading,
+                           uint64_t total_bytes, GroupTaker& taker) {
+  PartReader part(in);
+  COTERIE_TRY(header, part.open(reading.keys));
+  if (header.kind != PartKind::snapshot)
+    return fail(Fault::corrupt, "it is a part of a backup, but not its snapshot");
+  header.master_key = part.master_key();
+  COTERIE_CHECK(taker.begin(header));
+  state::SnapshotLoader loader;
+  std::optional<GroupSnapshots> groups;
+  for (bool first = true;; first = false) {
+    COTERIE_TRY(frame, part.next());
+    if (!frame) break;
+    if (first && frame->bytes.starts_with(node::groups_magic)) groups.emplace(taker);
+    if (frame->kind == FrameKind::data)
+      COTERIE_CHECK(groups ? groups->feed(frame->bytes) : loader.feed(frame->bytes));
+    reading.progress(part.stored_bytes(), total_bytes);
+  }
+  if (groups) return groups->finish();
+  COTERIE_TRY(state, loader.finish());
+  if (!state.applied() || state.applied() != header.position.index ||
+      state.applied_term() != header.position.term)
+    return fail(Fault::corrupt, "it holds the state at another entry than its header says");
+  COTERIE_CHECK(compare_digest(state, part.digest()));
+  return taker.take(state::control_group, std::move(state));
+}
+
+Result<bool> is_snapshot_of_groups(object_store::ObjectStore& store, const std::string& chain,
+                                   const store::Keyring* keys) {
+  COTERIE_TRY(in, store.open(part_name(chain, PartKind::snapshot)));
+  PartReader part(*in);
+  COTERIE_CHECK(part.open(keys));
+  COTERIE_TRY(frame, part.next());
+  return frame && frame->bytes.starts_with(node::groups_magic);
+}
+
+}  // namespace coterie::backup
