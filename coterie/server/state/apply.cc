@@ -51,6 +51,8 @@ class Application {
         executor_(state, effects) {}
 
   void time_moved() {
+    if (state_.shard != nullptr && disown_lapsed_import(state_))
+      ++shard_for_write(state_).catalog_version;
     if (state_.views != nullptr) remove_expired_views(state_);
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
     remove_expired(Limits::expired_removed_per_entry_max,

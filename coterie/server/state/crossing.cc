@@ -66,14 +66,17 @@ Crossed cross(Execution& x, Keyspace keys, uint64_t bytes_max) {
   for (const std::string_view name : names) {
     const KeyPlace place(name);
     for (uint8_t db = 0; db < databases; ++db) {
-      const Record* record = keys.find(db, place, x.now_ms());
+      const Record* record = keys.find(db, place, x.expiry_ms());
       const bool changed = record != nullptr ? record->revision > before
-                                             : earlier.find(db, place, x.now_ms()) != nullptr;
+                                             : earlier.find(db, place, x.expiry_ms()) != nullptr;
       if (!changed) continue;
       bytes += record != nullptr ? Keyspace::record_bytes(*record) : 0;
       if (bytes > bytes_max) return {.too_large = true};
-      crossed.results.push_back(
-          {.db = db, .key = std::string(name), .time_ms = x.now_ms(), .revision = before});
+      crossed.results.push_back({.db = db,
+                                 .key = std::string(name),
+                                 .time_ms = x.now_ms(),
+                                 .revision = before,
+                                 .imported = context.holds_expiry});
       fill_result(crossed.results.back(), record, events);
     }
   }
@@ -84,6 +87,7 @@ void apply_result(const Execution::Context& context, const ResultStep& step) {
   const std::string_view args[] = {step.key, ""};
   ReplyBuilder reply;
   Execution x(context, *command_by_number(number::set), step.db, args, reply);
+  x.context().holds_expiry = step.imported;
   if (step.record.empty()) x.erase(step.key);
   decode_records(step.record.view(), [&](DecodedRecord&& record) {
     if (step.replaces) x.erase(step.key);

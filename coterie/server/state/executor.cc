@@ -174,7 +174,11 @@ void run_read(const StateData& state, std::optional<uint64_t> chance,
   if (chance) context.chance = *chance;
   context.large = large;
   context.executor = executor;
-  if (executor != nullptr) context.rehearsal = executor->rehearsal();
+  if (executor != nullptr) {
+    context.rehearsal = executor->rehearsal();
+    // A command across groups is split into reads and writes.
+    context.holds_expiry = executor->is_importing() && state.shard != nullptr;
+  }
   context.user = user;
   if (large != nullptr && large->only_cost) context.activity = nullptr;  // it is executed again
   run_function(execution);
@@ -302,6 +306,8 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       return;
     case apply_eventual_number:
       return run_eventual(args, reply);
+    case import_record_number:
+      return run_import_record(args, reply);
     case import_number:
       return run_import(args, reply);
     case change_limits_number:
@@ -336,6 +342,17 @@ void Executor::run_data(const CommandDefinition& command, uint8_t db,
 }
 
 void Executor::run_write(Execution& x) {
+  if (state_.current_import == nullptr || state_.shard == nullptr) [[likely]]
+    return run_guarded_write(x);
+  const Revision before = state_.revision;
+  run_guarded_write(x);
+  if (!in_import_ && state_.revision != before && x.command().reach != Reach::control)
+    set_import_shared(state_, true);
+  if (in_import_ && x.command().has(trait_flushes_all_keys) && state_.shard->map == nullptr)
+    set_import_shared(state_, false);
+}
+
+void Executor::run_guarded_write(Execution& x) {
   const CommandDefinition& command = x.command();
   if (state_.quotas != nullptr) {
     const QuotaMargin margin = in_transaction_ ? QuotaMargin::allowance : QuotaMargin::none;

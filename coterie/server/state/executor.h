@@ -83,6 +83,9 @@ class Executor {
   // Both take effect in the next serve_waiters().
   void note_pushed(uint8_t db, std::string_view key) { pushed_.emplace_back(db, Bytes(key)); }
   void note_users_changed() { users_changed_ = true; }
+  // Whether the steps that follow are those of an import.
+  void set_importing(bool importing) { in_import_ = importing; }
+  bool is_importing() const { return in_import_; }
   FeedWriter& feeds() { return feeds_; }
 
  private:
@@ -94,6 +97,7 @@ class Executor {
   // As run_function(), for a command that may change the state. From feature level 5 on, one that
   // takes data out of a key is undone if they do not fit into its reply, so that they are not lost.
   void run_write(Execution& execution);
+  void run_guarded_write(Execution& execution);
   void run_transaction(const CommandDefinition& transaction, std::span<const std::string_view> args,
                        ReplyBuilder& reply);
   void run_all_or_nothing(const CommandDefinition& transaction, std::string_view commands,
@@ -106,7 +110,8 @@ class Executor {
                 ReplyBuilder& reply);
   void run_fence(const CommandDefinition& fence, uint8_t db, std::span<const std::string_view> args,
                  ReplyBuilder& reply);
-  // Both in executor_import.cc.
+  // These three are in executor_import.cc.
+  void run_import_record(std::span<const std::string_view> args, ReplyBuilder& reply);
   void run_import(std::span<const std::string_view> args, ReplyBuilder& reply);
   void run_import_step(std::span<const std::string_view> args, ReplyBuilder& reply);
   // The command that ONCE or FENCE names; nullptr: it may not hold it, and the error was answered.

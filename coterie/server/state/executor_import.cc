@@ -11,8 +11,10 @@
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/eviction.h"
-#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/text/errors.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -22,54 +24,8 @@ namespace coterie::state {
 
 namespace {
 
-using ImportWords = std::span<const std::string_view>;
-
 constexpr std::string_view import_lost_error =
     "IMPORTLOST this import was ended, was silent for too long, or was taken over by another run";
-
-struct ImportedCommand {
-  uint8_t db = 0;
-  const CommandDefinition* command = nullptr;  // nullptr: it cannot be imported
-  ImportWords words;                           // its name first
-
-  ImportWords args() const { return words.subspan(command->name_words); }
-};
-
-bool can_be_imported(const CommandDefinition& command, uint16_t feature_level) {
-  return is_known_at(command, feature_level) && command.run != nullptr && !holds_a_command(command);
-}
-
-// Each is a database, a number of words, and the words. None: they are malformed.
-std::optional<std::vector<ImportedCommand>> imported_commands(ImportWords rest,
-                                                              uint16_t feature_level) {
-  std::vector<ImportedCommand> commands;
-  while (!rest.empty()) {
-    if (rest.size() < 3) return std::nullopt;
-    const int64_t db = parse_integer(rest[0]).value_or(-1);
-    const int64_t count = parse_integer(rest[1]).value_or(0);
-    if (db < 0 || db >= databases || count < 1 || count > std::ssize(rest) - 2) return std::nullopt;
-    const ImportWords words = rest.subspan(2, static_cast<size_t>(count));
-    const CommandDefinition* command = command_table().find(words);
-    if (command != nullptr && !can_be_imported(*command, feature_level)) command = nullptr;
-    commands.push_back({static_cast<uint8_t>(db), command, words});
-    rest = rest.subspan(2 + words.size());
-  }
-  return commands;
-}
-
-uint64_t keys_of_all_databases(const StateData& state) {
-  uint64_t keys = 0;
-  for (uint8_t db = 0; db < databases; ++db) keys += state.keyspace.size(db, state.now_ms);
-  return keys;
-}
-
-// The record as a step or a new owner finds it.
-ImportRecord import_record_now(const StateData& state) {
-  ImportRecord record = state.current_import == nullptr ? ImportRecord() : *state.current_import;
-  if (state.current_import == nullptr || record.revision != state.revision) record.shared = true;
-  if (record.has_lapsed(state.now_ms)) record.position.clear();
-  return record;
-}
 
 void store_import_record(StateData& state, ImportRecord record) {
   record.heard_ms = state.now_ms;
@@ -78,21 +34,8 @@ void store_import_record(StateData& state, ImportRecord record) {
 }
 
 void reply_import_status(const StateData& state, ReplyBuilder& reply) {
-  const ImportRecord record = import_record_now(state);
-  const std::pair<std::string_view, std::string_view> texts[] = {
-      {"source", record.source}, {"position", record.position}, {"failure", record.failure}};
-  const std::pair<std::string_view, uint64_t> numbers[] = {
-      {"failed", record.failed},
-      {"shared", record.shared},
-      {"keys", keys_of_all_databases(state)},
-      {"libraries", state.libraries.size()},
-      {"used-bytes", counted_bytes(state)},
-      {"limit-bytes", data_limit_bytes(state)},
-      {"time-ms", static_cast<uint64_t>(state.now_ms)}};
-  reply.map(std::size(texts) + std::size(numbers));
-  for (const auto& [name, text] : texts) reply.bulk(name), reply.bulk(text);
-  for (const auto& [name, number] : numbers)
-    reply.bulk(name), reply.integer(static_cast<int64_t>(number));
+  reply_import_status(
+      state, {keys_of_all_databases(state), counted_bytes(state), data_limit_bytes(state)}, reply);
 }
 
 // `args`: owner, source, RESUME or RESTART.
@@ -162,6 +105,8 @@ bool refuse_import_step(const StateData& state, uint32_t user,
 
 void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& reply) {
   const std::string_view action = args[0];
+  if (rehearsal_ != nullptr && (same_word(action, "begin") || same_word(action, "end")))
+    rehearsal_->note_control_command(*command_by_number(import_record_number), args);
   args = args.subspan(1);
   if (same_word(action, "status") && args.empty()) return reply_import_status(state_, reply);
   if (same_word(action, "begin") && args.size() == 3) return begin_import(state_, args, reply);
@@ -170,11 +115,29 @@ void Executor::run_import(std::span<const std::string_view> args, ReplyBuilder& 
   reply.error(errors::syntax);
 }
 
+// The step of the control group, which has held the import's lock since the rehearsal.
+void Executor::run_import_record(std::span<const std::string_view> args, ReplyBuilder& reply) {
+  if (state_.shard == nullptr) return reply.error(errors::syntax);
+  if (!same_word(args[0], "step")) {
+    ++shard_for_write(state_).catalog_version;
+    return run_import(args, reply);
+  }
+  if (args.size() != 6 || !import_holds_expiry(state_)) return reply.error(import_lost_error);
+  ImportRecord record = *state_.current_import;
+  record.step = static_cast<uint64_t>(parse_integer(args[1]).value_or(0));
+  record.position = args[2];
+  record.failed = static_cast<uint64_t>(parse_integer(args[3]).value_or(0));
+  record.failure = args[4];
+  record.shared = record.shared && args[5] != "emptied";
+  store_import_record(state_, std::move(record));
+  reply.simple("OK");
+}
+
 // `args`: owner, number, position, commands. A command that fails does not end the step: to undo the
 // others, each step would have to copy all tables that it touches.
 void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuilder& reply) {
   const int64_t number = parse_integer(args[1]).value_or(0);
-  const auto commands = imported_commands(args.subspan(3), state_.feature_level);
+  const auto commands = imported_commands(command_table(), args.subspan(3), state_.feature_level);
   if (number < 1 || !commands || args[2].size() > ImportRecord::position_bytes_max)
     return reply.error(errors::syntax);
   if (!import_holds_expiry(state_) ||
@@ -189,6 +152,7 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
   if (refuse_import_step(state_, user_, *commands, reply)) return;
 
   const uint64_t counted_before = counted_bytes(state_);
+  bool has_emptied = false;
   in_import_ = true;
   for (const ImportedCommand& one : *commands) {
     ReplyBuilder own(64, working_bytes(state_));
@@ -199,16 +163,28 @@ void Executor::run_import_step(std::span<const std::string_view> args, ReplyBuil
     } else {
       run(*one.command, one.db, one.args(), own);
     }
+    if (rehearsal_ != nullptr && own.view().starts_with("-OOM")) {  // nothing is written yet
+      in_import_ = false;
+      rehearsal_->keep_steps(0);
+      return reply.raw(own.view());
+    }
     if (has_failed(own.view())) {
       note_import_failure(record, one, own.view());
     } else if (one.command->has(trait_flushes_all_keys) && state_.libraries.size() == 0) {
       record.shared = false;
+      has_emptied = true;
     }
   }
   in_import_ = false;
   record.step = step;
   record.position = args[2];
   reply_import_failures(record, reply);
+  if (rehearsal_ != nullptr) {
+    const std::string failed = std::to_string(record.failed);
+    const std::string_view progress[] = {"step", args[1],        args[2],
+                                         failed, record.failure, has_emptied ? "emptied" : ""};
+    rehearsal_->note_control_command(*command_by_number(import_record_number), progress);
+  }
   store_import_record(state_, std::move(record));
 }
 

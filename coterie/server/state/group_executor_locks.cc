@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/execution/quota_checks.h"
@@ -40,6 +41,8 @@ Reply retire(StateData& state, const Retire& retire) {
   if (state.shard->owned.any() || !state.shard->locks.all().empty()) return reply_integer(0);
   if (!state.shard->outboxes.empty() && !COTERIE_MUTANT("shard-feed-retires-with-entries"))
     return reply_integer(0);
+  // Only this group knows that others have written during the import.
+  if (state.current_import != nullptr && state.current_import->shared) return reply_integer(0);
   shard_for_write(state).retired = true;
   return reply_integer(1);
 }

@@ -5,6 +5,7 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/execution/observer.h"
@@ -131,7 +132,9 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   ReplyBuilder reply;
   std::optional<StepConditions> conditions;
   if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
+  executor_.set_importing(step.imported);
   executor_.execute_step(*command, *request, step.chance, reply);
+  executor_.set_importing(false);
   return reply.take();
 }
 
@@ -139,6 +142,7 @@ void GroupExecutor::run_result_step(const ResultStep& step) {
   if (step.db >= databases) return;
   const StepConditions conditions(state_, step.time_ms, step.revision);
   apply_result(executor_.context(*command_by_number(number::set)), step);
+  if (!step.imported) set_import_shared(state_, true);
 }
 
 }  // namespace coterie::state

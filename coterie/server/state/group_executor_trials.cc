@@ -4,6 +4,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/crossing.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/trial_copies.h"
@@ -12,7 +13,8 @@ namespace coterie::state {
 
 Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string> keys,
                              uint64_t key_bytes, int64_t time_ms) {
-  Fetched fetched = fetch_records(state.keyspace, keys, key_bytes, time_ms);
+  Fetched fetched =
+      fetch_records(state.keyspace, keys, key_bytes, import_holds_expiry(state) ? 0 : time_ms);
   if (!state.has(Feature::kept_trials)) fetched.large_bytes.clear();
   return fetched;
 }
@@ -83,6 +85,7 @@ Crossed GroupExecutor::try_crossing(const CommandStep& step, const Crossing& cro
   Execution x(executor_.context(*command), *command, request->db(), args, reply);
   x.context().now_ms = step.time_ms;
   x.context().chance = step.chance;
+  x.context().holds_expiry = step.imported;
   x.context().revision = &revision;
   return cross(x, std::move(keys), crossing.bytes_max);
 }

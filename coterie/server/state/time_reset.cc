@@ -64,8 +64,9 @@ class TimeShift {
         back_ms_(from_ms_ - to_ms),
         before_error_(revision_before_error(state.settings.time_resets, back_ms_)),
         // All deadlines are then the source's, and none of its keys has been removed yet.
-        keeps_deadlines_(import_holds_expiry(state) && !state.current_import->shared &&
-                         state.current_import->revision == state.revision) {}
+        keeps_deadlines_(
+            import_holds_expiry(state) && !state.current_import->shared &&
+            (state.shard != nullptr || state.current_import->revision == state.revision)) {}
 
   void apply() {
     for (uint8_t db = 0; db < databases; ++db) shift_keys(db);

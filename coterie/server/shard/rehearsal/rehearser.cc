@@ -60,6 +60,7 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
   scratch_.feeds = control.feeds;
   scratch_.last_feed_epoch = control.last_feed_epoch;
   scratch_.views = control.views;
+  scratch_.current_import = control.current_import;
   if (control.shard != nullptr) feeds_version_ = control.shard->feeds_version;
   adopt_control(control);
 }
@@ -238,7 +239,11 @@ Reply Rehearser::run_here(const Call& call) {
 }
 
 state::CommandStep Rehearser::step_of(const Call& call, Revision before) const {
-  return {encoding_of(call.command, call.db, call.args), scratch_.now_ms, before, call.chance};
+  return {.command = encoding_of(call.command, call.db, call.args),
+          .time_ms = scratch_.now_ms,
+          .revision = before,
+          .chance = call.chance,
+          .imported = call.outer.context().holds_expiry};
 }
 
 uint64_t Rehearser::salt_of(const state::CommandStep& step) {

@@ -69,6 +69,9 @@ class Rehearser final : public state::Rehearsal {
   void adopt_arrivals();
   Reply run_in_control_group(const Call& call);
   state::Execution::Context context_of(const Call& call) const;
+  int64_t expiry_ms(const Call& call) const {
+    return call.outer.context().holds_expiry ? 0 : scratch_.now_ms;
+  }
   Reply run_here(const Call& call);
   state::CommandStep step_of(const Call& call, Revision before) const;
   static uint64_t salt_of(const state::CommandStep& step);

@@ -69,7 +69,7 @@ Reply Rehearser::run_across_groups(const Call& call, KeyNames keys) {
     const std::vector<std::string> names(keys.begin(), keys.end());
     crossed =
         cross_at(host, call,
-                 {.lent = state::fetch_records(lent, names, UINT64_MAX, scratch_.now_ms).records});
+                 {.lent = state::fetch_records(lent, names, UINT64_MAX, expiry_ms(call)).records});
   } else {
     crossed = cross_here(call, std::move(lent));
   }
@@ -135,7 +135,7 @@ void Rehearser::gather_destination(const Call& call, std::string_view key, state
   const state::KeyPlace place(key);
   int64_t deadline_ms = absent;
   if (!is_remote(key)) {
-    if (const state::Record* record = scratch_.keyspace.find(db, place, scratch_.now_ms))
+    if (const state::Record* record = scratch_.keyspace.find(db, place, expiry_ms(call)))
       deadline_ms = record->deadline_ms();
   } else if (!COTERIE_MUTANT("shard-large-destination-seems-absent")) {
     const Call question{call.outer, *state::find_command("pexpiretime"), {&key, 1}, 0, db};

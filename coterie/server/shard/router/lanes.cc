@@ -6,7 +6,9 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/text/keywords.h"
 
 namespace coterie::shard {
 
@@ -44,6 +46,15 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
   scope_.assign(state::command_table(), *request.command, args);
   if (scope_.unsupported != nullptr)
     return answer(request.ticket, reply_error(state::unsupported_error(*scope_.unsupported)));
+  if (request.command->number == state::import_number && !args.empty()) {
+    if (!routing_.has(Feature::sharded_imports)) {
+      return answer(
+          request.ticket,
+          reply_error(
+              "ERR an import into a sharded cluster needs feature level 13: upgrade all nodes"));
+    }
+    if (!state::same_word(args[0], "step")) imports_.expect(request.ticket);
+  }
   request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
   request.awaits_feeds = names_a_feed(request);
   request.locate(scope_);
@@ -158,7 +169,7 @@ void Lanes::read(node::Ticket ticket, node::Asker asker, const state::CommandDef
 bool Lanes::cancel(node::Ticket ticket) {
   Lane* lane = lane_of(ticket);
   if (lane != nullptr) lane->cancel(ticket);
-  return lane != nullptr;
+  return imports_.cancel(ticket) || lane != nullptr;
 }
 
 std::optional<node::Recalled> Lanes::recall(node::Ticket ticket) {

@@ -13,6 +13,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "coterie/server/shard/router/feed_collector.h"
+#include "coterie/server/shard/router/import_totals.h"
 #include "coterie/server/shard/router/lane.h"
 #include "coterie/server/shard/router/resolver.h"
 
@@ -45,7 +46,9 @@ class Lanes final : private Lane::Owner {
     return routing_.groups.map() != nullptr && (!due_.empty() || may_release());
   }
   Instant next_deadline() const;
-  std::vector<std::pair<node::Ticket, Reply>> take_answers() { return std::exchange(answers_, {}); }
+  std::vector<std::pair<node::Ticket, Reply>> take_answers() {
+    return imports_.pass(std::exchange(answers_, {}));
+  }
 
   uint64_t pending_bytes() const { return pending_bytes_; }
   uint64_t waiting() const;  // blocking commands that wait for other clients
@@ -77,6 +80,7 @@ class Lanes final : private Lane::Owner {
   void give_turn(Lane& lane, Instant now);
 
   Routing routing_;
+  ImportTotals imports_{routing_};
   Resolver resolver_;
   FeedCollector collector_{routing_};
   // Never walked where order matters.

@@ -3,15 +3,82 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "coterie/base/mutant.h"
 
 namespace coterie::state {
 
+uint64_t keys_of_all_databases(const StateData& state) {
+  uint64_t keys = 0;
+  for (uint8_t db = 0; db < databases; ++db) keys += state.keyspace.size(db, state.now_ms);
+  return keys;
+}
+
+ImportRecord import_record_now(const StateData& state) {
+  ImportRecord record = state.current_import == nullptr ? ImportRecord() : *state.current_import;
+  if (state.current_import == nullptr ||
+      (state.shard == nullptr && record.revision != state.revision))
+    record.shared = true;
+  if (record.has_lapsed(state.now_ms)) record.position.clear();
+  return record;
+}
+
+void reply_import_status(const StateData& state, const ImportTarget& target, ReplyBuilder& reply) {
+  const ImportRecord record = import_record_now(state);
+  const std::pair<std::string_view, std::string_view> texts[] = {
+      {"source", record.source}, {"position", record.position}, {"failure", record.failure}};
+  const std::pair<std::string_view, uint64_t> numbers[] = {
+      {"failed", record.failed},
+      {"shared", record.shared || target.shared},
+      {"keys", target.keys},
+      {"libraries", state.libraries.size()},
+      {"used-bytes", target.used_bytes},
+      {"limit-bytes", target.limit_bytes},
+      {"time-ms", static_cast<uint64_t>(state.now_ms)}};
+  reply.map(std::size(texts) + std::size(numbers));
+  for (const auto& [name, text] : texts) reply.bulk(name), reply.bulk(text);
+  for (const auto& [name, number] : numbers)
+    reply.bulk(name), reply.integer(static_cast<int64_t>(number));
+}
+
+void follow_import(StateData& state, std::string_view owner, std::string_view source) {
+  const std::shared_ptr<const ImportRecord> old = std::exchange(state.current_import, nullptr);
+  if (owner.empty() || COTERIE_MUTANT("shard-import-loses-expired-keys")) return;
+  ImportRecord copy;
+  copy.owner = owner;
+  copy.source = source;
+  copy.step = ImportRecord::step_of_copy;
+  copy.shared =
+      keys_of_all_databases(state) > 0 && (old == nullptr || old->shared || old->source != source);
+  state.current_import = old != nullptr && old->owner == owner
+                             ? old
+                             : std::make_shared<const ImportRecord>(std::move(copy));
+}
+
+void set_import_shared(StateData& state, bool shared) {
+  if (state.current_import == nullptr || state.current_import->shared == shared) return;
+  ImportRecord record = *state.current_import;
+  record.shared = shared;
+  state.current_import = std::make_shared<const ImportRecord>(std::move(record));
+}
+
+bool disown_lapsed_import(StateData& state) {
+  if (state.current_import == nullptr || import_holds_expiry(state) ||
+      state.current_import->owner.empty())
+    return false;
+  ImportRecord record = import_record_now(state);
+  record.owner.clear();
+  state.current_import = std::make_shared<const ImportRecord>(std::move(record));
+  return true;
+}
+
 // The deadlines that have passed hide the next one, so time moves in small steps while there are any.
 int64_t next_deadline_during_import(const StateData& state) {
   constexpr int64_t step_ms = 100;
-  const int64_t first_ms = state.keyspace.next_deadline_ms();
+  int64_t first_ms = state.keyspace.next_deadline_ms();
+  if (state.shard != nullptr && state.current_import->step != ImportRecord::step_of_copy)
+    first_ms = std::min(first_ms, state.current_import->heard_ms + ImportRecord::silence_ms_max);
   return first_ms > state.now_ms ? first_ms : state.now_ms + step_ms;
 }
 

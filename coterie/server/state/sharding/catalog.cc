@@ -8,6 +8,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/server/script/shebang.h"
 #include "coterie/server/state/acl/users.h"
+#include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -29,6 +30,7 @@ struct Catalog {
   uint64_t script_flushes = 0;
   uint64_t time_resets_asked = 0;  // these two as in TimeResets
   uint64_t time_resets_catalog = 0;
+  std::string import_owner, import_source;  // empty: no import is under way
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -92,6 +94,10 @@ Payload encode_catalog(const StateData& control) {
   catalog.script_flushes = control.shard->script_flushes;
   catalog.time_resets_asked = control.settings.time_resets.asked;
   catalog.time_resets_catalog = control.settings.time_resets.catalog;
+  if (import_holds_expiry(control)) {
+    catalog.import_owner = control.current_import->owner;
+    catalog.import_source = control.current_import->source;
+  }
   return to_wire(catalog);
 }
 
@@ -104,6 +110,7 @@ bool install_catalog(StateData& state, const Payload& contents) {
     state.settings.time_resets.asked = catalog->time_resets_asked;
     state.settings.time_resets.catalog = catalog->time_resets_catalog;
   }
+  follow_import(state, catalog->import_owner, catalog->import_source);
   ShardState& shard = shard_for_write(state);
   shard.maxmemory_of_cluster = static_cast<uint64_t>(state.settings.maxmemory);
   share_maxmemory(state);

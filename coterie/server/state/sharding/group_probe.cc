@@ -5,7 +5,6 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/server/state/data/import_record.h"
-#include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -49,10 +48,10 @@ GroupProbe probe_group(const StateData& state, bool with_slots) {
       continue;
     probe.holders.push_back({id, with_slots ? slots_with_locks(transaction.locks) : SlotRanges()});
   }
-  for (uint8_t db = 0; db < databases; ++db) probe.keys += state.keyspace.size(db, state.now_ms);
-  probe.used_bytes = counted_bytes(state);
-  probe.limit_bytes = data_limit_bytes(state);
-  probe.shared = state.current_import == nullptr || state.current_import->shared;
+  probe.keys = keys_of_all_databases(state);
+  probe.used_bytes = state.keyspace.memory_bytes();
+  probe.ceiling_bytes = state.settings.memory_ceiling;
+  probe.shared = state.current_import == nullptr ? probe.keys > 0 : state.current_import->shared;
   return probe;
 }
 

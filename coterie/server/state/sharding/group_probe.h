@@ -29,7 +29,7 @@ struct GroupProbe {
   uint64_t catalog = 0;
   SlotRanges owned = {};
   std::vector<Holder> holders = {};
-  uint64_t keys = 0, used_bytes = 0, limit_bytes = 0;
+  uint64_t keys = 0, used_bytes = 0, ceiling_bytes = 0;
   bool shared = false;  // as in ImportRecord
 
   bool is_locked_by(const TransactionId& id) const;

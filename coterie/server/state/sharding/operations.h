@@ -192,11 +192,16 @@ struct CommandStep {
   Revision revision = {};  // the counter before it
   uint64_t chance = 0;
   uint64_t reply_hash = 0;  // of the rehearsal's reply
+  bool imported = false;    // it is of COTERIE IMPORT, and sees expired keys
+
+  static constexpr size_t wire_fields_min = 5;
 };
 
 struct StepEvent {
   uint16_t event_class = 0;  // EventClass
   std::string event = {};
+
+  bool operator==(const StepEvent&) const = default;
 };
 
 // What a command with keys in several groups (RENAME, SUNIONSTORE) has done to one key of this group.
@@ -208,6 +213,9 @@ struct ResultStep {
   Revision revision = {};  // the counter before it
   std::vector<StepEvent> events = {};
   bool replaces = false;  // it is a new key, also if there was one of its name
+  bool imported = false;
+
+  static constexpr size_t wire_fields_min = 7;
 };
 
 // Both for the control group.

@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/import_record.h"
+#include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/format/limits.h"
@@ -137,6 +140,7 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
     case Reach::wrapper:
       break;
   }
+  if (command.number == import_number) return add_import(table, args);
   if (command.number == number::exec) {
     if (depth == 0) add_transaction(table, args);
     return;
@@ -177,6 +181,20 @@ void Scope::add_for_all_groups(const CommandDefinition& command,
   if (creates && !of_views) feed = args[0];
   for (size_t i = 0; of_views && i + 1 < args.size(); i += 2) {
     if (same_word(args[i], "FEED")) feed = args[i + 1];
+  }
+}
+
+void Scope::add_import(const CommandTable& table, std::span<const std::string_view> args) {
+  constexpr size_t words_before_commands = 4;
+  control = true;
+  if (same_word(args[0], "status")) return;
+  needs_transaction = true;
+  if (!COTERIE_MUTANT("shard-import-step-without-lock")) names.emplace_back("import");
+  if (!same_word(args[0], "step") || args.size() < words_before_commands) return;
+  const auto commands = imported_commands(table, args.subspan(words_before_commands), UINT16_MAX);
+  for (size_t i = 0; commands && i < commands->size(); ++i) {
+    const ImportedCommand& one = (*commands)[i];
+    if (one.command != nullptr) add(table, *one.command, one.args(), 1);
   }
 }
 

@@ -1,0 +1,36 @@
+// See imported_commands.h.
+#include "coterie/server/state/execution/imported_commands.h"
+
+#include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+bool can_be_imported(const CommandDefinition& command, uint16_t feature_level) {
+  return is_known_at(command, feature_level) && command.run != nullptr && !holds_a_command(command);
+}
+
+}  // namespace
+
+std::optional<std::vector<ImportedCommand>> imported_commands(const CommandTable& table,
+                                                              ImportWords rest,
+                                                              uint16_t feature_level) {
+  std::vector<ImportedCommand> commands;
+  while (!rest.empty()) {
+    if (rest.size() < 3) return std::nullopt;
+    const int64_t db = parse_integer(rest[0]).value_or(-1);
+    const int64_t count = parse_integer(rest[1]).value_or(0);
+    if (db < 0 || db >= databases || count < 1 || count > std::ssize(rest) - 2) return std::nullopt;
+    const ImportWords words = rest.subspan(2, static_cast<size_t>(count));
+    const CommandDefinition* command = table.find(words);
+    if (command != nullptr && !can_be_imported(*command, feature_level)) command = nullptr;
+    commands.push_back({static_cast<uint8_t>(db), command, words});
+    rest = rest.subspan(2 + words.size());
+  }
+  return commands;
+}
+
+}  // namespace coterie::state
