@@ -265,12 +265,13 @@ TEST_F(ShardDiagnosis, LocksMovesAndMemory) {
   EXPECT_THAT(said(), HasSubstr("from group 2 to group 3: no room"));
 }
 
-TEST_F(ShardDiagnosis, FullDigestsAreNotSaidToCoverTheKeys) {
-  node(1).digest = node(2).digest = "aa";
-  const std::vector<Finding> findings = judge_cluster(cluster);
-  const auto digests = std::ranges::find(findings, std::string("digests"), &Finding::check);
-  ASSERT_TRUE(digests != findings.end());
-  EXPECT_THAT(digests->text, HasSubstr("only the control group"));
+TEST_F(ShardDiagnosis, FullDigestsAreComparedWithinEachGroup) {
+  node(1).group_digests = {{2, "second", 7, "aa"}, {3, "third", 7, "bb"}};
+  node(2).group_digests = {{2, "second", 7, "aa"}, {3, "third", 8, "cc"}};
+  EXPECT_THAT(found(), ElementsAre());
+  node(2).group_digests[1].applied = 7;
+  EXPECT_THAT(found(), ElementsAre("problem digests"));
+  EXPECT_THAT(said(), HasSubstr("at index 7 of group 3"));
 }
 
 TEST(ShardFacts, AMalformedStatusIsNone) {

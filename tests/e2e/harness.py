@@ -334,11 +334,13 @@ class Cluster:
         return [n for n in self.nodes if n is not leader and n.alive()]
 
     def wait_same_state(self, nodes=None):
-        """All nodes have applied the same entries and hold the same state; returns the digest."""
+        """All nodes have applied the same entries and hold the same state, in each group; returns the control group's digest."""
 
         def same():
-            seen = {(s["applied"], s.get("state_digest")) for s in (n.status("DIGEST") for n in nodes or self.members())}
-            return seen.pop()[1] if len(seen) == 1 else None
+            statuses = [n.status("DIGEST") for n in nodes or self.members()]
+            seen = {(s["applied"], s.get("state_digest")) for s in statuses}
+            of_groups = {(g["group"], (g["applied"], g["state_digest"])) for s in statuses for g in s.get("group_digests", [])}
+            return seen.pop()[1] if len(seen) == 1 and len(dict(of_groups)) == len(of_groups) else None
 
         return wait_until(same, "all nodes to hold the same state")
 

@@ -79,9 +79,11 @@ def without_retries(node):
 
 
 class Drill(ClusterTest):
+    SHARDS = 0
+
     def setUp(self):
         self.history = History()
-        self.old = self.cluster(flags=["--request-timeout", "30s"], start=False)
+        self.old = self.cluster(flags=["--request-timeout", "30s"], start=False, shards=self.SHARDS)
         for node in self.old.nodes:
             node.flags = ["--zone", ZONES[node.number]]
         self.old.start()
@@ -129,7 +131,7 @@ class Drill(ClusterTest):
     def grow_to_five(self):
         for node in [self.old.new_node(flags=["--zone", ZONES[number]]).start() for number in (4, 5)]:
             self.coterie("member", "add", node.number, node.peer_address(), "--wait", "--url", self.entry.url())
-        self.assertIn("Voters: 5.", self.coterie("member", "list", "--url", self.entry.url()))
+        wait_until(lambda: "Voters: 5." in self.coterie("member", "list", "--url", self.entry.url()), "five voters")
         self.old.wait_ready()
 
     def drain_a_zone(self):

@@ -77,6 +77,21 @@ shard_bug(waiters-stay-behind Routed.AWaiterFollowsItsSlot)
 shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwner)
 shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
 
+# The control group, and recovery
+shard_bug(claim-ignores-import AfterALoss.ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived)
+shard_bug(claimed-slots-repeat-tokens AfterALoss.ClaimedSlotsRaiseTheRevisionToThePresent)
+shard_bug(control-voter-never-replaced ControlVoters.AStandbyReplacesOneThatIsDownOrRemoved)
+shard_bug(forgotten-group-stays-out AfterALoss.TheControlGroupLearnsOfSlotsAndGroupsThatItMissed)
+shard_bug(level-waits-for-lost-member Replicas.AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown)
+shard_bug(link-outlives-recovery AfterALoss.ADataGroupGoesOnFromOneCopyWithHigherTokens)
+shard_bug(needless-recovery-takes-over AfterALoss.ANeedlessRecoveryStopsOnlyItsOwnNode)
+shard_bug(ready-needs-control ControlVoters.ANodeIsReadyWithoutTheirMajorityEvenAfterARestart)
+shard_bug(recovered-catalog-stays-behind AfterALoss.TheGroupsTakeTheCatalogOfARecoveredControlGroup)
+shard_bug(recovery-without-repair AfterALoss.ACopyThatMissedHandoversDropsAndClaimsSlots)
+shard_bug(repair-believes-the-map AfterALoss.ASlotStaysWithTheOnlyCopyOfItsKeys)
+shard_bug(restart-waits-for-control ControlVoters.ANodeIsReadyWithoutTheirMajorityEvenAfterARestart)
+shard_bug(wait-asks-only-control ShardedWait.CountsTheCopiesOfTheWeakestGroupAndSyncsThem)
+
 # Backups
 shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(backup-ignores-pressure ShardedBackupUnderPressure.BeginsAgain)

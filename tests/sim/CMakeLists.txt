@@ -40,11 +40,12 @@ add_test(NAME sim.encryption COMMAND coterie sim --seeds 1..60 --duration 5 --en
 add_test(NAME sim.members COMMAND coterie sim --seeds 1..40 --duration 5 --members)
 set_tests_properties(sim.five_nodes sim.encryption sim.members PROPERTIES LABELS slow TIMEOUT 900)
 add_test(NAME sim.sharded COMMAND coterie sim --seeds 1..20 --shards 3)
+add_test(NAME sim.standbys COMMAND coterie sim --seeds 1..8 --shards 3 --nodes 6 --shard-first)
 add_test(NAME sim.shards_and_features COMMAND coterie sim --seeds 1..10 --shards 3 --shard-first --clients 6
          --members --encryption --recipes 2)
 add_test(NAME sim.pipelines_at_first_map COMMAND coterie sim --seeds 1..8 --shards 3 --workload order --duration 1
          --pause 3000 --faults none)
-set_tests_properties(sim.sharded sim.shards_and_features sim.pipelines_at_first_map PROPERTIES LABELS slow TIMEOUT 900)
+set_tests_properties(sim.sharded sim.standbys sim.shards_and_features sim.pipelines_at_first_map PROPERTIES LABELS slow TIMEOUT 900)
 add_test(NAME sim.eventual COMMAND coterie sim --seeds 3001..3020 --duration 5 --clients 4 --eventual 4)
 add_test(NAME sim.sites COMMAND coterie sim --seeds 1..20 --duration 5 --clients 8 --sites)
 add_test(NAME sim.members_and_features COMMAND coterie sim --seeds 1..12 --duration 5 --clients 3
@@ -67,7 +68,7 @@ set_tests_properties(sim.everything PROPERTIES LABELS slow TIMEOUT 900)
 # The tier `server` keeps sim.quick, and the campaigns that mix features.
 coterie_move_to_tier(soak TARGETS chosen_seeds TESTS sim.chosen_seeds sim.five_nodes sim.encryption sim.members sim.sharded sim.eventual sim.sites
                      sim.leases sim.leases_and_members sim.restricted sim.documents sim.feeds sim.everything sim.governor sim.governor_and_shards
-                     sim.shards_and_features sim.pipelines_at_first_map)
+                     sim.shards_and_features sim.pipelines_at_first_map sim.standbys)
 
 # Runs that once failed, as they were written down: docs/formats/scenario.md.
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/golden/sim/*.txt)

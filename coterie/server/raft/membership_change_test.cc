@@ -84,6 +84,29 @@ class MemberChanges : public ::testing::Test {
   std::optional<RaftCluster> cluster;
 };
 
+TEST_F(MemberChanges, AStandbyHasNoVoteUntilItIsPromoted) {
+  found(4);
+  const NodeId standby = other(1);
+  expect(ask(Kind::demote, cluster->leader()), Outcome::refused, "leads");
+  make(Kind::demote, standby);
+  settle();
+  EXPECT_FALSE(cluster->machine(standby).may_vote());
+  EXPECT_TRUE(is_served(standby));
+  make(Kind::promote, standby);
+  EXPECT_EQ(leader().membership().voters(), 4U);
+}
+
+TEST_F(MemberChanges, ADemotionThatIsLostWithItsLeaderBlocksNoElection) {
+  found(4);
+  const NodeId first = cluster->leader();
+  for (const uint64_t n : {2, 3}) cluster->block(first, other(n), true);
+  ASSERT_EQ(ask(Kind::demote, other(1)).outcome, Outcome::accepted);
+  cluster->run_for(milliseconds(50));
+  cluster->crash(first);
+  settle();
+  EXPECT_TRUE(cluster->leader());
+}
+
 TEST_F(MemberChanges, GrowFromOneToFiveAndShrinkToAnotherOne) {
   found(1, 4);
   for (uint64_t node = 2; node <= 5; ++node) {

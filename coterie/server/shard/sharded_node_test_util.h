@@ -58,12 +58,14 @@ class ShardedProcesses {
  public:
   using Ask = std::function<node::Ticket(node::Node&)>;
 
-  ShardedProcesses(uint64_t count, uint64_t seed, node::Allocator* allocator = nullptr)
+  ShardedProcesses(uint64_t count, uint64_t seed, node::Allocator* allocator = nullptr,
+                   const std::function<void(node::NodeOptions&)>& adjust = {})
       : simulation(seeded(seed)) {
     state::reclaim_all();
     options_.allocator = allocator;
     options_.replica.snapshot_step_bytes_max = 2u << 10;
     options_.replica.request_timeout = seconds(3);
+    if (adjust) adjust(options_);
     for (uint64_t id = 1; id <= count; ++id)
       options_.named[NodeId(id)] = "host" + std::to_string(id) + ":1";
     for (const auto& [id, address] : options_.named) {
@@ -78,6 +80,7 @@ class ShardedProcesses {
     simulation.run_for(seconds(2));
   }
 
+  node::NodeOptions& options() { return options_; }  // for the next starts
   ShardedProcess& at(uint64_t id) {
     return *static_cast<ShardedProcess*>(simulation.process(NodeId(id)));
   }

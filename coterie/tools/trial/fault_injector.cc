@@ -9,6 +9,7 @@
 #include "coterie/server/log/recovery.h"
 #include "coterie/server/log/state_format.h"
 #include "coterie/server/node/control/control_group.h"
+#include "coterie/tools/trial/cluster/stall.h"
 #include "coterie/tools/trial/member_operator.h"
 
 namespace coterie::trial {
@@ -73,8 +74,7 @@ bool FaultInjector::whole(NodeId node) const {
   const node::Replica* replica = served->node() == nullptr ? nullptr : served->node()->replica();
   if (replica == nullptr) return false;
   const raft::Raft& raft = replica->raft();
-  if (members_ != nullptr ? !members_->has_its_place(node)
-                          : !raft.may_vote() || raft.membership().voters() != nodes_.size())
+  if (members_ != nullptr ? !members_->has_its_place(node) : !is_full_member(raft, nodes_.size()))
     return false;
   // A loss of power could still undo a promotion.
   if (raft.membership_index() > raft.durable_index()) return false;

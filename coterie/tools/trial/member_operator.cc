@@ -192,7 +192,7 @@ std::vector<NodeId> MemberOperator::voters() const {
   std::vector<NodeId> nodes = members();
   std::erase_if(nodes, [&](NodeId node) {
     const raft::Member* member = committed_.find(node);
-    return member != nullptr && !member->voter;
+    return member != nullptr && !member->voter && !member->standby;
   });
   return nodes;
 }
@@ -207,7 +207,9 @@ bool MemberOperator::settled() const {
   const auto under_way = [&](const Request& request) {
     return request.open || (!all_healed_ && request.in_doubt_at > roster_.version);
   };
-  const auto is_learner = [](const raft::Member& one) { return !one.voter && !one.read_replica; };
+  const auto is_learner = [](const raft::Member& one) {
+    return !one.voter && !one.standby && !one.read_replica;
+  };
   const auto has_moved = [&](const node::Seat& seat) {
     return seat.address != addresses_.of(seat.node);
   };
@@ -220,7 +222,7 @@ bool MemberOperator::has_its_place(NodeId node) const {
   const raft::Raft* raft = raft_of(simulation_, node);
   if (raft == nullptr || raft->hard_state().damaged) return false;
   const raft::Member* member = committed_.find(raft->replica());
-  return member != nullptr && member->voter != member->read_replica &&
+  return member != nullptr && (member->voter || member->standby) != member->read_replica &&
          raft->membership() == committed_;
 }
 

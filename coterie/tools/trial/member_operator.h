@@ -52,7 +52,7 @@ class MemberOperator {
 
   // As committed, in order. All nodes of the plan, if its members do not change.
   std::vector<NodeId> members() const;
-  std::vector<NodeId> voters() const;
+  std::vector<NodeId> voters() const;  // with the standbys, which may take their places
   // No change is under way or due, and the committed roster has every member's present address.
   bool settled() const;
   // It runs, knows the committed membership, and votes unless it is a read replica there.

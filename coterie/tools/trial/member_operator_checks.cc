@@ -70,7 +70,7 @@ void MemberOperator::check_was_asked(NodeId node, bool added) {
 bool MemberOperator::is_as_asked(const PlannedChange& change) const {
   const raft::Member* member = committed_.find(change.node);
   if (change.kind == Kind::remove) return committed_.was_removed(change.node);
-  if (change.kind == Kind::promote) return member != nullptr && member->voter;
+  if (change.kind == Kind::promote) return member != nullptr && (member->voter || member->standby);
   return member != nullptr && member->read_replica == (change.kind == Kind::add_read_replica);
 }
 

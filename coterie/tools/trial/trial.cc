@@ -457,9 +457,8 @@ class Trial {
     for (NodeId node : nodes_) {
       const raft::Raft* raft = raft_of(simulation_, node);
       if (raft == nullptr || faults_->is_stopping(node)) return false;
-      if (plan_.changes_members()
-              ? !members_.has_its_place(node)
-              : !raft->may_vote() || raft->membership().voters() != nodes_.size())
+      if (plan_.changes_members() ? !members_.has_its_place(node)
+                                  : !is_full_member(*raft, nodes_.size()))
         return false;
       if (!node_of(simulation_, node)->replica()->idle()) return false;
       const Index applied = state_of(node).applied();

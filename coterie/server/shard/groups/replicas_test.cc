@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/node/testing/node_test_util.h"
 #include "coterie/server/shard/groups/groups_test_util.h"
 
@@ -52,6 +51,26 @@ TEST(Replicas, AGroupKeepsItsFeatureLevelUntilAllNodesOfTheClusterAreUpgraded) {
   upgrade(4);
   EXPECT_EQ(level_of(first), feature_level_known);
   EXPECT_EQ(level_of(second), feature_level_known);
+}
+
+TEST(Replicas, AGroupReachesTheLevelOfTheClusterWhileOneOfItsMembersIsDown) {
+  GroupsCluster cluster(4, 1, 12);
+  cluster.add_group({1, 2, 3});
+  ASSERT_TRUE(cluster.settles_on({1, 2, 3}));
+  cluster.options.replica.feature_level = feature_level_known;
+  // Node 3 stays a member of the data group, which has last heard of its old level.
+  cluster.simulation.crash(NodeId(3));
+  cluster.simulation.poke(NodeId(1), [&] {
+    cluster.at(1)->control->change_members({node::MemberChange::Kind::remove, NodeId(3)});
+  });
+  for (const uint64_t id : {1, 2, 4}) {
+    cluster.simulation.run_for(seconds(3));
+    cluster.simulation.crash(NodeId(id));
+    cluster.simulation.start(NodeId(id));
+  }
+  cluster.simulation.run_for(seconds(5));
+  EXPECT_EQ(cluster.at(1)->groups.local_state(GroupsCluster::group)->feature_level(),
+            feature_level_known);
 }
 
 TEST(Replicas, AllMoveAwayUnderWritesAndComeBack) {

@@ -31,6 +31,13 @@ std::optional<std::string> stray_keys(const state::StateData& data) {
   return {};
 }
 
+std::optional<std::string> wrong_control_voters(const raft::Membership& all) {
+  const auto full = std::ranges::count(all.members, false, &raft::Member::read_replica);
+  const size_t wanted = full >= 5 ? 5 : std::min<size_t>(static_cast<size_t>(full), 3);
+  if (all.voters() == wanted) return {};
+  return fmt::format("has {} voters among {} full members", all.voters(), full);
+}
+
 }  // namespace
 
 const node::Replica* GroupReplicas::replica(NodeId node, GroupId group) const {
@@ -134,6 +141,9 @@ std::optional<std::string> GroupReplicas::unsettled(const state::GroupRecord& gr
                          members_of(group).size());
     if (held->state().applied() != leading.raft().last_index())
       return fmt::format("waits for node {} to apply all entries", node);
+  }
+  if (group.id == state::control_group && group.slots.empty()) {
+    if (auto reason = wrong_control_voters(leading.raft().membership())) return reason;
   }
   const auto& shard = leading.state().data().shard;
   if (shard == nullptr) return group.slots.empty() ? std::nullopt : std::optional("has no slots");

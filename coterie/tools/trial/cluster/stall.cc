@@ -1,6 +1,8 @@
 // See stall.h.
 #include "coterie/tools/trial/cluster/stall.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "coterie/tools/trial/cluster/served_node.h"
@@ -45,6 +47,14 @@ std::string who_holds_up(const raft::Raft& leader) {
 
 }  // namespace
 
+bool is_full_member(const raft::Raft& raft, size_t members) {
+  const raft::Membership& all = raft.membership();
+  const raft::Member* own = all.find(raft.replica());
+  const bool stands_by = own != nullptr && own->standby && !raft.hard_state().damaged;
+  const auto standbys = std::ranges::count(all.members, true, &raft::Member::standby);
+  return (raft.may_vote() || stands_by) && all.voters() + static_cast<size_t>(standbys) == members;
+}
+
 std::string diagnose(sim::Simulation& simulation, const std::vector<NodeId>& nodes, size_t voters) {
   for (NodeId node : nodes) {
     if (!simulation.running(node)) {
@@ -83,6 +93,7 @@ std::string diagnose(sim::Simulation& simulation, const std::vector<NodeId>& nod
     if (applied < raft->commit())
       return fmt::format("node {} has applied {} of the {} it knows to be committed", node, applied,
                          raft->commit());
+    if (is_full_member(*raft, voters)) continue;
     if (!raft->may_vote()) return fmt::format("{}, and node {} may not vote", leads, node);
     if (raft->membership().voters() != voters)
       return fmt::format("node {} counts {} voters where {} should be", node,

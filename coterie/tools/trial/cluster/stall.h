@@ -16,6 +16,8 @@ namespace coterie::trial {
 const node::ControlGroup* node_of(sim::Simulation& simulation, NodeId node);
 // Its Raft machine, null when it has none.
 const raft::Raft* raft_of(sim::Simulation& simulation, NodeId node);
+// It is not damaged, and is one of so many voters and standbys.
+bool is_full_member(const raft::Raft& raft, size_t members);
 
 // Of these nodes, in a cluster that should have so many voters:
 // "node 2 leads term 7 and cannot commit: node 3 does not answer its appends (has 12, next 13)".

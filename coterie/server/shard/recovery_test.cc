@@ -1,0 +1,289 @@
+// Whole nodes after `coterie recover`, and after a lost group was removed.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "coterie/base/random.h"
+#include "coterie/server/node/group/force_new_cluster.h"
+#include "coterie/server/node/testing/restore_test_util.h"
+#include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/shard/sharded_node_test_util.h"
+#include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/sharding/after_loss.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::shard::testing {
+namespace {
+
+// Three nodes that all hold the groups 2 and 3. The tag {b} is in the first, and {a} in the second.
+class AfterALoss : public ::testing::Test {
+ protected:
+  using Files = node::testing::Directory;
+  using Change = node::ShardChange::Kind;
+
+  void SetUp() override { found(1); }
+  void found(uint64_t seed) {
+    cluster.reset();
+    cluster.emplace(3, seed, nullptr, [](auto& options) { options.log.segment_bytes = 64u << 10; });
+    cluster->change({.count = 2});
+    ASSERT_TRUE(cluster->settles());
+    ASSERT_EQ(run({"mset", "{a}", "1", "{b}", "2"}), "+OK\r\n");
+    pass(seconds(1));
+  }
+  std::string run(const std::vector<std::string>& words) { return cluster->run(words); }
+  NodeGroups& groups(uint64_t id = 1) { return cluster->at(id).node->groups(); }
+  const state::ShardState& shard_of(uint64_t group) {
+    return *groups().local_state(GroupId(group))->data().shard;
+  }
+  int64_t new_token(const std::string& key) {
+    return std::stoll(run({"set", key, "holder", "TOKEN"}).substr(1));
+  }
+  // As `coterie serve` does, it starts a node again that has stopped to give its replica up.
+  void pass(Duration time) {
+    sim::Simulation& simulation = cluster->simulation;
+    for (const Instant end = simulation.now() + time; simulation.now() < end;) {
+      simulation.run_for(milliseconds(100));
+      for (const NodeId id : simulation.nodes()) {
+        if (!simulation.running(id) && stop_reason(id.value).find("given up") != std::string::npos)
+          simulation.start(id);
+      }
+    }
+  }
+  std::string stop_reason(uint64_t id) {
+    return cluster->simulation.stop_reason(NodeId(id)).value_or("");
+  }
+  void begin_to_move(std::string_view key, uint64_t to) {
+    const uint16_t slot = state::key_slot(key);
+    cluster->change({.kind = Change::move, .group = GroupId(to), .slots = {slot, slot}});
+  }
+  void move_slot_of(std::string_view key, uint64_t to) {
+    begin_to_move(key, to);
+    ASSERT_TRUE(cluster->settles());
+    pass(seconds(1));
+  }
+
+  static uint64_t group_of(const std::string& file) {
+    const auto parsed = parse_file_of_group(file);
+    return parsed ? parsed->first.value : 1;
+  }
+  Files copy_of(uint64_t group, uint64_t id = 1) {
+    Files files = node::testing::files_of(cluster->simulation.disk(NodeId(id)));
+    std::erase_if(files, [&](const auto& file) { return group_of(file.first) != group; });
+    return files;
+  }
+  // Restarts the node with other files for these groups.
+  void replace(uint64_t id, const std::map<uint64_t, Files>& replicas) {
+    cluster->simulation.crash(NodeId(id), {.kind = sim::CrashKind::process});
+    Files all = node::testing::files_of(cluster->simulation.disk(NodeId(id)));
+    std::erase_if(all, [&](const auto& file) { return replicas.contains(group_of(file.first)); });
+    for (const auto& [group, files] : replicas) all.insert(files.begin(), files.end());
+    cluster->simulation.wipe(NodeId(id));
+    node::testing::put_files(cluster->simulation.disk(NodeId(id)), all);
+    cluster->simulation.start(NodeId(id));
+  }
+  Files recovered(uint64_t group, const Files& copy, Index skipped = {}) {
+    sim::SimDisk disk(1);
+    node::testing::put_files(disk, copy);
+    node::testing::StillWorld world(disk);
+    world.pass(milliseconds(groups().now().wall.ms));
+    for (uint64_t i = ++recoveries_; i > 0; --i) world.entropy();
+    GroupFiles files(world, GroupId(group));
+    node::ForceNewCluster survivor(world);
+    if (group != 1) survivor.choose(GroupId(group), files);
+    EXPECT_TRUE(survivor.look());
+    EXPECT_TRUE(!skipped || survivor.skip(skipped));
+    bool done = false;
+    survivor.force([&](const Result<void>& result) { done = result.has_value(); });
+    for (int i = 0; i < 50 && !done; ++i) {
+      survivor.end_turn();
+      disk.run_completions();
+    }
+    EXPECT_TRUE(done);
+    return node::testing::files_of(disk);
+  }
+  // Node 1 goes on from these copies. Node 3 has given its replicas up, and node 2 still runs its own.
+  void go_on_from(std::map<uint64_t, Files> copies, Index skipped = {}) {
+    std::map<uint64_t, Files> given_up;
+    for (auto& [group, files] : copies) {
+      files = recovered(group, files, skipped);
+      given_up[group] = copy_of(group, 3);
+      std::erase_if(given_up[group], [](const auto& one) { return one.first.ends_with("state"); });
+    }
+    replace(3, given_up);
+    replace(1, copies);
+    pass(seconds(20));
+    expect_whole();
+  }
+  void expect_whole() {
+    for (const uint64_t id : {1, 2, 3})
+      ASSERT_TRUE(cluster->simulation.running(NodeId(id))) << stop_reason(id);
+    ASSERT_TRUE(cluster->settles()) << cluster->health()->pending[0];
+    pass(seconds(3));
+    for (const state::GroupRecord& group : groups().map()->groups) {
+      for (const uint64_t id : {1, 2, 3})
+        ASSERT_NE(groups(id).local_state(group.id), nullptr) << "node " << id;
+      EXPECT_EQ(state::slot_ranges_text(state::ranges_of(shard_of(group.id.value).owned)),
+                state::slot_ranges_text(group.slots));
+      EXPECT_EQ(shard_of(group.id.value).locks.all().size(), 0u);
+    }
+    const auto reply = std::make_shared<std::string>();
+    cluster->simulation.poke(NodeId(2), [this, reply] {
+      cluster->at(2).write(5, {"mset", "{a}new", "x", "{b}new", "x"},
+                           [reply](const std::string& text) { *reply = text; });
+    });
+    cluster->until([&] { return !reply->empty(); });
+    EXPECT_EQ(*reply, "+OK\r\n");
+  }
+  void expect_both_keys() {
+    EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
+  }
+
+  std::optional<ShardedProcesses> cluster;
+
+ private:
+  uint64_t recoveries_ = 0;
+};
+
+TEST_F(AfterALoss, ADataGroupGoesOnFromOneCopyWithHigherTokens) {
+  const Files copy = copy_of(2);
+  for (int i = 0; i < 3; ++i) {  // node 2 sees terms that the copy lacks
+    for (const uint64_t id : {1, 3}) cluster->simulation.crash(NodeId(id));
+    pass(seconds(1));
+    for (const uint64_t id : {1, 3}) cluster->simulation.start(NodeId(id));
+    pass(seconds(2));
+  }
+  const int64_t token = new_token("{b}lock");
+  ASSERT_EQ(run({"set", "{a}later", "kept"}), "+OK\r\n");
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy}}));
+  expect_both_keys();
+  EXPECT_EQ(run({"exists", "{b}lock"}), ":0\r\n");
+  EXPECT_EQ(run({"exists", "{a}later"}), ":1\r\n");
+  EXPECT_GT(new_token("{b}lock"), token);
+}
+
+TEST_F(AfterALoss, ACopyThatMissedHandoversDropsAndClaimsSlots) {
+  const Files copy = copy_of(2);
+  move_slot_of("{b}", 3);
+  move_slot_of("{a}", 2);
+  ASSERT_EQ(run({"incr", "{b}"}), ":3\r\n");
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy}}));
+  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$-1\r\n$1\r\n3\r\n");
+  EXPECT_EQ(run({"once", "client", "1", "incr", "{a}"}), ":1\r\n");
+}
+
+TEST_F(AfterALoss, ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived) {
+  begin_to_move("{a}", 2);
+  ASSERT_TRUE(cluster->until([&] {
+    return state::import_footprint(groups().local_state(GroupId(2))->data()).nominal > 0;
+  }));
+  const Files copy = copy_of(2);
+  ASSERT_TRUE(cluster->settles());
+  pass(seconds(1));
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy}}));
+  expect_both_keys();
+}
+
+TEST_F(AfterALoss, ASlotStaysWithTheOnlyCopyOfItsKeys) {
+  const Files source = copy_of(2), target = copy_of(3);
+  move_slot_of("{b}", 3);
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, source}, {3, target}}));
+  expect_both_keys();
+}
+
+TEST_F(AfterALoss, TheControlGroupLearnsOfSlotsAndGroupsThatItMissed) {
+  const Files copy = copy_of(1);
+  cluster->change({.count = 1});
+  ASSERT_TRUE(cluster->settles());
+  move_slot_of("{a}", 4);
+  move_slot_of("{b}", 3);
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{1, copy}}));
+  expect_both_keys();
+  EXPECT_EQ(groups().map()->groups.size(), 4u);
+}
+
+TEST_F(AfterALoss, TheGroupsTakeTheCatalogOfARecoveredControlGroup) {
+  const auto define = [&](int answer) {
+    const std::string source = fmt::format(
+        "#!lua name=x\nredis.register_function('answer', function() return {} end)", answer);
+    const std::string_view words[] = {"function", "load", "replace", source};
+    cluster->await([&](node::Node& node) {
+      return node.router().write({1}, *state::command_table().find(words), 0,
+                                 std::span(words).subspan(2), {});
+    });
+  };
+  const Files copy = copy_of(1);
+  for (const int answer : {1, 2}) define(answer);
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{1, copy}}));
+  define(3);
+  EXPECT_EQ(run({"fcall", "answer", "1", "{a}"}), ":3\r\n");
+}
+
+TEST_F(AfterALoss, AllGroupsGoOnFromCopiesOfDifferentMoments) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    found(seed);
+    Random random(seed);
+    begin_to_move("{a}", 2);
+    std::map<uint64_t, Files> copies;
+    for (uint64_t i = 0; i < 3; ++i) {
+      cluster->simulation.poke(NodeId(1), [this, i] {
+        cluster->at(1).write(10 + i, {"mset", "{d}x", "1", "{b}x", "1"}, [](const auto&) {});
+        cluster->at(1).write(20 + i, {"copy", "{b}", "{d}y", "replace"}, [](const auto&) {});
+      });
+      cluster->simulation.run_for(microseconds(static_cast<int64_t>(random.below(20'000))));
+      copies[1 + (seed + i) % 3] = copy_of(1 + (seed + i) % 3);
+    }
+    ASSERT_NO_FATAL_FAILURE(go_on_from(copies));
+    EXPECT_EQ(run({"get", "{b}"}), "$1\r\n2\r\n");
+  }
+}
+
+TEST_F(AfterALoss, ASkippedEntryLeavesTheOtherWritesOfItsGroup) {
+  ASSERT_EQ(run({"set", "{b}poison", "x"}), "+OK\r\n");
+  const Index index = groups(groups().leader(GroupId(2)).value).local_state(GroupId(2))->applied();
+  ASSERT_EQ(run({"set", "{b}later", "x"}), "+OK\r\n");
+  pass(seconds(1));
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}}, index));
+  EXPECT_EQ(run({"mget", "{b}poison", "{b}later"}), "*2\r\n$-1\r\n$1\r\nx\r\n");
+}
+
+TEST_F(AfterALoss, ANeedlessRecoveryStopsOnlyItsOwnNode) {
+  for (const uint64_t group : {2, 1}) {
+    found(group);
+    const Files copy = recovered(group, copy_of(group, 3));
+    ASSERT_EQ(run({"incr", "{b}"}), ":3\r\n");
+    replace(3, {{group, copy}});
+    pass(seconds(35));
+    ASSERT_THAT(stop_reason(3), ::testing::HasSubstr("a majority"));
+    EXPECT_EQ(run({"incr", "{b}"}), ":4\r\n");
+  }
+}
+
+TEST_F(AfterALoss, TheSlotsOfALostGroupBeginEmptyWithHigherTokens) {
+  const node::ShardChange removal{
+      .kind = Change::remove, .group = GroupId(2), .accepts_loss = true};
+  EXPECT_THAT(cluster->await([&](auto& node) { return node.shards()->change(removal); }),
+              ::testing::HasSubstr("has a leader"));
+  int64_t token = 0;
+  for (int i = 0; i < 30; ++i) token = new_token("{b}lock");
+  // A transaction has locks in group 3 when group 2 is lost.
+  cluster->simulation.poke(NodeId(1), [this] {
+    cluster->at(1).write(9, {"mset", "{a}x", "1", "{b}x", "1"}, [](const auto&) {});
+  });
+  ASSERT_TRUE(cluster->until([&] { return shard_of(3).locks.holds_any(); }));
+  for (const uint64_t id : {1, 2, 3}) replace(id, {{2, {}}});
+  pass(seconds(4));
+  cluster->change(removal);
+  ASSERT_NO_FATAL_FAILURE(expect_whole());
+  EXPECT_EQ(run({"mget", "{a}", "{b}"}), "*2\r\n$1\r\n1\r\n$-1\r\n");
+  EXPECT_GT(new_token("{b}lock"), token);
+}
+
+TEST_F(AfterALoss, ClaimedSlotsRaiseTheRevisionToThePresent) {
+  state::StateData data = groups().local_state(GroupId(3))->data();
+  data.now_ms += 1'000;
+  state::claim_slots(data, {{0, 0}});
+  EXPECT_GE(data.revision, *state::revision_floor_at(data.now_ms));
+}
+
+}  // namespace
+}  // namespace coterie::shard::testing
