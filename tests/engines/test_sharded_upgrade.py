@@ -4,7 +4,9 @@ COTERIE_RELEASED_SHARDED names that release's program. Without it, the program i
 """
 
 import contextlib
+import itertools
 import pathlib
+import re
 import sys
 import unittest
 
@@ -34,6 +36,57 @@ class ShardedUpgrade(ClusterTest):
                 client.pipeline().rpush("{a}numbers", number).rpush("{b}numbers", number).execute()
                 client.set(f"key:{number}", number)
                 self.acknowledged.append(number)
+
+    def insist(self, first, *words):
+        """Sends a request that is safe to repeat to one node after the other, until one executes it."""
+        nodes = itertools.islice(itertools.cycle(self.nodes.nodes), first % 4, None)
+
+        def attempt():
+            try:
+                return [next(nodes).client().execute_command(*words)]
+            except redis.ResponseError as error:
+                return None if re.search("not executed|UNKNOWN", str(error)) else [str(error)]
+
+        return wait_until(attempt, f"an answer to {words}")[0]
+
+    def use_names_and_scripts(self, stop):
+        script = "return redis.call('incr', KEYS[1]) + redis.call('decr', KEYS[2])"
+        for number in itertools.count(1):
+            for node in number, number + 1:
+                self.assertEqual(self.insist(node, "ONCE", "counter", number, "INCR", "{a}count"), number)
+                self.assertEqual(self.insist(node, "ONCE", "mover", number, "EVAL", script, 2, "{a}up", "{b}down"), 0)
+                self.assertEqual(self.insist(node + 1, "MGET", "{a}up", "{b}down"), [str(number), str(-number)])
+            self.assertEqual(self.insist(number, "FENCE", "printer", number + 1, "MSET", "{a}page", number, "{b}page", number), "OK")
+            self.assertIn("STALETOKEN", self.insist(number + 1, "FENCE", "printer", number, "SET", "{b}page", 0))
+            if stop.wait(0.02):
+                return
+
+    def listen(self, subscriber, stop):
+        for number in itertools.count():
+            self.assertEqual(self.insist(number, "PUBLISH", "news", number), 1)
+            self.assertEqual(subscriber.get_message(timeout=30)["data"], str(number))
+            if stop.wait(0.002):
+                return
+
+    def test_requests_and_messages_outlast_the_change_of_level(self):
+        first = self.nodes[1]
+        self.assertEqual(self.insist(0, "ONCE", "early", 1, "INCR", "early"), 1)
+        with Background(self.write), Background(self.use_names_and_scripts):
+            first.flags = ["--feature-level-max", str(first.status()["feature_level"])]
+            for node in self.nodes.nodes:
+                self.assertEqual(node.terminate(), 0)
+                self.nodes.wait_ready([node.start()])
+                self.change("pin", "a", 2 + node.number % 2)
+            subscriber = self.nodes[2].client().pubsub()
+            subscriber.subscribe("news")
+            self.assertEqual(subscriber.get_message(timeout=30)["type"], "subscribe")
+            with Background(lambda stop: self.listen(subscriber, stop)):
+                self.change("pin", "a", 3)
+                first.client().config_set("feature-level-max", 0)
+                wait_until(lambda: "standby" in self.nodes.member("list").stdout, "the new level")
+                self.change("pin", "b", 3)
+        self.assertEqual(self.insist(0, "ONCE", "early", 1, "INCR", "early"), 1)
+        self.nodes.wait_same_state()
 
     def change(self, *words):
         done = self.nodes.shard(*words)
