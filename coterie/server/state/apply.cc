@@ -27,6 +27,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/after_loss.h"
+#include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/numbers.h"
@@ -113,13 +114,15 @@ class Application {
     state_.keyspace.remove_expired(until_ms, keys_max, [this](uint8_t db, std::string_view key) {
       announce(db, key, Keyspace::Loss::expired_key);
     });
-    state_.keyspace.remove_expired_fields(
-        until_ms, fields_max, state_.revision,
-        [this](uint8_t db, std::string_view key, Keyspace::Loss loss) { announce(db, key, loss); },
-        [this](uint8_t db, std::string_view key) {
-          if (ChangeJournal* journal = executor_.journal())
-            journal->before_change(db, KeyPlace(key));
-        });
+    const auto on_loss = [this](uint8_t db, std::string_view key, Keyspace::Loss loss) {
+      announce(db, key, loss);
+    };
+    const auto before_loss = [this](uint8_t db, std::string_view key) {
+      if (ChangeJournal* journal = executor_.journal()) journal->before_change(db, KeyPlace(key));
+    };
+    state_.keyspace.remove_expired_fields(until_ms, fields_max, state_.revision, on_loss,
+                                          before_loss);
+    if (until_ms < state_.now_ms) sweep_expired(state_, keys_max, on_loss, before_loss);
   }
 
   void announce(uint8_t db, std::string_view key, Keyspace::Loss loss) {
@@ -283,6 +286,7 @@ void raise_level(StateData& state, uint16_t level) {
   }
   state.settings.raise_to(level);
   state.feature_level = level;
+  if (state.shard != nullptr && state.has(Feature::memory_by_need)) share_maxmemory(state);
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/execution/nesting.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -64,6 +65,13 @@ bool has_locks(const StateData& state) {
   return state.shard != nullptr && state.shard->locks.holds_any();
 }
 
+bool may_be_evicted(const StateData& state, const Candidate& candidate) {
+  const std::string_view key = candidate.record->key();
+  return find_feed(state, candidate.db, key) == nullptr &&
+         (state.room == nullptr || !is_locked(state, KeyPlace(key)) ||
+          COTERIE_MUTANT("shard-locked-key-evicted"));
+}
+
 struct Choice {
   std::array<std::vector<std::string_view>, databases> keys;
   std::set<const Record*> records;  // looked up only
@@ -77,14 +85,14 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
   const auto per_key = static_cast<uint64_t>(state.settings.maxmemory_samples);
   const uint64_t draws = std::min(all, keys_per_sample * per_key);
   const size_t keys_max =
-      Evictor::keys_max * (counted_bytes(state) > eviction_mark_bytes(state) ? 8 : 1);
+      Evictor::keys_max *
+      (counted_bytes(state) > eviction_mark_bytes(state) || awaits_eviction(state) ? 8 : 1);
   Choice choice;
   while (true) {
     std::vector<Candidate> sample;
     for (uint64_t i = 0; i < draws; ++i) {
       const Candidate drawn = candidate_at(state, draws == all ? i : random.below(all), random);
-      if (!choice.records.contains(drawn.record) &&
-          find_feed(state, drawn.db, drawn.record->key()) == nullptr)
+      if (!choice.records.contains(drawn.record) && may_be_evicted(state, drawn))
         sample.push_back(drawn);
     }
     if (sample.empty()) return choice;
@@ -105,12 +113,34 @@ Choice choose(const StateData& state, uint64_t bytes, Random& random) {
 }  // namespace
 
 bool exceeds_maxmemory(const State& state) {
-  const auto limit = static_cast<uint64_t>(state.settings().maxmemory);
-  return limit > 0 && counted_bytes(state.data()) > limit;
+  return state.settings().maxmemory > 0 &&
+         counted_bytes(state.data()) > own_limit_bytes(state.data());
+}
+
+std::vector<EvictionSample> sample_for_eviction(const StateData& state, uint64_t seed) {
+  constexpr uint64_t samples_max = 32;
+  uint64_t all = 0;
+  for (uint8_t db = 0; db < databases && state.settings.maxmemory > 0; ++db)
+    all += evictable_in(state, db);
+  const uint64_t draws = std::min(all, samples_max);
+  Random random(seed);
+  std::vector<EvictionSample> samples;
+  for (uint64_t i = 0; i < draws; ++i) {
+    const Candidate drawn = candidate_at(state, draws == all ? i : random.below(all), random);
+    if (!may_be_evicted(state, drawn)) continue;
+    samples.push_back({std::get<0>(drawn.worth), std::get<1>(drawn.worth), random.next(),
+                       counted_bytes(state, *drawn.record) * all / draws});
+  }
+  return samples;
 }
 
 bool Evictor::due(const State& state) const {
   if (state.applied() < decided_at_) return false;
+  if (state.data().room != nullptr) {
+    // A decision that has found only locked keys is not repeated until something has changed.
+    return bytes_to_evict(state.data()) > 0 && evictable_keys(state.data()) > 0 &&
+           (freed_bytes_ > 0 || state.applied() > decided_at_);
+  }
   if (!exceeds_maxmemory(state)) return state.settings().out_of_memory;
   return !state.settings().out_of_memory || evictable_keys(state.data()) > 0;
 }
@@ -126,8 +156,7 @@ uint64_t Evictor::room_bytes(const State& state, uint64_t unapplied_bytes) const
 
 void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
   const uint64_t counted = counted_bytes(state.data());
-  const uint64_t excess =
-      counted - std::min(counted, static_cast<uint64_t>(state.settings().maxmemory));
+  const uint64_t excess = bytes_to_evict(state.data());
   const Choice choice = excess > 0 ? choose(state.data(), excess, random_) : Choice{};
   const bool too_little = choice.freed_bytes < excess;
   const bool out_of_memory = too_little && choice.records.size() == evictable_keys(state.data());
@@ -146,7 +175,7 @@ void Evictor::decide(const State& state, Index index, PayloadBuilder& body) {
     encode_command(commands, number::evict, db, choice.keys[db]);
     ++header.count;
   }
-  if (out_of_memory != state.settings().out_of_memory) {
+  if (out_of_memory != state.settings().out_of_memory && state.data().room == nullptr) {
     const std::string_view argument = out_of_memory ? "1" : "0";
     encode_command(commands, number::out_of_memory, 0, {&argument, 1});
     ++header.count;
@@ -174,6 +203,7 @@ void apply_eviction(StateData& state, const CommandView& command, ApplyEffects& 
       continue;
     const bool spared = only_volatile(policy) && record->deadline_ms() == no_deadline;
     if (spared && !COTERIE_MUTANT("persisted-key-evicted")) continue;
+    if (state.room != nullptr) room_for_write(state).evicted += counted_bytes(state, *record);
     const bool was_live = state.keyspace.erase(db, place, state.now_ms);
     if (journal != nullptr && !COTERIE_MUTANT("feed-misses-eviction"))
       journal->note_loss(db, place.key, was_live ? "evicted" : "expired");

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "coterie/base/payload.h"
 #include "coterie/base/random.h"
@@ -15,8 +16,11 @@
 namespace coterie::state {
 
 class ChangeJournal;
+struct EvictionSample;
 
 bool exceeds_maxmemory(const State& state);
+// For comparing the keys of several groups, by the usage that this replica has seen.
+std::vector<EvictionSample> sample_for_eviction(const StateData& state, uint64_t seed);
 
 // The leader's part.
 class Evictor {

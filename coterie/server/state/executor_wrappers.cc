@@ -15,6 +15,7 @@
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/name_limits.h"
 #include "coterie/server/state/data/revision_skip.h"
+#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
@@ -265,6 +266,7 @@ void Executor::run_all_or_nothing(const CommandDefinition& transaction, std::str
 void Executor::run_queued(const CommandDefinition& transaction, const CommandView& queued,
                           std::span<const std::string_view> args, uint64_t counted_before,
                           ReplyBuilder& reply) {
+  if (is_in_doubt(state_)) return reply.error(out_of_memory_error(state_));
   const CommandDefinition* command = known(queued.command());
   if (command == nullptr)
     return reply.error(fmt::format("ERR unknown command number {}", queued.command()));
@@ -283,6 +285,8 @@ void Executor::run_queued(const CommandDefinition& transaction, const CommandVie
   in_transaction_ = true;
   run(*command, COTERIE_MUTANT("transaction-in-database-0") ? 0 : queued.db(), args, reply);
   in_transaction_ = false;
+  if (state_.room_check != nullptr && command->kind != CommandClass::read)
+    state_.room_check->note_effect();
 }
 
 void Executor::run_once(const CommandDefinition& once, uint8_t db,
@@ -326,6 +330,7 @@ void Executor::run_once(const CommandDefinition& once, uint8_t db,
   ReplyBuilder own(retention ? 0 : 64, reply.bytes_max());
   run(*command, db, words.subspan(command->name_words), retention ? reply : own);
   if (has_left_group() && !COTERIE_MUTANT("shard-once-keeps-refusal")) return;
+  if (is_in_doubt(state_)) return;
   Reply kept = retention ? Payload::copy_of(reply.view()) : own.take();
   if (!retention) reply.raw(kept.view());
   if (rehearsal_ != nullptr)

@@ -8,8 +8,12 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/room_check.h"
+#include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/reservations.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_keys.h"
 
 namespace coterie::state {
@@ -67,6 +71,14 @@ constexpr CommandDefinition shard_definitions[] = {
      .group = "internal",
      .summary = "How long ago and how often a key was used, as this replica knows it.",
      .arguments = "key"},
+    {.number = number::room_report,
+     .name = "room-report",
+     .arity = 1,
+     .flags = flag_readonly | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::memory_by_need),
+     .group = "internal",
+     .summary = "What the group uses of the limits on memory that it shares with others."},
     {.number = number::keys_in_slot,
      .name = "keys-in-slot",
      .arity = -2,
@@ -145,6 +157,27 @@ void GroupExecutor::tell_usage(const StateData& state, uint8_t db, std::string_v
   reply.bulk(std::to_string(usage->frequency(now_ms, state.settings.lfu_decay_time)));
 }
 
+Reply GroupExecutor::tell_room(const StateData& state) {
+  if (state.room == nullptr) return reply_error("TRYAGAIN the group shares no limits");
+  RoomReport report = report_room(state);
+  report.owned = ranges_of(state.shard->owned);
+  report.samples =
+      sample_for_eviction(state, mix_seed(state.applied.value, state.shard->group.value));
+  return encode(report);
+}
+
+std::optional<Reply> GroupExecutor::run_within_grants(const Origin& origin, bool adds_data,
+                                                      bool surveyed) {
+  RoomCheck check(state_, {.surveyed = surveyed});
+  const Revision before = state_.revision;
+  Reply reply;
+  if (check.admits(adds_data, origin.request.size_bytes()))
+    reply = executor_.execute(origin.session, origin.number, origin.request);
+  check.update_claim();
+  if (check.in_doubt() && state_.revision == before) return std::nullopt;
+  return reply;
+}
+
 void GroupExecutor::load_scripts(const RoutedHeader& header) {
   for (const std::string& source : header.scripts) {
     uint64_t steps_left = script::Limits::load_steps_max;
@@ -196,9 +229,16 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
           obstacle.refusal == Refusal::locked && first ? Refusal::spans : obstacle.refusal;
       break;
     }
-    if (command->kind != CommandClass::read && awaits_eviction(state_)) break;
+    if (state_.room == nullptr && command->kind != CommandClass::read && awaits_eviction(state_))
+      break;
     saved.restore(outcome.replies.size(), inner->caller().user);
-    Reply reply = executor_.execute(origin.session, origin.number, *inner);
+    auto executed = run_within_grants({origin.session, origin.number, *inner},
+                                      may_add_data(*command, args), header->surveyed);
+    if (!executed) {
+      outcome.refusal = Refusal::needs_survey;
+      break;
+    }
+    Reply& reply = *executed;
     if (command->reach == Reach::script && executor_.script_left_group()) {
       outcome.refusal = Refusal::spans;
       break;
@@ -209,7 +249,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
           id, std::min(*header->deadline_ms, state_.waiters.find(id)->deadline_ms));
     }
     // The errors of a command that does not block must not look like those of the session.
-    if (alone && (blocks || !is_error(reply))) return reply;
+    if (alone && (blocks || !is_error(reply))) return std::move(reply);
     bytes += reply.size();
     outcome.replies.push_back(std::move(reply));
     executor_.serve_waiters();

@@ -39,6 +39,8 @@ class GroupExecutor {
   // Likewise number::key_usage.
   static void tell_usage(const StateData& state, uint8_t db, std::string_view key,
                          ReplyBuilder& reply);
+  // Likewise number::room_report.
+  static Reply tell_room(const StateData& state);
   // The database in whose lines a waiting request stands.
   static uint8_t database_of_waiter(const CommandView& request);
 
@@ -52,6 +54,8 @@ class GroupExecutor {
 
   Reply execute_in_group(const Origin& origin);
   Reply run_routed(const Origin& origin, bool may_wait);
+  // None: it is in doubt whether there is room, and nothing was done.
+  std::optional<Reply> run_within_grants(const Origin& origin, bool adds_data, bool surveyed);
   void load_scripts(const RoutedHeader& header);
   void wait(const Origin& origin, std::vector<std::string_view> keys, int64_t deadline_ms);
   void serve_line_of(const TransactionId& holder);
@@ -90,7 +94,8 @@ class GroupExecutor {
   Executor& executor_;
   StateData& state_;
   std::shared_ptr<RoutedScratch> routed_;  // shared by the routed requests of this entry
-  bool slots_left_ = false;                // since the waiters were last checked
+  bool is_trial_ = false;    // steps are tried on a copy, within the memory of the nodes
+  bool slots_left_ = false;  // since the waiters were last checked
 };
 
 }  // namespace coterie::state

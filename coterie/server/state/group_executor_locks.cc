@@ -9,6 +9,8 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/catalog.h"
+#include "coterie/server/state/sharding/reservations.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/time_reset.h"
 
@@ -20,7 +22,7 @@ using TransactionStage = GroupTransaction::Stage;
 
 constexpr std::string_view malformed_operation = "ERR malformed shard operation";
 
-// Room is checked before the decision, because a step must not be refused after it.
+// Below level 13 nothing is reserved: a group only says whether it is full already.
 std::string room_refusal(const StateData& state, const Lock& lock) {
   if (lock.keys.empty() && !lock.all) return {};
   if (awaits_eviction(state)) return std::string(no_room_before_eviction);
@@ -65,6 +67,9 @@ Reply GroupExecutor::run_operation(const Origin& origin) {
   if (const auto* one = std::get_if<ImportRecords>(&*operation))
     return import_records(state_, *one);
   if (const auto* one = std::get_if<CancelImport>(&*operation)) return cancel_import(state_, *one);
+  if (const auto* one = std::get_if<SetShares>(&*operation);
+      one && state_.has(Feature::memory_by_need))
+    return set_shares(state_, one->shares);
   if (const auto* one = std::get_if<Retire>(&*operation)) return retire(state_, *one);
   return reply_error(malformed_operation);
 }
@@ -145,7 +150,11 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   if (lock.db < databases) {
     locked.seen.reserve(lock.keys.size());
     for (const std::string& key : lock.keys) locked.seen.push_back(seen(state_, lock.db, key));
-    locked.no_room = room_refusal(state_, lock);
+    if (lock.room && state_.room != nullptr) {
+      locked.room = encode_answer(offer_room(state_, lock, *lock.room));
+    } else {
+      locked.no_room = room_refusal(state_, lock);
+    }
   }
   locked.fetched = fetch(state_, lock.keys, lock.fetch_bytes, state_.now_ms);
   if ((lock.all || !lock.names.empty()) && state_.has(Feature::prefix_rules))
@@ -174,6 +183,7 @@ void GroupExecutor::grant_waiting() {
 
 // Those who waited for single commands go first: they take no time, so they starve nobody.
 void GroupExecutor::end_transaction(const TransactionId& id, Payload parts_to_keep) {
+  release_room(state_, id);
   LockTable& locks = shard_for_write(state_).locks;
   wake_awaiters(locks.find(id)->locks);
   const bool has_slots = !locks.find(id)->locks.slots.empty();
@@ -259,6 +269,7 @@ Reply GroupExecutor::set_map(const SetMap& change) {
     state_.shard->catalog_version = 1;
   }
   shard_for_write(state_).map = std::make_shared<const ShardMap>(change.map);
+  share_maxmemory(state_);
   return reply_integer(1);
 }
 

@@ -12,6 +12,7 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
+#include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
@@ -32,6 +33,10 @@ class StepConditions {
         ceiling_(std::exchange(state.settings.memory_ceiling, 0)),
         quotas_(std::exchange(state.quotas, nullptr)) {
     if (COTERIE_MUTANT("shard-step-at-own-time")) state.now_ms = now_ms_;
+  }
+  void keep_memory_limits() {
+    state_.settings.maxmemory = maxmemory_;
+    state_.settings.memory_ceiling = ceiling_;
   }
   ~StepConditions() {
     state_.now_ms = std::max(state_.now_ms, now_ms_);
@@ -63,6 +68,7 @@ void GroupExecutor::apply_part(const TransactionId& id, const Part& part) {
     state_.revision = std::max(state_.revision, part.revision);
   if (part.clock > state_.shard->feed_clock && !COTERIE_MUTANT("shard-feed-clock-not-carried"))
     shard_for_write(state_).feed_clock = part.clock;
+  if (part.time_ms != 0) end_claim_of(state_, id);
   for (const Step& step : part.steps) {
     const Reply reply = run_step(step);
     const auto* command = std::get_if<CommandStep>(&step);
@@ -133,6 +139,7 @@ Reply GroupExecutor::run_command_step(const CommandStep& step) {
   std::optional<StepConditions> conditions;
   if (command->reach != Reach::control) conditions.emplace(state_, step.time_ms, step.revision);
   executor_.set_importing(step.imported);
+  if (conditions && is_trial_) conditions->keep_memory_limits();
   executor_.execute_step(*command, *request, step.chance, reply);
   executor_.set_importing(false);
   return reply.take();

@@ -6,8 +6,10 @@
 #include "coterie/server/state/crossing.h"
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/trial_copies.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::state {
 
@@ -37,6 +39,8 @@ Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, Tri
       return encode_answer(rehearsed);
     if (kept) copy.keyspace = *std::move(kept);
   }
+  // The coordinator judges growth, unless it is older than level 13.
+  if (!asked.budget) copy.room = nullptr;
   ApplyEffects effects;
   Executor executor(copy, effects);
   const Reply error = GroupExecutor(copy, executor).try_steps(asked, copies, rehearsed);
@@ -49,16 +53,33 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehea
       COTERIE_MUTANT("shard-trial-keeps-guesses") ? asked.steps.size() : asked.certain;
   auto crossing = asked.crossings.begin();
   uint64_t reply_bytes = 0;
+  bool lacks_a_step = false;
+  is_trial_ = true;
+  RoomCheck check(state_, {.budget = asked.budget, .only_budget = true});
+  // A copy with much growth is not kept, because the commit needs that memory again.
+  const uint64_t kept_bytes_max = counted_bytes(state_) + working_bytes(state_) / 4;
   for (size_t i = 0;; ++i) {
-    if (i == certain && asked.keep_as != 0) copies.keep(asked, state_.keyspace);
+    if (i == certain && asked.keep_as != 0 && counted_bytes(state_) <= kept_bytes_max)
+      copies.keep(asked, state_.keyspace);
     if (i == asked.steps.size()) return {};
     if (asked.needed > 0 && i >= asked.needed && reply_bytes > guessed_reply_bytes_max) return {};
+    const RoomUse before = room_use(state_);
     const auto* command = std::get_if<CommandStep>(&asked.steps[i]);
     if (command != nullptr && crossing != asked.crossings.end() && crossing->position == i) {
       rehearsed.replies.push_back(encode_answer(try_crossing(*command, *crossing)));
       ++crossing;
     } else {
       rehearsed.replies.push_back(run_step(asked.steps[i]));
+    }
+    if (asked.budget) {
+      // After a step has failed for the budget, the copy is not what the later ones expect.
+      const bool over_budget = check.take_overrun() || lacks_a_step;
+      lacks_a_step |= over_budget && !is_shard_answer(rehearsed.replies.back());
+      rehearsed.growth.push_back(
+          {growth_since(before, state_), check.take_asked_bytes(), over_budget});
+    } else if (failure_of(rehearsed.replies.back()) == Failure::out_of_memory) {
+      return asked.divisible ? reply_error("ERR no room for all these commands")
+                             : rehearsed.replies.back();
     }
     reply_bytes += rehearsed.replies.back().size();
     if (asked.divisible && reply_bytes > session_window_bytes(state_))
@@ -80,6 +101,7 @@ Crossed GroupExecutor::try_crossing(const CommandStep& step, const Crossing& cro
   put_records(crossing.lent.view(), keys);
   std::vector<std::string_view> args;
   request->args(args);
+  const auto quotas = std::exchange(state_.quotas, nullptr);  // the coordinator checks them
   Revision revision = step.revision;
   ReplyBuilder reply(64, working_bytes(state_));
   Execution x(executor_.context(*command), *command, request->db(), args, reply);
@@ -87,7 +109,9 @@ Crossed GroupExecutor::try_crossing(const CommandStep& step, const Crossing& cro
   x.context().chance = step.chance;
   x.context().holds_expiry = step.imported;
   x.context().revision = &revision;
-  return cross(x, std::move(keys), crossing.bytes_max);
+  Crossed crossed = cross(x, std::move(keys), crossing.bytes_max);
+  state_.quotas = quotas;
+  return crossed;
 }
 
 }  // namespace coterie::state

@@ -19,6 +19,7 @@
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/read_part.h"
+#include "coterie/server/state/sharding/expiry_sweep.h"
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -55,6 +56,8 @@ Reply State::read(const CommandDefinition& definition, uint8_t db,
       reply_group_probe(*impl_, !args.empty(), reply);
     } else if (definition.number == number::read_part && args.size() == 1) {
       reply.share(answer_read_part(*impl_, args[0], chance));
+    } else if (definition.number == number::room_report) {
+      reply.share(GroupExecutor::tell_room(*impl_));
     } else if (definition.number == number::key_usage && args.size() == 1) {
       GroupExecutor::tell_usage(*impl_, db, args[0], reply);
     } else {
@@ -168,7 +171,8 @@ int64_t State::next_deadline_ms() const {
                                                    : impl_->keyspace.next_deadline_ms();
   // Keys that wait for a lock's release hide later deadlines, so log time moves on in small steps.
   constexpr int64_t held_step_ms = 100;
-  if (of_keys_ms <= impl_->now_ms && of_keys_ms > removal_time_ms(*impl_))
+  if (of_keys_ms <= impl_->now_ms && of_keys_ms > removal_time_ms(*impl_) &&
+      !is_sweep_behind(*impl_))
     of_keys_ms = impl_->now_ms + held_step_ms;
   return std::min({of_keys_ms, impl_->waiters.next_deadline_ms(),
                    impl_->views != nullptr ? impl_->views->next_deadline_ms : no_deadline,

@@ -38,7 +38,7 @@ struct GroupStatus {
   std::vector<NodeStatus::Database> databases = {};  // by number
   uint64_t keys = 0;                                 // of all databases
   uint64_t bytes = 0;                                // an estimate, from keys and values
-  uint64_t limit_bytes = 0;  // its share of maxmemory, or else its memory ceiling; 0: none
+  uint64_t limit_bytes = 0;  // what its data may grow to; 0: there is no limit
   bool out_of_memory = false;
   bool disks_full = false;  // those of a majority
   uint64_t mismatches = 0;  // ShardState::mismatches
@@ -53,6 +53,7 @@ struct GroupStatus {
   uint64_t segment_bytes = 0;               // only with `log_room`
   uint64_t table_bytes = 0;  // these two as in memory_limits.h, from feature level 12 on
   uint64_t credit_bytes = 0;
+  Payload room = {};  // a state::RoomReport, from feature level 13 on
 
   uint64_t counted_bytes() const { return bytes + table_bytes - std::min(bytes, credit_bytes); }
 

@@ -35,6 +35,12 @@ MemoryPlan plan_memory(uint64_t limit_bytes) {
           .input = usable / 16};
 }
 
+uint64_t CeilingProposer::ceiling_of(const Heard& heard, uint16_t feature_level) const {
+  return level_has(feature_level, Feature::memory_by_need)
+             ? heard.whole.at_level(feature_level)
+             : heard.part.at_level(feature_level) / divisor_;
+}
+
 std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state::State& state,
                                              uint16_t feature_level) {
   if (state.applied() < proposed_at_) return {};
@@ -48,10 +54,9 @@ std::optional<uint64_t> CeilingProposer::due(const raft::Raft& raft, const state
         (!member.voter && !member.standby) ||
         (COTERIE_MUTANT("ceiling-of-first-node-only") && member.node != ceilings_.begin()->first);
     if (!ignored)
-      smallest =
-          std::min(smallest, known == ceilings_.end()
-                                 ? current
-                                 : or_none(known->second.at_level(feature_level) / divisor_));
+      smallest = std::min(smallest, known == ceilings_.end()
+                                        ? current
+                                        : or_none(ceiling_of(known->second, feature_level)));
   }
   if (smallest != current) return smallest == none ? 0 : smallest;
   settled_for_ = raft.membership_index();

@@ -39,14 +39,15 @@ MemoryPlan plan_memory(uint64_t limit_bytes);
 
 class CeilingProposer {
  public:
-  CeilingProposer(NodeId self, NodeCeiling own) : ceilings_{{self, own}} {}
+  CeilingProposer(NodeId self, NodeCeiling own, uint64_t whole = 0) { heard(self, own, whole); }
 
   void forget(NodeId node) { ceilings_.erase(node); }
-  void heard(NodeId node, NodeCeiling ceiling) {
-    ceilings_[node] = ceiling;
+  // `whole`: that of all groups of the node together, as NodeCeiling::cautious; 0: it is the same.
+  void heard(NodeId node, NodeCeiling ceiling, uint64_t whole = 0) {
+    ceilings_[node] = {ceiling, {whole > 0 ? whole : ceiling.cautious, ceiling.percent}};
     settled_for_.reset();
   }
-  // The group gets only that part of each node's ceiling.
+  // Below level 13 the group gets only that part of each node's ceiling.
   void divide_by(uint64_t divisor) {
     if (std::exchange(divisor_, divisor) != divisor) settled_for_.reset();
   }
@@ -65,7 +66,13 @@ class CeilingProposer {
   }
 
  private:
-  std::map<NodeId, NodeCeiling> ceilings_;
+  // From level 13 on the groups of a node share its whole ceiling by need.
+  struct Heard {
+    NodeCeiling part, whole;
+  };
+  uint64_t ceiling_of(const Heard& heard, uint16_t feature_level) const;
+
+  std::map<NodeId, Heard> ceilings_;
   uint64_t divisor_ = 1;
   Index proposed_at_;
   std::optional<Index> settled_for_;  // the membership for which the ceiling is right

@@ -76,7 +76,8 @@ class Proposer {
   GroupCommit group_commit_;
   state::Evictor evictor_{core_.options.raft.seed};
   CeilingProposer ceiling_{core_.options.raft.node,
-                           {core_.options.memory_ceiling, core_.options.ceiling_percent}};
+                           {core_.options.memory_ceiling, core_.options.ceiling_percent},
+                           core_.options.ceiling_of_node};
   clock::LogTime log_time_{core_.options.raft.node};
   LeaderClock leader_clock_;
   TimeWarnings time_warnings_;

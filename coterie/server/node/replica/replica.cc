@@ -150,7 +150,8 @@ void Replica::on_hello(const Hello& hello, bool admitted) {
   levels_.hold(hello.node, hello.feature_level_max);
   copies_.on_hello(hello);
   long_work_.on_hello(hello);
-  proposer_.ceiling().heard(hello.node, {hello.memory_ceiling, hello.ceiling_percent});
+  proposer_.ceiling().heard(hello.node, {hello.memory_ceiling, hello.ceiling_percent},
+                            hello.ceiling_of_node);
   if (hello.feature_level < core_.state.feature_level()) {
     COTERIE_COVERAGE_MARK("replica: a peer does not know this cluster's feature level");
     if (newly_outdated) {

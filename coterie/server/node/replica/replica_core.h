@@ -55,10 +55,11 @@ struct ReplicaOptions {
   uint16_t feature_level = feature_level_known;  // the highest that this node says it knows
   state::Activity* activity = nullptr;           // ClientSink::key_activity
   uint16_t founding_level = 0;                   // BootstrapRecord::feature_level
-  bool resumes = false;                       // the directory held this replica before this process
-  uint64_t memory_ceiling = 0;                // of this node: NodeCeiling::cautious
-  uint16_t ceiling_percent = 0;               // NodeCeiling::percent
-  Applying* applying = nullptr;               // kept up to date if it is set; outlives the replica
+  bool resumes = false;          // the directory held this replica before this process
+  uint64_t memory_ceiling = 0;   // of this node: NodeCeiling::cautious
+  uint64_t ceiling_of_node = 0;  // likewise, if `memory_ceiling` is only this group's part
+  uint16_t ceiling_percent = 0;  // NodeCeiling::percent
+  Applying* applying = nullptr;  // kept up to date if it is set; outlives the replica
   RemoteSessions* remote_sessions = nullptr;  // likewise
   // An earlier process may have run in a cluster with read leases. Only a simulation can know better.
   bool may_have_promised_leases = false;

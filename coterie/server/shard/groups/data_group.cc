@@ -37,6 +37,7 @@ node::NodeOptions options_of_data_group(const node::NodeOptions& control,
   options.log = control.log;
   options.log.segment_bytes = share_of_log(control.log.segment_bytes) / 4096 * 4096;
   options.replica = control.replica;
+  options.replica.ceiling_of_node = control.replica.memory_ceiling;
   options.replica.catch_up_log_bytes = share_of_log(control.replica.catch_up_log_bytes);
   options.replica.snapshot_log_bytes = share_of_log(control.replica.snapshot_log_bytes);
   options.replica.keep_log_bytes = share_of_log(control.replica.keep_log_bytes);
@@ -91,7 +92,9 @@ void DataGroup::set_parameters(const node::NodeParameters& parameters) {
 
 void DataGroup::set_memory_ceiling(uint64_t bytes) {
   if (std::exchange(options_.replica.memory_ceiling, bytes) == bytes) return;
-  if (replica_) replica_->ceiling().heard(options_.node, {bytes, options_.replica.ceiling_percent});
+  if (replica_)
+    replica_->ceiling().heard(options_.node, {bytes, options_.replica.ceiling_percent},
+                              options_.replica.ceiling_of_node);
   say_hello_soon();
   io_.want_turn();
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -30,7 +31,12 @@ std::vector<GroupStatus::LargeSlot> large_slots_of(const state::State& state) {
 
 void add_condition(GroupStatus& status, const state::State& state, WallTime now) {
   const state::StateData& data = state.data();
-  status.limit_bytes = state::data_limit_bytes(data);
+  status.limit_bytes = state::own_limit_bytes(data);
+  if (data.room != nullptr) {
+    state::RoomReport report = state::report_room(data);
+    report.owned = state::ranges_of(data.shard->owned);
+    status.room = encode(report);
+  }
   if (data.has(Feature::true_estimate)) {
     status.table_bytes = state::counted_table_bytes(data);
     status.credit_bytes = state::credit_bytes(data);

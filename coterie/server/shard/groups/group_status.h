@@ -37,7 +37,7 @@ class GroupStatuses {
   ~GroupStatuses() = default;
 };
 
-// How a node divides its memory ceiling. The control group keeps all of it while it owns slots.
+// How a node divides its ceiling below level 13. The control group keeps all of it while it owns slots.
 // Without slots it holds no keys, and a quarter of its ceiling is enough to set aside for it.
 inline constexpr uint64_t control_group_divisor = 8;
 // REQUIRES: replicas > 0, which counts those of data groups

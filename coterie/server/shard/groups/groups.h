@@ -85,6 +85,9 @@ class Groups {
   virtual const state::State* local_state(GroupId group) const = 0;
   // Those of a majority, as this node has last heard. The group's data must not grow then.
   virtual bool has_full_disks(GroupId /*group*/) const { return false; }
+  // The state::RoomReport that the group's leader has last announced. Empty: none.
+  virtual Payload heard_room(GroupId /*group*/) const { return {}; }
+  virtual uint64_t memory_ceiling_of(NodeId /*node*/) const { return 0; }  // 0: not known
   // The time of a sync on the cluster's slowest disk (slow_syncs.h). 0: no disk is slow.
   virtual Duration slow_sync() const { return {}; }
   // The time so far in which this node or `peer` (0: any peer) has done long work. Time limits grow by

@@ -47,6 +47,13 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   std::vector<GroupId> led_here() const override;
   NodeId leader(GroupId group) const override;
   bool has_full_disks(GroupId group) const override;
+  Payload heard_room(GroupId group) const override {
+    const HeardStatus* heard = status_of(group);
+    return heard == nullptr ? Payload() : heard->status.room;
+  }
+  uint64_t memory_ceiling_of(NodeId node) const override {
+    return control_.memory_ceiling_of(node);
+  }
   Duration slow_sync() const override { return slow_syncs_.slowest(); }
   Duration busy_time(NodeId peer) const override { return world_.long_work() + busy_.of(peer); }
   node::MemoryPressure memory_pressure() const override;

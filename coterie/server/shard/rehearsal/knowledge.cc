@@ -28,6 +28,7 @@ void Knowledge::learn(GroupId group, Revision group_revision, std::span<const st
 
 void Knowledge::forget_trials() {
   tried.clear();
+  tried_growth.clear();
   tried_bytes = 0;
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "coterie/server/shard/rehearsal/known_room.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/values/stream_id.h"
@@ -46,7 +47,9 @@ struct Knowledge {
   std::optional<state::StreamId> feed_position;
   // The replies to tried steps, each under a hash of its step and of the group's steps before it.
   std::map<uint64_t, Reply> tried;
+  std::map<uint64_t, state::TrialGrowth> tried_growth;  // likewise
   uint64_t tried_bytes = 0;
+  KnownRoom room;
   // Whether the owners keep copies and execute crossings: they are asked with number::trial.
   bool owners_keep_trials = false;
   std::map<GroupId, KeptCopy> kept;

@@ -51,7 +51,8 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
   scratch_.feature_level = control.feature_level;
   scratch_.keyspace = knowledge.values;
   scratch_.settings = control.settings;
-  scratch_.settings.maxmemory = 0;  // each group has said whether it has room
+  scratch_.settings.maxmemory =
+      0;  // unless there is a ledger, the groups have said whether they are full
   scratch_.settings.out_of_memory = false;
   scratch_.settings.notify_keyspace_events = 0;
   scratch_.scripts = control.scripts;
@@ -60,6 +61,8 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
   scratch_.feeds = control.feeds;
   scratch_.last_feed_epoch = control.last_feed_epoch;
   scratch_.views = control.views;
+  if (knowledge.room.has_offers())
+    room_ = std::make_unique<RoomLedger>(scratch_, control, knowledge.room);
   scratch_.current_import = control.current_import;
   if (control.shard != nullptr) feeds_version_ = control.shard->feeds_version;
   adopt_control(control);
@@ -85,14 +88,16 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
     may_wait_ = state::command_by_number(request.command())->kind == state::CommandClass::blocking;
     activity_.origin = {{}, replies.size() + 1};
     tracer_.set_origin({{}, replies.size() + 1, true, request.caller().user});
+    if (!admits(request)) break;
     replies.push_back(of_group.execute(SessionId(), 0, request));
     if (requests.size() > 1 && (scratch_.keyspace.memory_bytes() >
                                     known_.values.memory_bytes() + shared_growth_bytes_max ||
                                 state::failure_of(replies.back()) == state::Failure::out_of_memory))
       return {.outgrown = true};
   }
-  if (guessing_) return missing();
+  if (guessing_ && !(room_ && room_->has_stopped_pass())) return missing();
   if (result_.outgrown || log_.bytes() > step_bytes_max) return {.outgrown = true};
+  if (auto need = room_ ? room_->need() : std::nullopt) return {.room = std::move(need)};
   result_.replies = std::move(replies);
   result_.traces = tracer_.take();
   result_.reads = std::move(activity_.accesses);
@@ -120,6 +125,7 @@ bool Rehearser::await() {
   scratch_.now_ms = known_.time_ms;
   adopt_control(*control);
   adopt_arrivals();
+  if (room_) room_->update();
   return true;
 }
 
@@ -128,6 +134,7 @@ void Rehearser::begin_guessing() {
   if (std::exchange(guessing_, true)) return;
   certain_work_ = work_;
   log_.begin_guessing();
+  if (room_) room_->update(state::working_bytes(scratch_));
 }
 
 void Rehearser::adopt_arrivals() {
@@ -152,6 +159,7 @@ void Rehearser::keep_steps(size_t count) {
     const std::string& key = known_.arrivals[first_arrival_ + i - 1];
     if (!is_remote(key)) state::copy_key(known_.values, key, scratch_.keyspace);
   }
+  if (room_) room_->keep(count);
 }
 
 bool Rehearser::must_stop() const {

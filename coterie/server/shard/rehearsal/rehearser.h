@@ -3,11 +3,12 @@
 // or runs on with guesses to find what else is missing. A pass that has guessed is never committed.
 //
 // Commands with keys are in rehearser_keys.cc and rehearser_crossings.cc, and those about all keys or all
-// groups in rehearser_all_groups.cc.
+// groups in rehearser_all_groups.cc. The limits on memory are in rehearser_room.cc.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -15,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "coterie/server/shard/rehearsal/room_ledger.h"
 #include "coterie/server/shard/rehearsal/split_commands.h"
 #include "coterie/server/shard/rehearsal/step_log.h"
 #include "coterie/server/state/execution/execution.h"
@@ -102,11 +104,23 @@ class Rehearser final : public state::Rehearsal {
   Reply run_in_all_groups(const Call& call);
   void note_view(const Call& call);
 
+  bool counts_room() const { return room_ && !guessing_ && !stopped_; }
+  bool admits(const state::CommandView& request);
+  void note_growth(GroupId group, state::RoomUse growth);
+  std::optional<Reply> run_and_measure(const Call& call, const KeyNames& keys,
+                                       state::RoomUse& growth);
+  Reply refusal_of_trial(const Call& call, GroupId group, uint64_t hash);
+  Reply judge_tried_step(const Call& call, GroupId group, uint64_t hash, Reply reply);
+  Reply refusal_of_move(const Call& call, std::string_view source);
+  Reply quota_refusal_of_swap(const Call& call);
+  state::RoomUse growth_by(const state::ResultStep& step) const;
+
   const Knowledge& known_;
   const Wait wait_;
   state::Activity activity_;
   CallTracer tracer_;
   state::StateData scratch_;
+  std::unique_ptr<RoomLedger> room_;  // null: the groups have offered no room
   Rehearsed result_;
   StepLog log_;
   // Keys whose present value only their owner has, even if their first one is known.

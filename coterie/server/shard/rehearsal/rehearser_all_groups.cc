@@ -21,6 +21,7 @@ Reply Rehearser::run_on_all_keys(const Call& call) {
   }
   if (call.command.has(
           state::flag_write)) {  // a flush or a swap, whose reply is the same everywhere
+    if (Reply refusal = quota_refusal_of_swap(call); !refusal.empty()) return refusal;
     if (Reply refusal = refusal_of_swap(call); !refusal.empty()) return refusal;
     const Revision before = scratch_.revision;
     Reply reply = run_here(call);

@@ -159,6 +159,8 @@ std::optional<state::Crossed> Rehearser::cross_at(GroupId group, const Call& cal
   const uint64_t hash = log_.hash_of_next(group, step.command.view(), salt);
   const std::optional<Reply> answer = answer_to(group, {hash, step, std::move(crossing)});
   if (!answer) return std::nullopt;
+  if (Reply refusal = refusal_of_trial(call, group, hash); !refusal.empty())
+    return state::Crossed{.reply = std::move(refusal)};
   std::optional<state::Crossed> crossed = state::decode_answer<state::Crossed>(*answer);
   if (crossed && !crossed->too_large) return crossed;
   result_.outgrown |= !guessing_;
@@ -180,6 +182,7 @@ void Rehearser::note_results(const Call& call, std::vector<state::ResultStep> re
   for (state::ResultStep& step : results) {
     if (!known_.keys.contains(step.key) || step.db >= state::databases) continue;
     scratch_.revision = before;
+    state::RoomUse growth = growth_by(step);
     if (is_remote(step.key)) {
       changed_at_owner_.insert(step.key);
     } else {
@@ -192,6 +195,7 @@ void Rehearser::note_results(const Call& call, std::vector<state::ResultStep> re
         mix_seed(hash_of(step.key, step.db), before.value + static_cast<uint64_t>(step.time_ms));
     log_.note(group, std::move(step), bytes.view(), salt).grows =
         !bytes.empty() && call.command.has(state::flag_denyoom);
+    note_growth(group, std::move(growth));
   }
 }
 

@@ -38,6 +38,7 @@ Reply Rehearser::run_with_keys(const Call& call) {
   KeyNames keys;
   state::add_named_keys(call.command, call.args, keys);
   if (keys.empty() || !know(keys)) return run_here(call);
+  if (Reply refusal = refusal_of_move(call, keys[0]); !refusal.empty()) return refusal;
   const GroupId group = about(keys[0]).group;
   if (std::ranges::all_of(keys, [&](std::string_view key) { return about(key).group == group; }) &&
       !state::looks_keys_up(call.command, call.args))
@@ -50,11 +51,14 @@ Reply Rehearser::run_with_keys(const Call& call) {
 Reply Rehearser::run_in_one_group(const Call& call, GroupId group, const KeyNames& keys) {
   if (std::ranges::none_of(keys, [&](std::string_view key) { return is_remote(key); })) {
     const Revision before = scratch_.revision;
-    Reply reply = run_here(call);
-    if (scratch_.revision != before)
+    state::RoomUse growth;
+    if (const std::optional<Reply> reply = run_and_measure(call, keys, growth)) {
+      if (scratch_.revision == before) return *reply;
       std::get<state::CommandStep>(note_command(group, call, before).step).reply_hash =
-          hash_of(reply.view());
-    return reply;
+          hash_of(reply->view());
+      note_growth(group, std::move(growth));
+      return *reply;
+    }
   }
   const bool reads = class_of_request(call.command, call.args) == state::CommandClass::read;
   for (const std::string_view key : keys) {
@@ -73,7 +77,7 @@ Reply Rehearser::run_at_owner(const Call& call, GroupId group) {
   StepLog::Noted& noted = note_command(group, call, before);
   const std::optional<Reply> answer = answer_to(group, {noted.hash});
   if (answer) std::get<state::CommandStep>(noted.step).reply_hash = hash_of(answer->view());
-  Reply reply = answer ? *answer : run_here(call);
+  Reply reply = answer ? judge_tried_step(call, group, noted.hash, *answer) : run_here(call);
   scratch_.revision = before.next();
   return reply;
 }

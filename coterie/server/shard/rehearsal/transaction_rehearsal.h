@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -38,8 +39,9 @@ struct Trial {
 };
 
 struct Rehearsed {
-  // The steps take too much, or several requests add too much for one check of the groups' room.
+  // The steps take too much, or several requests add so much that they should go one by one.
   bool outgrown = false;
+  std::optional<RoomNeed> room = {};  // the attempt has too little; nothing else is filled in
 
   // What is missing, in the order in which it is to be asked for.
   bool needs_all = false;

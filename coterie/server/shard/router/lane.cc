@@ -297,6 +297,7 @@ void Lane::send_through_log(size_t number) {
   Batch& batch = batches_[number];
   const Request& first = *batch.requests[0];
   state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
+  header.surveyed = first.surveyed;
   if (first.sends_scripts) {
     header.scripts = script_sources(first, routing_.groups.local_state(state::control_group)).found;
     header.scripts_complete = true;
@@ -422,6 +423,9 @@ void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcom
     case Refusal::behind:
       ++refusals_;
       return routing_.coordinator.send_catalog(group, of_round([](const Reply& /*reply*/) {}));
+    case Refusal::needs_survey:
+      if (std::exchange(request.surveyed, true)) ++refusals_;
+      return routing_.surveyor.survey(of_round([](const Reply& /*reply*/) {}));
     case Refusal::needs_script:
       request.past_log = false;
       request.sends_scripts = true;

@@ -134,6 +134,7 @@ void Lanes::turn() {
   const Instant now = routing_.groups.now().monotonic;
   turn_began_.reset();
   if (drained_ == Drained::no) drain();
+  routing_.surveyor.turn(now);
   for (; !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {
     Lane& lane = *timers_.begin()->second;
     lane.timer.reset();
@@ -146,6 +147,7 @@ void Lanes::turn() {
     }
     for (Lane* lane : std::exchange(due_, {})) give_turn(*lane, now);
   } while (!due_.empty() || may_release());
+  routing_.surveyor.begin_if_due(now);
   collector_.turn(now);
   routing_.coordinator.turn(now);
   resolver_.turn(now);
@@ -206,7 +208,7 @@ std::optional<node::GroupIndexes> Lanes::group_indexes() const {
 Instant Lanes::next_deadline() const {
   if (routing_.groups.map() == nullptr) return Instant::never();
   const Instant next = std::min({routing_.coordinator.next_deadline(), resolver_.next_deadline(),
-                                 collector_.next_deadline()});
+                                 routing_.surveyor.next_deadline(), collector_.next_deadline()});
   return timers_.empty() ? next : std::min(next, timers_.begin()->first);
 }
 

@@ -58,6 +58,7 @@ std::map<GroupId, OwnerQueries::Query> OwnerQueries::queries_for(const Rehearsed
     query.request.id = attempt_.id();
     query.request.locks = attempt_.locks_in(group);
     query.request.divisible = divisible_;
+    if (known_.room.allowed.contains(group)) query.request.budget = known_.room.budget_in(group);
   }
   return queries;
 }
@@ -119,7 +120,9 @@ void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
   constexpr uint64_t bytes_of_any_reply = 192;
   const GroupReply<state::Rehearsed> got(reply);
   if (!got.answer) {
-    trouble_ = {got.failure == Failure::rejected ? Kind::refused : Kind::unreachable, group, reply};
+    const bool is_refused =
+        got.failure == Failure::rejected || got.failure == Failure::out_of_memory;
+    trouble_ = {is_refused ? Kind::refused : Kind::unreachable, group, reply};
     return;
   }
   const state::Rehearsed& answer = *got.answer;
@@ -141,6 +144,7 @@ void OwnerQueries::take(GroupId group, const Query& query, const Reply& reply) {
   for (size_t i = 0; i < std::min(query.hashes.size(), answer.replies.size()); ++i) {
     if (query.hashes[i] == 0) continue;
     known_.tried[query.hashes[i]] = answer.replies[i];
+    if (i < answer.growth.size()) known_.tried_growth[query.hashes[i]] = answer.growth[i];
     known_.tried_bytes += answer.replies[i].size() + bytes_of_any_reply;
   }
 }

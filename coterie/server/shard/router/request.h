@@ -36,6 +36,7 @@ struct Request {
   bool has_scripts = false;
   bool scripts_known = false;  // the control group has been told of its sources, or asked for them
   bool sends_scripts = false;
+  bool surveyed = false;                    // as in RoutedHeader
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
 
   bool wanted = true;  // its client is still there

@@ -99,7 +99,7 @@ state::Activity* Routing::tracking() const {
 }
 
 Payload Routing::encoded(const state::RoutedHeader& header) {
-  if (!header.scripts.empty() || header.scripts_complete || header.deadline_ms)
+  if (!header.scripts.empty() || header.scripts_complete || header.surveyed || header.deadline_ms)
     return state::encode(header);
   if (COTERIE_MUTANT("shard-header-names-old-catalog")) catalog_of_header_ = header.catalog;
   if (std::exchange(catalog_of_header_, header.catalog) != header.catalog || usual_header_.empty())

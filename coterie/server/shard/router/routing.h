@@ -11,6 +11,7 @@
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/router_counters.h"
 #include "coterie/server/shard/rehearsal/waiting_room.h"
+#include "coterie/server/shard/room/surveyor.h"
 #include "coterie/server/shard/router/coordinator.h"
 
 namespace coterie::shard {
@@ -60,6 +61,7 @@ class Routing {
   Groups& groups;
   const RouterOptions options;
   Coordinator coordinator;
+  Surveyor surveyor{groups, options.patience};
   RouterCounters counters;
   WaitingRoom waiting_room;
 

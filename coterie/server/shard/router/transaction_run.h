@@ -72,6 +72,9 @@ class TransactionRun final : public Run {
   void commit_in_time(Rehearsed rehearsed);
   Reporting reporting() const;
 
+  bool take_offers(const Attempt::LockResult& result);
+  void restart_for_room(const RoomNeed& need);
+
   void add_collection(Rehearsed& rehearsed);
   void commit(Rehearsed rehearsed);
   void report(const Rehearsed& rehearsed) const;
@@ -114,7 +117,7 @@ class TransactionRun final : public Run {
   Knowledge known_;
   FeedCollection collection_;
   std::map<std::string, uint64_t> seen_;
-  std::map<GroupId, std::string> no_room_;
+  std::map<GroupId, std::string> no_room_;  // of groups below level 13
   bool guards_hold_ = true;
   unsigned lock_rounds_ = 0;
   Duration busy_before_locks_;

@@ -19,7 +19,9 @@ constexpr unsigned widenings_max = 3;
 
 void TransactionRun::begin_attempt() {
   if (routing_.coordinator.catalog() == 0) return restart_after(state::control_group);
+  KnownRoom room = known_.room.for_next_attempt();
   if (!COTERIE_MUTANT("shard-restart-keeps-values")) known_ = {};
+  known_.room = std::move(room);
   known_.whole_groups.clear();
   known_.has_control = false;
   known_.owners_keep_trials = routing_.has(Feature::kept_trials);
@@ -46,6 +48,7 @@ std::map<GroupId, state::Lock> TransactionRun::locks_for(const std::set<std::str
       watched_.empty() && known_.fetched_bytes < fetched_bytes_max(control_state()) / 2;
   for (auto& [group, lock] : locks) {
     lock.db = db_;
+    if (routing_.has(Feature::limits_in_transactions)) lock.room = known_.room.request_to(group);
     lock.fetch_bytes = fetches ? OwnerQueries::small_key_bytes : 0;
     lock.wakes = plan_.blocking;
     std::vector<state::Guard> guards;
@@ -146,7 +149,7 @@ void TransactionRun::on_locked(const std::map<GroupId, std::vector<std::string>>
       feeds_version >
           routing_.groups.local_state(state::control_group)->data().shard->feeds_version)
     return restart_after(state::control_group);
-  on_granted(keys, result);
+  if (take_offers(result)) on_granted(keys, result);
 }
 
 void TransactionRun::on_granted(const std::map<GroupId, std::vector<std::string>>& keys,

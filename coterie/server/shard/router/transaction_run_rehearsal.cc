@@ -77,6 +77,7 @@ void TransactionRun::continue_rehearsal() {
         rehearsed = rehearsal_->guess();
     }
     if (rehearsed.outgrown) return fail(too_large_error("sent", step_bytes_max), true);
+    if (rehearsed.room) return restart_for_room(*rehearsed.room);
     if (rehearsed.is_complete()) return commit_in_time(std::move(rehearsed));
     return needs_locks(rehearsed) ? lock_more(rehearsed) : ask_owners(rehearsed);
   }

@@ -7,6 +7,7 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/text/errors.h"
 
@@ -25,11 +26,14 @@ constexpr std::string_view above_ceiling =
 
 bool checks_at_apply(const StateData& state) { return state.has(Feature::memory_limits); }
 
-bool can_evict(const StateData& state) {
-  return state.settings.maxmemory > 0 && evictable_keys(state) > 0;
+uint64_t bytes_on_node(const StateData& state) {
+  if (state.room == nullptr) return counted_bytes(state);
+  return own_bytes(state) + state.room->shares.node.elsewhere;
 }
 
 uint64_t higher_limit_bytes(const StateData& state) {
+  if (state.room != nullptr && state.room->shares.node.limit > 0)
+    return state.room->shares.node.limit;
   uint64_t ceiling = state.settings.memory_ceiling;
   if (!state.settings.ceiling_is_nominal) ceiling -= std::min(ceiling, credit_bytes(state));
   return std::max(data_limit_bytes(state), ceiling);
@@ -48,7 +52,46 @@ uint64_t hard_limit_bytes(const StateData& state) {
          working_bytes(state);
 }
 
+// The limit that leaves the least room, and what counts against it besides counted_bytes().
+struct NearestLimit {
+  uint64_t bytes = 0, beside = 0;
+  bool is_ceiling = false;
+};
+
+NearestLimit nearest_limit(const StateData& state) {
+  const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
+  const uint64_t limit = data_limit_bytes(state);
+  if (state.room == nullptr || limit == 0) return {limit, 0, limit > maxmemory};
+  const RoomShares& shares = state.room->shares;
+  const auto reserved = static_cast<uint64_t>(state.room->reserved.bytes);
+  const NearestLimit of_node{higher_limit_bytes(state), reserved + shares.node.elsewhere, true};
+  const NearestLimit of_cluster{maxmemory, reserved + shares.memory.elsewhere};
+  return maxmemory == 0 || of_node.bytes + of_cluster.beside < maxmemory + of_node.beside
+             ? of_node
+             : of_cluster;
+}
+
 }  // namespace
+
+bool can_evict(const StateData& state) {
+  return state.settings.maxmemory > 0 &&
+         (evictable_keys(state) > 0 ||
+          (state.room != nullptr && state.room->shares.evictable_elsewhere &&
+           state.settings.policy() != EvictionPolicy::noeviction));
+}
+
+uint64_t own_limit_bytes(const StateData& state) {
+  const NearestLimit limit = nearest_limit(state);
+  return limit.bytes == 0 ? 0 : std::max<uint64_t>(bytes_above(limit.bytes, limit.beside), 1);
+}
+
+uint64_t bytes_to_evict(const StateData& state) {
+  if (state.settings.maxmemory == 0) return 0;
+  const NearestLimit limit = nearest_limit(state);
+  const uint64_t excess = bytes_above(counted_bytes(state) + limit.beside, limit.bytes);
+  if (state.room == nullptr) return excess;
+  return std::min(excess, bytes_above(state.room->shares.evict_until, state.room->evicted));
+}
 
 uint64_t evictable_in(const StateData& state, uint8_t db) {
   const EvictionPolicy policy = state.settings.policy();
@@ -124,54 +167,59 @@ uint64_t working_bytes(const StateData& state) {
 }
 
 uint64_t eviction_mark_bytes(const StateData& state) {
-  if (!can_evict(state)) return UINT64_MAX;
+  // A group's next write may be the one that tells it to evict.
+  if (!can_evict(state) || state.room != nullptr) return UINT64_MAX;
   return higher_limit_bytes(state) + eviction_margin_bytes(state) / 2;
 }
 
 bool awaits_eviction(const StateData& state) {
   return state.settings.maxmemory > 0 && state.has(Feature::postponed_writes) &&
-         counted_bytes(state) > higher_limit_bytes(state) + eviction_margin_bytes(state) &&
+         bytes_on_node(state) > higher_limit_bytes(state) + eviction_margin_bytes(state) &&
          can_evict(state) && !COTERIE_MUTANT("flow-full-cache-refuses");
 }
 
 bool is_out_of_memory(const StateData& state) {
   if (!checks_at_apply(state) || COTERIE_MUTANT("memory-checked-by-leader-only"))
     return state.settings.out_of_memory;
-  const uint64_t limit = data_limit_bytes(state);
-  if (limit == 0) return false;
-  const uint64_t counted = counted_bytes(state);
-  if (counted <= limit) return false;
+  const uint64_t limit = state.room == nullptr ? data_limit_bytes(state) : own_limit_bytes(state);
+  if (limit == 0 || counted_bytes(state) <= limit) return false;
   // While keys can be evicted, the leader's next decision makes room.
-  return !can_evict(state) || counted > hard_limit_bytes(state);
+  return !can_evict(state) || bytes_on_node(state) > hard_limit_bytes(state);
 }
 
 bool has_outgrown(const StateData& state, uint64_t counted_before) {
-  if (!checks_at_apply(state) || !is_out_of_memory(state)) return false;
+  if (!checks_at_apply(state) || !is_out_of_memory(state))
+    return state.room_check != nullptr && !state.room_check->allows_growth(true, 0);
   const uint64_t allowance =
       std::min(std::max(data_limit_bytes(state) / 4, allowance_bytes_least), working_bytes(state));
-  const uint64_t counted = counted_bytes(state);
+  const NearestLimit limit = nearest_limit(state);
+  const uint64_t used = counted_bytes(state) + limit.beside;
+  // A rehearsal's state has only some of the keys that have grown.
+  const auto grown = state.room_check != nullptr ? state.room_check->grown_bytes() : std::nullopt;
+  const uint64_t before =
+      grown ? used - static_cast<uint64_t>(*grown) : counted_before + limit.beside;
   // The second condition ends a series of scripts that are allowed to begin above the limit.
-  return counted > std::max(counted_before, data_limit_bytes(state)) + allowance ||
-         counted > hard_limit_bytes(state);
+  const bool fits = used <= std::max(before, limit.bytes) + allowance &&
+                    bytes_on_node(state) <= hard_limit_bytes(state);
+  return !(state.room_check == nullptr ? fits : state.room_check->allows_growth(fits, 0));
 }
 
 bool has_room_for(const StateData& state, uint64_t bytes) {
-  if (!checks_at_apply(state) || data_limit_bytes(state) == 0) return true;
-  const uint64_t hard_limit = hard_limit_bytes(state);
-  return bytes <= hard_limit - std::min(hard_limit, counted_bytes(state));
+  const bool fits = !checks_at_apply(state) || data_limit_bytes(state) == 0 ||
+                    bytes <= bytes_above(hard_limit_bytes(state), bytes_on_node(state));
+  return state.room_check == nullptr ? fits : state.room_check->allows_growth(fits, bytes);
 }
 
 bool is_out_of_memory_for_names(const StateData& state) { return !has_room_for(state, 1); }
 
 std::string_view out_of_memory_error(const StateData& state) {
-  const bool by_ceiling = state.settings.maxmemory == 0 && state.settings.memory_ceiling > 0;
-  return by_ceiling ? above_ceiling : errors::out_of_memory;
+  return nearest_limit(state).is_ceiling ? above_ceiling : errors::out_of_memory;
 }
 
 MemoryLevel memory_level(const StateData& state) {
   if (is_out_of_memory(state)) return MemoryLevel::full;
-  const uint64_t limit = data_limit_bytes(state);
-  const bool near = limit > 0 && counted_bytes(state) > limit / 5 * 4;
+  const NearestLimit limit = nearest_limit(state);
+  const bool near = limit.bytes > 0 && counted_bytes(state) + limit.beside > limit.bytes / 5 * 4;
   return near && !can_evict(state) ? MemoryLevel::nearly_full : MemoryLevel::ok;
 }
 

@@ -32,11 +32,16 @@ uint64_t counted_bytes(const StateData& state, const Record& record);  // its sh
 uint64_t counted_table_bytes(const StateData& state);
 // The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
 uint64_t data_limit_bytes(const StateData& state);
+// What other groups and reservations leave of the limits (group_room.h). Without shards it is the same.
+uint64_t own_limit_bytes(const StateData& state);
 
 // How many keys the eviction policy may remove, in one database and in all. Only the first number
 // includes the streams of feeds, which are never evicted.
 uint64_t evictable_in(const StateData& state, uint8_t db);
 uint64_t evictable_keys(const StateData& state);
+bool can_evict(const StateData& state);  // here, or in a group that shares the limit
+// What is above maxmemory. A group evicts only the part that a survey has assigned to it.
+uint64_t bytes_to_evict(const StateData& state);
 
 // What one request may use beside the data: for its reply, its messages, a script's heap or a
 // temporary result. A ceiling of 0 means that none is known.

@@ -8,6 +8,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/text/keywords.h"
 #include "coterie/server/state/text/numbers.h"
@@ -46,12 +47,21 @@ std::string refusal_by_growth(const Quota& quota, uint64_t used, uint64_t bytes)
   return bytes > most - std::min(most, used) ? quota_outgrown_error(quota) : std::string();
 }
 
+// In a sharded cluster a verdict may have to wait for news of the other groups.
+std::string checked_verdict(const StateData& state, const Quota& quota, std::string error,
+                            uint64_t bytes, QuotaMargin margin) {
+  const bool waits =
+      state.room_check != nullptr &&
+      !state.room_check->allows_use_of(quota, error.empty(), bytes, margin != QuotaMargin::none);
+  return waits && error.empty() ? quota_outgrown_error(quota) : std::move(error);
+}
+
 // The first error that judge(quota, used bytes) gives for a quota of the key.
 template <class Judge>
 std::string refusal_of_key(const StateData& state, uint8_t db, std::string_view key, Judge judge) {
   std::string error;
   state.quotas->each_of_key(state.keyspace, db, key, [&](const Quota& quota) {
-    if (error.empty()) error = judge(quota, used_bytes(state, quota));
+    if (error.empty()) error = judge(quota, used_bytes(state, quota) + bytes_beside(state, quota));
   });
   return error;
 }
@@ -91,25 +101,6 @@ std::string refusal_of_keys(const StateData& state, const CommandDefinition& com
   return {};
 }
 
-// Redis does not count the commands that move data among those that need memory. They do for a
-// quota that covers the destination and not the source.
-std::string refusal_of_move(const StateData& state, const CommandDefinition& command, uint8_t db,
-                            QuotaArgs args, QuotaMargin margin) {
-  const Record* record = state.keyspace.find(db, KeyPlace(args[0]), state.now_ms);
-  const bool same_key = command.quota == QuotaUse::moved_key;
-  const std::optional<uint8_t> to_db = same_key ? database_named(args[1]) : db;
-  if (record == nullptr || !to_db || COTERIE_MUTANT("quota-ignored-by-moves")) return {};
-  const uint64_t bytes = command.quota == QuotaUse::moved_member
-                             ? args[2].size()
-                             : charged_bytes(state, Keyspace::footprint_of(*record));
-  return refusal_of_key(state, *to_db, args[same_key ? 0 : 1],
-                        [&](const Quota& quota, uint64_t used) {
-                          if (quota.covers(db, args[0])) return std::string();
-                          const std::string error = refusal_by_use(quota, used, margin);
-                          return error.empty() ? refusal_by_growth(quota, used, bytes) : error;
-                        });
-}
-
 // A quota stays with the number of its database.
 std::string refusal_of_swap(const StateData& state, QuotaArgs args) {
   const auto first = database_named(args[0]), second = database_named(args[1]);
@@ -133,19 +124,52 @@ std::string quota_refusal(const StateData& state, const CommandDefinition& comma
     uint64_t bytes = 0;
     for (const std::string_view arg : args) bytes += arg.size();
     return refusal_of_keys(state, command, db, args, [&](const Quota& quota, uint64_t used) {
-      const std::string error = refusal_by_use(quota, used, margin);
-      return error.empty() ? refusal_by_growth(quota, 0, bytes) : error;
+      std::string error = refusal_by_use(quota, used, margin);
+      if (error.empty()) error = refusal_by_growth(quota, 0, bytes);
+      return checked_verdict(state, quota, std::move(error), 0, margin);
     });
   }
   if (command.quota == QuotaUse::written_keys || command.quota == QuotaUse::read_keys) return {};
   if (command.quota == QuotaUse::swapped_databases) return refusal_of_swap(state, args);
-  return refusal_of_move(state, command, db, args, margin);
+  const Record* record = state.keyspace.find(db, KeyPlace(args[0]), state.now_ms);
+  if (record == nullptr) return {};
+  return quota_refusal_of_move(state, command, db, args,
+                               charged_bytes(state, Keyspace::footprint_of(*record)), margin);
+}
+
+// Redis does not count the commands that move data among those that need memory. They do for a
+// quota that covers the destination and not the source.
+std::string quota_refusal_of_move(const StateData& state, const CommandDefinition& command,
+                                  uint8_t db, QuotaArgs args, uint64_t source_bytes,
+                                  QuotaMargin margin) {
+  const bool same_key = command.quota == QuotaUse::moved_key;
+  const std::optional<uint8_t> to_db = same_key ? database_named(args[1]) : db;
+  if (!to_db || COTERIE_MUTANT("quota-ignored-by-moves")) return {};
+  const uint64_t bytes = command.quota == QuotaUse::moved_member ? args[2].size() : source_bytes;
+  return refusal_of_key(state, *to_db, args[same_key ? 0 : 1],
+                        [&](const Quota& quota, uint64_t used) {
+                          if (quota.covers(db, args[0])) return std::string();
+                          std::string error = refusal_by_use(quota, used, margin);
+                          if (error.empty()) error = refusal_by_growth(quota, used, bytes);
+                          return checked_verdict(state, quota, std::move(error), 0, margin);
+                        });
+}
+
+std::string quota_refusal_of_swap(const StateData& state, const RoomUse& growth) {
+  for (const Quota& quota : state.quotas->all) {
+    const int64_t bytes = growth.of_quota(quota.name);
+    const uint64_t used = used_bytes(state, quota) + bytes_beside(state, quota);
+    if (bytes > 0 && used + static_cast<uint64_t>(bytes) > quota.bytes_max)
+      return checked_verdict(state, quota, quota_outgrown_error(quota), 0, QuotaMargin::none);
+  }
+  return {};
 }
 
 std::string quota_refusal_of_growth(const StateData& state, const CommandDefinition& command,
                                     uint8_t db, QuotaArgs args, uint64_t bytes) {
   return refusal_of_keys(state, command, db, args, [&](const Quota& quota, uint64_t used) {
-    return refusal_by_growth(quota, used, bytes);
+    return checked_verdict(state, quota, refusal_by_growth(quota, used, bytes), bytes,
+                           QuotaMargin::allowance);
   });
 }
 

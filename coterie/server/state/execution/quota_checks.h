@@ -15,6 +15,7 @@
 
 namespace coterie::state {
 
+struct RoomUse;
 struct StateData;
 
 // `allowance`: a transaction or script has begun, and may finish beyond the quota.
@@ -27,5 +28,12 @@ std::string quota_refusal(const StateData& state, const CommandDefinition& comma
 std::string quota_refusal_of_growth(const StateData& state, const CommandDefinition& command,
                                     uint8_t db, std::span<const std::string_view> args,
                                     uint64_t bytes);
+
+// Two parts of quota_refusal(), for a rehearsal whose state lacks the keys: RENAME and its like with a
+// source of this size, and a SWAPDB that would change the use of the quotas by `growth`.
+std::string quota_refusal_of_move(const StateData& state, const CommandDefinition& command,
+                                  uint8_t db, std::span<const std::string_view> args,
+                                  uint64_t source_bytes, QuotaMargin margin);
+std::string quota_refusal_of_swap(const StateData& state, const RoomUse& growth);
 
 }  // namespace coterie::state

@@ -53,8 +53,9 @@ enum class FrameKind : uint8_t {
   shard = 100,          // the group's slots, its locks, and the map of the control group
   slot_import = 101,    // slots that are arriving from another group
   prefixes = 105,       // the prefix rules, if there have ever been any
-  offer = 110,          // the offer that the waiter in the next frame has
-  end = 255,            // u64 bytes before this frame, u32 CRC32C of them; the last frame
+  room = 106,   // the group's shares of the limits on memory, and what transactions have reserved
+  offer = 110,  // the offer that the waiter in the next frame has
+  end = 255,    // u64 bytes before this frame, u32 CRC32C of them; the last frame
 };
 
 inline constexpr size_t frame_size_bytes = 4;

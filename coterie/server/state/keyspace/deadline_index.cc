@@ -74,6 +74,30 @@ uint64_t DeadlineIndex::passed(int64_t now_ms) const {
   return count;
 }
 
+auto DeadlineIndex::first_from(int64_t deadline_ms, std::string_view key) const
+    -> std::optional<Entry> {
+  const auto order = [](const auto& one) { return std::pair(one.deadline_ms, one.record->key()); };
+  std::optional<Entry> first;
+  const auto search = [&](const Tree& tree) {
+    uint64_t low = 0;
+    for (uint64_t high = tree.size(); low < high;) {
+      const uint64_t middle = low + (high - low) / 2;
+      if (order(entry_at(tree, middle)) < std::pair(deadline_ms, key)) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    if (low == tree.size()) return;
+    const Probe found = entry_at(tree, low);
+    if (!first || order(found) < order(*first)) first = Entry{found.deadline_ms, found.record};
+  };
+  search(common_);
+  if (apart_ == nullptr) return first;
+  for (const auto& [slot, own] : apart_->trees) search(own);
+  return first;
+}
+
 const Record& DeadlineIndex::at(uint64_t rank) const {
   if (rank < common_.size()) return **common_.at(rank);
   rank -= common_.size();

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "coterie/server/state/containers/cow_tree.h"
@@ -38,6 +39,12 @@ class DeadlineIndex {
   int64_t first_ms() const { return Traits::deadline_of(common_.place_at(0)); }  // likewise
   uint64_t size() const { return passed(INT64_MAX); }
   uint64_t passed(int64_t now_ms) const;  // how many deadlines are not after now
+  struct Entry {
+    int64_t deadline_ms = 0;
+    const Record* record = nullptr;
+  };
+  // The first that is not before this deadline and key.
+  std::optional<Entry> first_from(int64_t deadline_ms, std::string_view key) const;
   // For drawing a key at random. REQUIRES: rank < size()
   const Record& at(uint64_t rank) const;
 

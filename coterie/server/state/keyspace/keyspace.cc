@@ -439,6 +439,26 @@ uint64_t Keyspace::ExpiringHashes::emptied(int64_t now_ms) const {
          by_last_field_and_key.passed(now_ms);
 }
 
+auto Keyspace::remove_due(uint8_t db, std::string_view key, int64_t now_ms, uint64_t& most,
+                          Revision& revision) -> Loss {
+  const KeyPlace place(key);
+  Record* record = find_for_write(db, place, INT64_MIN);
+  COTERIE_ASSERT(record != nullptr);
+  if (record->expired(now_ms)) {
+    const Loss loss = record->deadline_ms() <= now_ms ? Loss::expired_key : Loss::all_fields;
+    erase(db, place, now_ms);
+    --most;
+    return loss;
+  }
+  const Footprint bytes_before = footprint_of(*record);
+  forget_fields(db, *record);
+  most -= record->value.hash().remove_expired(now_ms, most);
+  record->revision = revision = revision.next();
+  note_fields(db, *record);
+  update_size(db, *record, bytes_before);
+  return Loss::some_fields;
+}
+
 void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
                                      const Lost& on_loss, const Removed& before_loss) {
   for (uint8_t db = 0; db < databases; ++db) {
@@ -446,23 +466,8 @@ void Keyspace::remove_expired_fields(int64_t now_ms, uint64_t most, Revision& re
       const DeadlineIndex& due = databases_[db].hashes.next_due();
       if (due.empty() || due.first_ms() > now_ms) break;
       const Bytes key(due.first().key());
-      const KeyPlace place(key.view());
       if (before_loss) before_loss(db, key.view());
-      Record* record = find_for_write(db, place, INT64_MIN);
-      COTERIE_ASSERT(record != nullptr);
-      Loss loss = Loss::some_fields;
-      if (record->expired(now_ms)) {
-        loss = record->deadline_ms() <= now_ms ? Loss::expired_key : Loss::all_fields;
-        erase(db, place, now_ms);
-        --most;
-      } else {
-        const Footprint bytes_before = footprint_of(*record);
-        forget_fields(db, *record);
-        most -= record->value.hash().remove_expired(now_ms, most);
-        record->revision = revision = revision.next();
-        note_fields(db, *record);
-        update_size(db, *record, bytes_before);
-      }
+      const Loss loss = remove_due(db, key.view(), now_ms, most, revision);
       if (on_loss) on_loss(db, key.view(), loss);
     }
   }

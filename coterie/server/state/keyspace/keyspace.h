@@ -178,6 +178,14 @@ class Keyspace {
   using Lost = std::function<void(uint8_t db, std::string_view key, Loss)>;
   void remove_expired_fields(int64_t now_ms, uint64_t most, Revision& revision,
                              const Lost& on_loss = {}, const Removed& before_loss = {});
+  // For removing in another order: the indexes of all that falls due, and the removal of what is due of one
+  // key, which lowers `most`. REQUIRES: something is, and most > 0
+  std::array<const DeadlineIndex*, 3> due_indexes(uint8_t db) const {
+    const Database& own = databases_[db];
+    return {&own.deadlines, &own.hashes.by_only_time, &own.hashes.by_first_field};
+  }
+  Loss remove_due(uint8_t db, std::string_view key, int64_t now_ms, uint64_t& most,
+                  Revision& revision);
   int64_t next_deadline_ms() const;  // of any record or field, no_deadline: none
 
   uint64_t size(uint8_t db, int64_t now_ms) const;      // without the expired

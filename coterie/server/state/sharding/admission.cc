@@ -55,8 +55,9 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
                                            const CommandDefinition& command,
                                            const CommandView& request,
                                            std::span<const std::string_view> args) {
-  if (command.number == number::rehearse || command.number == number::read_part ||
-      command.number == number::trial || command.number == probe_group_number)
+  if (command.number == number::rehearse || command.number == number::room_report ||
+      command.number == number::read_part || command.number == number::trial ||
+      command.number == probe_group_number)
     return std::nullopt;
   Scope scope;
   scope.assign(table, command, args);

@@ -13,6 +13,7 @@
 
 #include "coterie/base/ids.h"
 #include "coterie/base/reply.h"
+#include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/format/batch.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
@@ -29,6 +30,7 @@ inline constexpr uint16_t key_usage = 1803;
 inline constexpr uint16_t read_part = 1835;  // a read. Args: a ReadPart (read_part.h)
 // As `rehearse`, but the leader answers without confirming that it still leads.
 inline constexpr uint16_t trial = 1840;
+inline constexpr uint16_t room_report = 1845;  // likewise, without arguments: room_report.h
 }  // namespace number
 
 // --- Commands of clients.
@@ -42,6 +44,7 @@ struct RoutedHeader {
   std::vector<std::string> scripts = {};
   bool scripts_complete = false;
   std::optional<int64_t> deadline_ms = {};  // of a blocking command that has waited before
+  bool surveyed = false;  // the groups have been surveyed since its first command arrived
 };
 
 // For observers and tracking, each command of a routed request has the request's number with its own
@@ -57,7 +60,8 @@ enum class Refusal : uint8_t {
   behind,        // the group needs the catalog
   needs_script,  // the group lacks a script that EVALSHA names
   unrouted,  // it came straight to the control group, from a node that did not know of the shards
-  interrupted,  // it was waiting (BLPOP) when one of its keys was locked or moved
+  interrupted,   // it was waiting (BLPOP) when one of its keys was locked or moved
+  needs_survey,  // it is in doubt whether there is room for it (room_check.h)
 };
 
 struct RoutedOutcome {
@@ -124,6 +128,25 @@ struct WaitingEntries {
   uint64_t clock = 0;  // of the newest
 };
 
+// From level 13 on a transaction asks for room with its locks (reservations.h).
+struct RoomRequest {
+  RoomUse reserve = {};
+  bool surveyed = false;            // as in RoutedHeader
+  RoomUse reserved_elsewhere = {};  // by this transaction
+
+  bool operator==(const RoomRequest&) const = default;
+};
+// Unless it is granted, nothing is reserved and the other fields are empty. What it says is used includes
+// the other groups, and the reservations of other transactions.
+struct RoomOffer {
+  enum class Outcome : uint8_t { granted, needs_survey, refused };
+  Outcome outcome = Outcome::granted;
+  uint64_t allowed = 0;  // beyond what is reserved, for all locks of the transaction in this group
+  RoomUse used = {};     // of maxmemory and of the quotas
+  uint64_t ceiling = 0, node_limit = 0, node_used = 0;
+  bool can_evict = false;
+};
+
 // Takes locks, and reads what they protect. The answer is Locked.
 struct Lock {
   TransactionId id;
@@ -146,6 +169,7 @@ struct Lock {
   std::optional<FeedName> collects = {};  // its outbox is sent back
   uint64_t clock = 0;                     // the group's clock for feeds is raised to this
   bool shared = false;                    // it only keeps writers away, and nothing is sent back
+  std::optional<RoomRequest> room = {};
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -181,6 +205,7 @@ struct Locked {
   OfferedEntries offered = {};
   // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
   uint64_t prefix_rules = 0;
+  Payload room = {};  // the answer RoomOffer, if the Lock has asked for room. It replaces `no_room`
 
   static constexpr size_t wire_fields_min = 14;
 };
@@ -361,6 +386,13 @@ struct Crossed {
   bool too_large = false;
 };
 
+// What a tried step does to memory. Whether the limits allow that is up to the coordinator.
+struct TrialGrowth {
+  RoomUse growth = {};
+  uint64_t asked_bytes = 0;  // of Execution::may_grow()
+  bool over_budget = false;  // it has failed for that
+};
+
 // A read for a transaction that holds its locks. The answer is Rehearsed.
 struct Rehearse {
   TransactionId id;
@@ -379,12 +411,15 @@ struct Rehearse {
   uint32_t certain = 0;  // the later steps rest on guesses
   uint32_t needed = 0;   // not 0: later steps are left out once the replies are large
   std::vector<Crossing> crossings = {};  // by their positions
+  // For the growth by these steps. Without it, a step that finds no room fails the whole read.
+  std::optional<uint64_t> budget = {};
 };
 struct Rehearsed {
   bool holds_locks = false;  // false: not on this replica, or not any more
   Fetched fetched = {};
   std::vector<Payload> replies = {};  // one for each step
   std::vector<WaitingEntries> outboxes = {};
+  std::vector<TrialGrowth> growth = {};  // one for each reply, if there is a budget
 };
 
 // Waits until one of the guarded keys has changed by a push, or has moved: for a blocking command whose
@@ -437,8 +472,13 @@ struct Retire {
   GroupId group;
 };
 
+// From level 13 on. The answer is 1, or 0 if the group has shares from a later survey.
+struct SetShares {
+  RoomShares shares;
+};
+
 using Operation = std::variant<Lock, Commit, Abort, Finish, Forget, Await, SetCatalog, SetMap,
-                               BeginImport, ImportRecords, CancelImport, Retire>;
+                               BeginImport, ImportRecords, CancelImport, Retire, SetShares>;
 
 // --- Encodings. Those of answers begin with a byte that begins no other reply.
 

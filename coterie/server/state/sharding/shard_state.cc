@@ -6,6 +6,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 
 namespace coterie::state {
@@ -85,6 +86,20 @@ bool read_outbox(ShardState& shard, snapshot::FrameReader& in) {
   return true;
 }
 
+void share_by_need(StateData& state) {
+  ShardState& shard = shard_for_write(state);
+  state.settings.out_of_memory = false;
+  if (shard.map == nullptr)
+    state.settings.maxmemory = static_cast<int64_t>(shard.maxmemory_of_cluster);
+  if (shard.map != nullptr && shard.owned.none()) {
+    state.room = nullptr;
+    shard.reservations.clear();
+    shard.sweep = {};
+  } else if (state.room == nullptr) {
+    state.room = std::make_shared<GroupRoom>();
+  }
+}
+
 }  // namespace
 
 ShardState& shard_for_write(StateData& state) {
@@ -104,6 +119,7 @@ int64_t removal_time_ms(const StateData& state) {
 }
 
 void share_maxmemory(StateData& state) {
+  if (state.has(Feature::memory_by_need)) return share_by_need(state);
   const ShardState& shard = *state.shard;
   if (shard.map != nullptr) return;  // CONFIG GET reads the control group's setting
   const uint64_t total = shard.maxmemory_of_cluster, owned = shard.owned.count();
@@ -121,6 +137,7 @@ void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
     frame.put_bytes(bytes.view());
     frame.end();
   });
+  write_room(state, frame);
 }
 
 bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
@@ -159,6 +176,7 @@ bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
 void add_shard_state_to(Digest& digest, const StateData& state) {
   if (state.shard == nullptr) return;
   visit_stored_forms(*state.shard, [&](const Payload& bytes) { digest.add(bytes.view()); });
+  add_room_to(digest, state);
   add_imports_to(digest, state);
 }
 

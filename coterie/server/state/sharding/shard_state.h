@@ -21,6 +21,20 @@ class FrameWriter;
 
 struct SlotImports;  // slot_import.h
 
+// Of one transaction (reservations.h).
+struct Reservation {
+  RoomUse reserved = {};
+  uint64_t allowed = 0;
+};
+
+// Where the sweep goes on (expiry_sweep.h).
+struct ExpirySweep {
+  int64_t deadline_ms = 0;
+  uint8_t index = 0;
+  std::string key = {};
+  int64_t restart_at_ms = 0;  // steady time
+};
+
 struct ShardState {
   GroupId group;
   SlotSet owned;
@@ -28,7 +42,7 @@ struct ShardState {
   // groups have those of their copy.
   uint64_t catalog_version = 0;
   uint64_t script_flushes = 0;
-  uint64_t maxmemory_of_cluster = 0;  // the group's own setting is its share of this
+  uint64_t maxmemory_of_cluster = 0;  // see share_maxmemory()
   uint64_t data_groups = 0;           // of the cluster, when slots last came or went
   uint64_t epoch = 0;                 // see Abort
   // When slots last arrived. Of their keys it is not known which came and went before.
@@ -44,6 +58,8 @@ struct ShardState {
   std::map<FeedName, FeedOutbox> outboxes;
   // Only the control group has them. Those of ended views stay until the next one is opened.
   std::map<std::string, std::vector<ViewShare>, std::less<>> view_shares;
+  std::map<TransactionId, Reservation> reservations;  // both are stored with the GroupRoom
+  ExpirySweep sweep;
 };
 
 // Copies it first if a copy of the state shares it. REQUIRES: state.shard != nullptr
@@ -64,8 +80,8 @@ const std::vector<ViewShare>* shares_of_view(const StateData& state, std::string
 inline constexpr char cursor_of_share = '@';
 // Up to this time expired keys may be removed. Later ones must stay for the holders of locks.
 int64_t removal_time_ms(const StateData& state);
-// Gives the group its share of maxmemory: by its slots, but no less than an equal share, because a few
-// slots may hold much. Due after its slots or the setting have changed.
+// From level 13 on, gives the group the whole maxmemory and a GroupRoom. Below that it gets a fixed share:
+// by its slots, but no less than an equal one. Due after its slots, the setting or the level have changed.
 void share_maxmemory(StateData& state);
 
 // For snapshots and digests (docs/formats/shards.md).

@@ -21,6 +21,7 @@
 #include "coterie/server/state/format/snapshot_format.h"
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 
@@ -227,6 +228,9 @@ Result<void> SnapshotLoader::Impl::take(FrameKind kind, FrameReader& in) {
       if (read_views(state, in)) return {};
       return tl::unexpected(malformed("an impossible view"));
     case FrameKind::prefixes:
+    case FrameKind::room:
+      if (read_room(state, in)) return {};
+      return tl::unexpected(malformed("impossible shares of memory"));
     case FrameKind::shard:
     case FrameKind::slot_import:
       return take_slots(kind, in);

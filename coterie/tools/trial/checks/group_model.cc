@@ -62,8 +62,8 @@ void GroupModel::follow(const state::Operation& operation) {
 }
 
 std::vector<Payload> GroupModel::replies_to(std::vector<state::Step> steps) const {
-  const Payload request =
-      state::encode(state::Rehearse{.id = transaction_, .steps = std::move(steps)});
+  const Payload request = state::encode(
+      state::Rehearse{.id = transaction_, .steps = std::move(steps), .budget = UINT64_MAX / 2});
   const std::string_view argument = request.view();
   const Reply reply =
       state_.read(*state::command_by_number(state::number::rehearse), 0, {&argument, 1});

@@ -1,0 +1,65 @@
+// Keeps the groups' shares of the cluster's limits up to date (state/data/group_room.h). A survey reads a
+// report from every group, plans the shares, and writes those that have changed to the groups' logs.
+//
+// Any node may survey at any time, so neither the control group nor any other is needed for it. A node does
+// so for a request that is in doubt, and ahead of need for the groups that it leads.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/room/share_plan.h"
+
+namespace coterie::shard {
+
+class Surveyor {
+ public:
+  // `patience`: how long a survey waits for a group. `groups` outlives it, and calls nothing afterwards.
+  Surveyor(Groups& groups, Duration patience) : groups_(groups), patience_(patience) {}
+
+  // Calls `done` with OK in a later turn, after a survey that begins after this call.
+  void survey(Done done) { waiting_for_next_.push_back(std::move(done)); }
+  // Before and after the lanes have their turn. Both REQUIRE: groups.map()
+  void turn(Instant now);
+  void begin_if_due(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  enum class Stage : uint8_t { idle, reading, reading_again, writing };
+  // A group that this node leads.
+  struct Led {
+    Index applied;
+    uint64_t based_on = 0;
+    Instant shared_at = {};  // when it last got shares
+    SurveyNeed need = SurveyNeed::none;
+  };
+
+  void watch_led_groups(Instant now);
+  void enter(Stage stage, Instant now);
+  void read_reports();
+  void write_shares();
+  bool has_new_claim() const;
+  Survey collect();
+  void remember(GroupId group, std::optional<state::RoomReport> report);
+
+  Groups& groups_;
+  const Duration patience_;
+  Stage stage_ = Stage::idle;
+  Instant stage_ends_at_ = Instant::never();
+  std::vector<Done> waiting_, waiting_for_next_;
+  std::map<GroupId, state::RoomReport> reports_;  // the newest of each group
+  std::map<GroupId, uint64_t> known_claims_;      // when the reading began
+  // A group whose call has outlasted its stage is not asked again until that call has ended.
+  std::set<GroupId> called_, awaited_, answered_;
+  std::map<GroupId, Led> led_;
+  uint64_t map_version_ = 0;  // of the last survey
+  Instant ended_at_ = {};     // likewise
+  Instant watch_at_ = {};
+  bool watch_is_owed_ = false;
+  Instant due_at_ = Instant::never();
+};
+
+}  // namespace coterie::shard

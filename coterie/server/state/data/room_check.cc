@@ -1,0 +1,97 @@
+// See room_check.h.
+#include "coterie/server/state/data/room_check.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/quotas.h"
+
+namespace coterie::state {
+
+RoomCheck::RoomCheck(StateData& state, Options options)
+    : state_(state),
+      outer_(std::exchange(state.room_check, state.room != nullptr ? this : nullptr)),
+      options_(options),
+      began_bytes_(own_bytes(state)) {}
+
+RoomCheck::~RoomCheck() { state_.room_check = outer_; }
+
+bool RoomCheck::doubt() {
+  in_doubt_ |= may_repeat_;
+  return false;
+}
+
+void RoomCheck::rebase(uint64_t budget, int64_t grown_bytes) {
+  began_bytes_ = own_bytes(state_);
+  grown_bytes_ = grown_bytes;
+  options_.budget = budget;
+}
+
+bool RoomCheck::admits(bool may_add_data, uint64_t request_bytes) {
+  if (state_.room == nullptr || !may_add_data) return true;
+  if (awaits_eviction(state_)) return doubt();
+  const bool is_full = is_out_of_memory(state_);
+  if (is_full && !options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news")) return doubt();
+  if (options_.budget || COTERIE_MUTANT("shard-grants-ignored")) return true;
+  const RoomShares& shares = state_.room->shares;
+  if (std::cmp_not_equal(shares.memory.limit, state_.settings.maxmemory)) return doubt();
+  const uint64_t own = own_bytes(state_);
+  const auto is_used_up = [&](const RoomShare& share) {
+    return share.limit > 0 && own > share.grant;
+  };
+  // In a cache, other writers could use up every new grant first.
+  const bool has_waited = options_.surveyed && can_evict(state_);
+  if (is_used_up(shares.node) || (is_used_up(shares.memory) && !has_waited)) return doubt();
+  // A transaction cannot wait half way, so it asks now for what its arguments may take.
+  if (!is_full) allows_growth(true, 2 * request_bytes);
+  return !in_doubt_;
+}
+
+bool RoomCheck::allows_growth(bool fits, uint64_t bytes) {
+  asked_bytes_ = bytes;
+  if (!fits && !options_.only_budget) return !options_.surveyed && doubt();
+  const RoomShares& shares = state_.room->shares;
+  const uint64_t own = own_bytes(state_), after = own + bytes;
+  if (options_.budget) {
+    const bool is_within = bytes <= bytes_above(began_bytes_ + *options_.budget, own);
+    overrun_ |= !is_within;
+    return is_within;
+  }
+  const uint64_t slack = may_repeat_ ? shares.slack : working_bytes(state_);
+  if (shares.node.limit == 0 || after <= shares.node.grant + slack ||
+      COTERIE_MUTANT("shard-grows-without-claim"))
+    return true;
+  has_used_claim_ = true;
+  if (after <= shares.claim_granted) return true;
+  if (options_.surveyed && after <= shares.claim_seen) return false;
+  // A script that has grown so far is likely to go on.
+  const uint64_t grown = bytes_above(own, began_bytes_);
+  wanted_bytes_ = std::max(wanted_bytes_, 2 * grown + bytes);
+  return doubt();
+}
+
+bool RoomCheck::allows_use_of(const Quota& quota, bool fits, uint64_t bytes, bool has_begun) {
+  if (may_repeat_ && !options_.budget && !(has_begun && options_.surveyed) &&
+      !COTERIE_MUTANT("shard-grants-ignored")) {
+    const RoomShare share = share_of_quota(state_.room->shares, quota.name);
+    if (share.limit != quota.bytes_max || own_bytes(state_, quota) + bytes > share.grant)
+      return doubt();
+  }
+  return fits || (!options_.surveyed && !COTERIE_MUTANT("shard-refuses-on-old-news") && doubt());
+}
+
+void RoomCheck::update_claim() {
+  if (!has_used_claim_) return;
+  GroupRoom& room = room_for_write(state_);
+  if (in_doubt_) {
+    // With the slack, for what other requests add before this one is back.
+    room.claim = std::max(room.claim, began_bytes_ + wanted_bytes_ + room.shares.slack);
+    room.claimed_at_ms = state_.steady_ms();
+  } else {
+    room.end_claim();
+  }
+}
+
+}  // namespace coterie::state

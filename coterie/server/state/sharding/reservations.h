@@ -1,0 +1,32 @@
+// The steps of a committed transaction cannot be refused, so their growth is set aside with the
+// transaction's locks, from feature level 13 on.
+//
+// Growth that is known is *reserved*: it counts against every limit as if the data were there. A
+// transaction that is still to be rehearsed gets an *allowance* instead, a small part of the group's
+// grants. That is only a guess, so no command is refused for it.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::state {
+
+struct CommandDefinition;
+
+// For RoomCheck::admits(). Scripts that may write count, and so do commands that hold others.
+bool may_add_data(const CommandDefinition& command, std::span<const std::string_view> args);
+
+// Adds to what the transaction has reserved, without any check. Both do nothing without a GroupRoom.
+void reserve_room(StateData& state, const TransactionId& id, const RoomUse& growth);
+void release_room(StateData& state, const TransactionId& id);
+// For a transaction that is committed.
+void end_claim_of(StateData& state, const TransactionId& id);
+
+// For a Lock that is being granted. REQUIRES: state.room
+RoomOffer offer_room(StateData& state, const Lock& lock, const RoomRequest& request);
+
+}  // namespace coterie::state

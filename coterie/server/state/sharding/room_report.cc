@@ -1,0 +1,119 @@
+// See room_report.h.
+#include "coterie/server/state/sharding/room_report.h"
+
+#include <algorithm>
+
+#include "coterie/base/codec.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/sharding/slot_import.h"
+
+namespace coterie::state {
+
+namespace {
+
+// The request that has made a claim may never come back.
+constexpr int64_t claim_lifetime_ms = 10'000;
+
+struct StoredReservation {
+  TransactionId id;
+  Reservation reservation;
+};
+
+struct StoredRoom {
+  GroupRoom room;
+  ExpirySweep sweep;
+  std::vector<StoredReservation> reservations = {};
+};
+
+Payload stored_room(const StateData& state) {
+  StoredRoom stored{*state.room, state.shard->sweep};
+  stored.reservations.reserve(state.shard->reservations.size());
+  for (const auto& [id, one] : state.shard->reservations) stored.reservations.push_back({id, one});
+  return to_wire(stored);
+}
+
+}  // namespace
+
+const QuotaReport* RoomReport::quota(std::string_view name) const {
+  const auto found = std::partition_point(
+      quotas.begin(), quotas.end(), [&](const auto& one) { return name.compare(one.name) > 0; });
+  return found != quotas.end() && found->name == name ? &*found : nullptr;
+}
+
+RoomReport report_room(const StateData& state) {
+  RoomReport report{.applied = state.applied.value,
+                    .room = *state.room,
+                    .maxmemory = static_cast<uint64_t>(state.settings.maxmemory),
+                    .ceiling = state.settings.memory_ceiling,
+                    .working = working_bytes(state),
+                    .own = own_bytes(state),
+                    .credit = credit_bytes(state),
+                    .arriving = import_footprint(state).heap,
+                    .evictable = state.settings.maxmemory > 0 && evictable_keys(state) > 0};
+  if (state.quotas == nullptr) return report;
+  report.quotas.reserve(state.quotas->all.size());
+  for (const Quota& quota : state.quotas->all) {
+    const uint64_t used = used_bytes(state, quota), own = own_bytes(state, quota);
+    report.quotas.push_back({quota.name, quota.bytes_max, own, own - used,
+                             footprint_of(state.keyspace, quota).heap - used,
+                             is_counted(state.keyspace, quota)});
+  }
+  std::ranges::sort(report.quotas, {}, &QuotaReport::name);
+  return report;
+}
+
+Payload encode(const RoomReport& report) {
+  PayloadBuilder out(512);
+  out.push('@');
+  wire::encode(out, report);
+  return out.take();
+}
+
+std::optional<RoomReport> decode_room_report(const Payload& bytes) {
+  if (!is_shard_answer(bytes)) return std::nullopt;
+  Result<RoomReport> report = from_wire<RoomReport>(bytes.slice(1, bytes.size() - 1));
+  if (!report || report->working == 0) return std::nullopt;  // another kind of answer
+  return *std::move(report);
+}
+
+Reply set_shares(StateData& state, const RoomShares& shares) {
+  if (state.room == nullptr || shares.based_on < state.room->shares.based_on ||
+      shares.based_on > state.applied.value)
+    return reply_integer(0);
+  GroupRoom& room = room_for_write(state);
+  room.shares = shares;
+  if (state.steady_ms() - claim_lifetime_ms > room.claimed_at_ms) room.claim = 0;
+  // Other groups see only the claim, which may have ended since the survey.
+  room.shares.claim_seen = std::min(shares.claim_seen, room.claim);
+  room.shares.claim_granted = std::min(shares.claim_granted, room.claim);
+  return reply_integer(1);
+}
+
+void write_room(const StateData& state, snapshot::FrameWriter& frame) {
+  if (state.room == nullptr || state.shard == nullptr) return;
+  frame.begin(snapshot::FrameKind::room);
+  frame.put_bytes(stored_room(state).view());
+  frame.end();
+}
+
+bool read_room(StateData& state, snapshot::FrameReader& in) {
+  auto stored = from_wire<StoredRoom>(Payload::copy_of(in.get_bytes()));
+  if (!stored || state.shard == nullptr || state.room != nullptr ||
+      !state.has(Feature::memory_by_need))
+    return false;
+  if (COTERIE_MUTANT("shard-snapshot-without-shares")) stored->room.shares = {};
+  state.room = std::make_shared<GroupRoom>(std::move(stored->room));
+  state.shard->sweep = std::move(stored->sweep);
+  for (StoredReservation& one : stored->reservations)
+    state.shard->reservations[one.id] = std::move(one.reservation);
+  return true;
+}
+
+void add_room_to(Digest& digest, const StateData& state) {
+  if (state.room != nullptr) digest.add(stored_room(state).view());
+}
+
+}  // namespace coterie::state

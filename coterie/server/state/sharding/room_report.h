@@ -1,0 +1,66 @@
+// A group's side of a survey: what it tells of its memory, and how it takes its new shares
+// (data/group_room.h). The wire forms are format (docs/formats/room.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coterie/base/digest.h"
+#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/sharding/operations.h"
+
+namespace coterie::state {
+
+namespace snapshot {
+class FrameReader;
+class FrameWriter;
+}  // namespace snapshot
+
+struct QuotaReport {
+  std::string name = {};
+  uint64_t limit = 0;
+  uint64_t own = 0;  // with `reserved`
+  uint64_t reserved = 0;
+  uint64_t credit = 0;
+  bool counted = true;
+};
+
+// A key drawn at random, which stands for so many bytes. Of all groups, the lowest are evicted first.
+struct EvictionSample {
+  int64_t frequency = 0;
+  int64_t time_ms = 0;
+  uint64_t lot = 0;
+  uint64_t bytes = 0;
+};
+
+struct RoomReport {
+  uint64_t applied = 0;
+  GroupRoom room = {};
+  uint64_t maxmemory = 0, ceiling = 0, working = 0;
+  uint64_t own = 0;  // own_bytes()
+  uint64_t credit = 0;
+  uint64_t arriving = 0;  // the keys of slots that it does not own yet
+  bool evictable = false;
+  std::vector<QuotaReport> quotas = {};  // by name
+  SlotRanges owned = {};
+  std::vector<EvictionSample> samples = {};
+
+  const QuotaReport* quota(std::string_view name) const;  // nullptr: it has no such quota
+};
+
+// Without `owned` and `samples`, which take longer. REQUIRES: state.room
+RoomReport report_room(const StateData& state);
+Payload encode(const RoomReport& report);
+std::optional<RoomReport> decode_room_report(const Payload& bytes);
+
+// Takes them unless it has some from a later survey.
+Reply set_shares(StateData& state, const RoomShares& shares);
+
+// For snapshots and digests: the GroupRoom, the reservations, and the sweep of expired keys.
+void write_room(const StateData& state, snapshot::FrameWriter& frame);  // nothing without a room
+bool read_room(StateData& state, snapshot::FrameReader& in);            // false: malformed
+void add_room_to(Digest& digest, const StateData& state);
+
+}  // namespace coterie::state
