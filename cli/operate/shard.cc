@@ -18,6 +18,7 @@
 #include "cli/subcommands.h"
 #include "coterie/base/readable.h"
 #include "coterie/base/written_number.h"
+#include "coterie/server/state/keyspace/prefix_rules.h"
 
 namespace coterie::cli {
 
@@ -29,14 +30,16 @@ constexpr auto shard_silence_max = std::chrono::seconds(60);
 constexpr size_t shown_ranges_bytes_max = 40;
 
 constexpr const char* shard_actions = R"(Actions:
-  list                   the groups, with their slots, nodes and sizes, and the work that is left
+  list                   the groups, with their slots, nodes, sizes and loads; the prefix rules; the work that is left
   add [COUNT]            add groups, and give them their share of the slots; the first add shards the cluster
   remove GROUP           give its slots to the other groups, and drop it
-  rebalance              spread slots, replicas and leaders evenly, as after adding nodes
+  rebalance              spread data, load, replicas and leaders evenly, as after adding nodes
   move FIRST-LAST GROUP  move these slots to that group
   set [GROUP]            change the rules of a group; without one, only --rate and --replace-after
-  pin TAG GROUP          keep the keys with this hash tag in that group
+  pin TAG GROUP          keep the keys with this hash tag or prefix in that group
   unpin TAG              let them move again
+  prefix add PREFIX      keep the keys with this prefix in one slot, as if it were their hash tag
+  prefix drop PREFIX     spread them again
 The work goes on if this command is interrupted. Run it again to go on watching.
 Exit code 1: the cluster has refused, and nothing was changed; or a later change has replaced this one.
 75: the work is not done yet.)";
@@ -120,13 +123,15 @@ Result<void> check_shard_order(ShardOrder& order, const Flags& flags) {
       {"move", {"FIRST-LAST", "GROUP"}},
       {"set", {"[GROUP]"}},
       {"pin", {"TAG", "GROUP"}},
-      {"unpin", {"TAG"}}};
+      {"unpin", {"TAG"}},
+      {"prefix", {"add|drop", "PREFIX"}}};
   const auto form = forms.find(order.action);
   if (form == forms.end()) {
     return fail(
         Fault::invalid,
-        fmt::format("'{}' is not one of list, add, remove, rebalance, move, set, pin and unpin",
-                    readable(order.action)));
+        fmt::format(
+            "'{}' is not one of list, add, remove, rebalance, move, set, pin, unpin and prefix",
+            readable(order.action)));
   }
   if (flags.given("FIRST") && order.operands[0].empty())
     return fail(Fault::invalid,
@@ -152,8 +157,37 @@ Result<void> check_shard_order(ShardOrder& order, const Flags& flags) {
   return {};
 }
 
+std::string prefix_lines(const ShardList& list) {
+  std::string text;
+  for (const ListedPrefix& rule : list.prefixes) {
+    if (rule.state == "waiting")
+      text += fmt::format("The prefix '{}' will have slot {}.\n", rule.prefix, rule.slot);
+    if (rule.state == "active")
+      text += fmt::format("The prefix '{}' has slot {}, in group {}.\n", rule.prefix, rule.slot,
+                          rule.group);
+  }
+  return text;
+}
+
+std::string load_lines(const ShardList& list) {
+  constexpr size_t shown_slots_max = 5;
+  std::string text;
+  for (const ListedGroup& group : list.groups) {
+    if (group.load == 0) continue;
+    text += fmt::format("Group {} has a load of {} a second", group.id, group.load);
+    for (size_t i = 0; i < std::min(group.busy_slots.size(), shown_slots_max); ++i) {
+      const auto [slot, load] = group.busy_slots[i];
+      text +=
+          fmt::format("{} {} ({}%)", i == 0 ? ". Busy slots:" : ",", slot, load * 100 / group.load);
+    }
+    text += ".\n";
+  }
+  return text;
+}
+
 std::string shard_table(const ShardList& list) {
-  if (!list.sharded) return "The cluster is not sharded: `coterie shard add` shards it.\n";
+  if (!list.sharded)
+    return "The cluster is not sharded: `coterie shard add` shards it.\n" + prefix_lines(list);
   std::vector<std::vector<std::string>> rows{
       {"group", "slots", "keys", "data", "leader", "nodes", "copies", "zones", "ranges"}};
   for (const ListedGroup& group : list.groups) {
@@ -177,6 +211,7 @@ std::string shard_table(const ShardList& list) {
       text += fmt::format("{:<{}}", row[i].empty() ? "-" : row[i], widths[i]);
     text += '\n';
   }
+  text += load_lines(list) + prefix_lines(list);
   for (const auto& [tag, group] : list.pins)
     text += fmt::format("{{{}}} is pinned to group {}.\n", tag, group);
   if (list.rate != 0)
@@ -235,8 +270,24 @@ bool has_even_slots(const ShardList& list, uint64_t pins) {
   return most <= least + 1 + pins;
 }
 
+bool has_planned_slots(const ShardList& list, const ShardPlan& plan, uint64_t pins) {
+  return has_even_slots(list, pins) ||
+         std::ranges::all_of(list.groups, [&](const ListedGroup& group) {
+           return std::ranges::count(plan.planned, std::pair(group.id, group.slot_count)) > 0;
+         });
+}
+
+std::string prefix_step(const node::ShardChange& change, bool is_sharded) {
+  const std::string keys = fmt::format("the keys with the prefix '{}'", readable(change.tag));
+  const char* when = is_sharded ? "" : " when the cluster is sharded";
+  if (change.kind == node::ShardChange::Kind::drop_prefix)
+    return fmt::format("spread {} over all slots{}", keys, when);
+  return fmt::format("gather {} in slot {}{}", keys, state::key_slot(change.tag), when);
+}
+
 // A later change replaces the plan, so a map that is settled may not be the one that was asked for.
-bool is_as_asked(const node::ShardChange& change, const ShardList& before, const ShardList& after) {
+bool is_as_asked(const node::ShardChange& change, const ShardPlan& plan, const ShardList& before,
+                 const ShardList& after) {
   using enum node::ShardChange::Kind;
   const auto group = std::ranges::find(after.groups, change.group.value, &ListedGroup::id);
   const bool has_group = group != after.groups.end();
@@ -246,7 +297,7 @@ bool is_as_asked(const node::ShardChange& change, const ShardList& before, const
     case add:
       return after.count(change.pinned_only.value_or(false)) >= change.count;
     case rebalance:
-      return has_even_slots(after, before.pins.size() + after.pins.size());
+      return has_planned_slots(after, plan, before.pins.size() + after.pins.size());
     case move:
       return has_group && group->has_slots(change.slots.first, change.slots.last);
     case set:
@@ -257,6 +308,12 @@ bool is_as_asked(const node::ShardChange& change, const ShardList& before, const
       return pinned != after.pins.end() && pinned->second == change.group.value;
     case unpin:
       return pinned == after.pins.end();
+    case add_prefix:
+    case drop_prefix:
+      // Without a map there is no version to wait for, so the list may be older than the change.
+      return !after.sharded ||
+             std::ranges::count(after.prefixes, readable(change.tag, 4 * state::prefix_bytes_max),
+                                &ListedPrefix::prefix) == (change.kind == add_prefix ? 1 : 0);
     default:
       return true;  // a removal cannot be cancelled
   }
@@ -288,17 +345,20 @@ Result<void> carry_out_shard_order(const ShardLink& link, const ShardOrder& orde
     plan.steps.insert(plan.steps.begin(),
                       fmt::format("drop group {} and all its keys", change.group.value));
   }
+  if (order.action == "prefix" && plan.changed)
+    plan.steps.push_back(prefix_step(change, before.sharded));
   const bool waits = !order.dry_run && !order.no_wait;
   if (!json) {
     for (const std::string& step : plan.steps)
       fmt::print("{}{}\n", order.dry_run ? "would " : "", step);
     if (plan.steps.empty())
       fmt::print("{}\n", plan.changed ? "nothing has to move" : "the cluster is already as asked");
+    for (const std::string& reason : plan.reasons) fmt::print("  {}\n", reason);
     std::fflush(stdout);
   }
   if (waits) {
     COTERIE_TRY(after, await_settled_shards(link, order, plan.version));
-    if (!is_as_asked(change, before, after)) {
+    if (!is_as_asked(change, plan, before, after)) {
       return fail(Fault::refused,
                   "a later change has replaced this one: `coterie shard list` shows the result");
     }
@@ -314,8 +374,8 @@ int manage_shards(Arguments arguments) {
   ShardOrder order;
   Flags flags(shard_command,
               "Spreads the keys of a cluster over several groups of nodes, while it serves.");
-  flags.argument("ACTION", order.action, "list, add, remove, rebalance, move, set, pin or unpin",
-                 true);
+  flags.argument("ACTION", order.action,
+                 "list, add, remove, rebalance, move, set, pin, unpin or prefix", true);
   flags.argument("FIRST", order.operands[0], "see the actions below", false);
   flags.argument("SECOND", order.operands[1], "likewise", false);
   const ClusterFlags cluster(flags, ClusterFlags::Use::administration);

@@ -17,7 +17,7 @@ namespace {
 
 constexpr Duration shard_retry_patience = seconds(3);  // an election is over by then
 
-// These four throw for a reply of another form.
+// These throw for a reply of another form.
 uint64_t shard_count(const boost::json::value& value) {
   return value.is_null() ? 0 : value.to_number<uint64_t>();
 }
@@ -32,6 +32,23 @@ auto shard_array(const boost::json::value& array, Read read) {
   return items;
 }
 
+// An older server lacks some arrays.
+template <class Read>
+auto newer_shard_array(const boost::json::value& json, const char* name, Read read) {
+  return shard_array(json.as_object().contains(name) ? json.at(name) : boost::json::array(), read);
+}
+
+auto shard_counts(const char* first, const char* second) {
+  return [=](const boost::json::value& json) {
+    return std::pair(shard_count(json.at(first)), shard_count(json.at(second)));
+  };
+}
+
+ListedPrefix listed_prefix(const boost::json::value& json) {
+  return {shard_text(json.at("prefix")), shard_text(json.at("state")), shard_count(json.at("slot")),
+          shard_count(json.at("group"))};
+}
+
 ListedGroup listed_group(const boost::json::value& json) {
   return {shard_count(json.at("id")),
           shard_count(json.at("leader")),
@@ -43,7 +60,9 @@ ListedGroup listed_group(const boost::json::value& json) {
           shard_array(json.at("members"), shard_count),
           shard_array(json.at("zones"), shard_text),
           json.at("pinned_only").as_bool(),
-          json.at("leaving").as_bool()};
+          json.at("leaving").as_bool(),
+          json.as_object().contains("load") ? shard_count(json.at("load")) : 0,
+          newer_shard_array(json, "busy_slots", shard_counts("slot", "load"))};
 }
 
 std::string planned_group_step(const boost::json::value& json) {
@@ -87,7 +106,8 @@ Result<ShardList> parse_shard_list(const std::string& text) {
                      shard_array(json.at("pins"), pin),
                      shard_text(json.at("cause")),
                      shard_array(json.at("pending"), shard_text),
-                     shard_array(json.at("problems"), shard_text)};
+                     shard_array(json.at("problems"), shard_text),
+                     newer_shard_array(json, "prefixes", listed_prefix)};
   } catch (const std::exception&) {
     return malformed_shard_reply();
   }
@@ -152,8 +172,12 @@ Result<ShardPlan> ShardLink::change(const std::vector<std::string>& words) const
   COTERIE_TRY(text, ask(words, shard_retry_patience));
   try {
     const boost::json::value json = boost::json::parse(text);
-    ShardPlan plan{text, json.at("changed").as_bool(), shard_count(json.at("version")),
-                   shard_array(json.at("groups"), planned_group_step)};
+    ShardPlan plan{text,
+                   json.at("changed").as_bool(),
+                   shard_count(json.at("version")),
+                   shard_array(json.at("groups"), planned_group_step),
+                   newer_shard_array(json, "reasons", shard_text),
+                   newer_shard_array(json, "planned", shard_counts("id", "slot_count"))};
     const std::vector<std::string> moves = shard_array(json.at("moves"), planned_move_step);
     plan.steps.insert(plan.steps.end(), moves.begin(), moves.end());
     return plan;

@@ -18,8 +18,15 @@ struct ListedGroup {
   std::vector<uint64_t> members;
   std::vector<std::string> zones;
   bool pinned_only = false, leaving = false;
+  uint64_t load = 0;
+  std::vector<std::pair<uint64_t, uint64_t>> busy_slots;  // slot and load
 
   bool has_slots(uint64_t first, uint64_t last) const;
+};
+
+struct ListedPrefix {
+  std::string prefix, state;
+  uint64_t slot = 0, group = 0;
 };
 
 struct ShardList {
@@ -30,6 +37,7 @@ struct ShardList {
   std::vector<std::pair<std::string, uint64_t>> pins;  // tag and group
   std::string cause;
   std::vector<std::string> pending, problems;
+  std::vector<ListedPrefix> prefixes;
 
   // Of the groups that stay, those that hold only pinned tags, or the others.
   uint64_t count(bool pinned_only) const;
@@ -42,6 +50,9 @@ struct ShardPlan {
   bool changed = false;
   uint64_t version = 0;
   std::vector<std::string> steps;  // each in a few words, beginning with a verb
+  std::vector<std::string> reasons;
+  std::vector<std::pair<uint64_t, uint64_t>>
+      planned;  // group and number of slots; older servers give none
 };
 
 class ShardLink {

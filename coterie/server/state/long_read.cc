@@ -86,7 +86,12 @@ LongRead::LongRead(const State& state, const CommandDefinition& command, uint8_t
   }
   run_read(state.data(), chance, command, db, impl_->args, *impl_->reply, &impl_->large);
   if (impl_->large.reply != nullptr) impl_->large.cost = impl_->large.reply->cost();
-  if (impl_->call) impl_->observer->suspend(*impl_->call);
+  if (!impl_->call) return;
+  // An observer that sees only the first slice gets an estimate of the whole.
+  impl_->call->traffic_bytes =
+      traffic_bytes_of(*impl_->call, impl_->reply->view()) + impl_->large.cost.bytes;
+  impl_->observer->suspend(*impl_->call);
+  impl_->call->traffic_bytes = 0;
 }
 
 LongRead::~LongRead() = default;

@@ -18,6 +18,7 @@ std::span<const CommandDefinition> config_commands();       // config.cc
 std::span<const CommandDefinition> connection_commands();   // connection.cc
 std::span<const CommandDefinition> coterie_commands();      // coterie.cc
 std::span<const CommandDefinition> eventual_commands();     // eventual.cc
+std::span<const CommandDefinition> hotkeys_commands();      // hotkeys.cc
 std::span<const CommandDefinition> info_commands();         // info.cc
 std::span<const CommandDefinition> key_usage_commands();    // key_usage.cc
 std::span<const CommandDefinition> latency_commands();      // latency.cc
@@ -33,7 +34,8 @@ const state::CommandTable& command_table() {
         acl_commands(),     latency_commands(), memory_commands(),    server_commands(),
         client_commands(),  command_commands(), config_commands(),    connection_commands(),
         coterie_commands(), info_commands(),    pubsub_commands(),    transaction_commands(),
-        cluster_commands(), wait_commands(),    key_usage_commands(), eventual_commands()};
+        cluster_commands(), wait_commands(),    key_usage_commands(), eventual_commands(),
+        hotkeys_commands()};
     return state::CommandTable(parts, &state::command_table());
   }();
   return table;

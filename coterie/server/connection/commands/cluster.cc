@@ -262,7 +262,9 @@ Outcome run_cluster_myshardid(LocalCall& call) {
 }
 
 Outcome run_cluster_keyslot(LocalCall& call) {
-  call.reply.integer(state::key_slot(call.words[2]));
+  const state::State* state = call.services.view().local_state();
+  const std::string_view key = call.words[2];
+  call.reply.integer(state != nullptr ? state->data().keyspace.slot_of(key) : state::key_slot(key));
   return Outcome::done;
 }
 

@@ -196,7 +196,8 @@ constexpr CommandDefinition coterie_subcommands[] = {
          "REPLACEAFTER <seconds>, DRYRUN, which only shows the plan, and ENDBACKUP, which lets\n"
          "the first ADD end a continuous backup.",
      .arguments = "LIST | ADD [<count> | TOTAL <count>] | REMOVE <group> | REBALANCE | MOVE "
-                  "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> "
+                  "<first>-<last> <group> | SET [<group>] | PIN <tag> <group> | UNPIN <tag> | "
+                  "PREFIX (ADD|DROP) <prefix> "
                   "[<option> ...]",
      .local = &local_shard},
     {.name = "coterie|import",

@@ -11,6 +11,7 @@
 
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/commands/hotkeys.h"
 #include "coterie/server/connection/commands/json_module.h"
 #include "coterie/server/connection/commands/limits.h"
 #include "coterie/server/connection/commands/node_facts.h"
@@ -441,6 +442,7 @@ constexpr Section sections[] = {
     {"stats", stats_section},
     {"replication", replication_section},
     {"cpu", cpu_section},
+    {"hotkeys", hotkeys_section, false},
     {"modules", modules_section},
     {"commandstats", commandstats_section, false},
     {"errorstats", errorstats_section},

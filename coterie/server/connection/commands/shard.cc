@@ -7,10 +7,13 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/connection/commands/shard_list.h"
 #include "coterie/server/connection/services/continuous_backups.h"
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/data/drains.h"
 #include "coterie/server/state/data/setting_syntax.h"
+#include "coterie/server/state/keyspace/prefix_rules.h"
+#include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -25,10 +28,10 @@ struct ShardForm {
   size_t operands;  // that it must have
 };
 constexpr ShardForm shard_forms[] = {
-    {"add", ShardAction::add, 0},    {"remove", ShardAction::remove, 1},
-    {"move", ShardAction::move, 2},  {"rebalance", ShardAction::rebalance, 0},
-    {"set", ShardAction::set, 1},    {"pin", ShardAction::pin, 2},
-    {"unpin", ShardAction::unpin, 1}};
+    {"add", ShardAction::add, 0},     {"remove", ShardAction::remove, 1},
+    {"move", ShardAction::move, 2},   {"rebalance", ShardAction::rebalance, 0},
+    {"set", ShardAction::set, 1},     {"pin", ShardAction::pin, 2},
+    {"unpin", ShardAction::unpin, 1}, {"prefix", ShardAction::add_prefix, 2}};
 
 constexpr int64_t move_rate_min = 1'024;
 constexpr int64_t replace_after_seconds_max = 365 * 86'400;
@@ -76,6 +79,22 @@ Result<std::vector<std::string>> parse_zone_rule(std::string_view text) {
   return zones;
 }
 
+Result<size_t> parse_prefix_rule(Words words, node::ShardChange& change) {
+  if (!same_word(words[0], "add") && !same_word(words[0], "drop"))
+    return fail(Fault::invalid,
+                fmt::format("prefix takes add or drop, not '{}'", readable(words[0], 40)));
+  if (!state::is_valid_prefix(words[1]))
+    return fail(Fault::invalid,
+                fmt::format("a prefix has 1 to {} bytes, and no braces", state::prefix_bytes_max));
+  if (words[1].ends_with('*'))
+    return fail(Fault::invalid, "a prefix is not a pattern: leave out the *");
+  if (words.size() > 2 && (words.size() > 3 || !same_word(words[2], "dryrun")))
+    return fail(Fault::invalid, "a prefix rule takes no option but a dry run");
+  if (same_word(words[0], "drop")) change.kind = ShardAction::drop_prefix;
+  change.tag = words[1];
+  return size_t{2};
+}
+
 // Returns how many of the words it has taken. REQUIRES: there are as many as the form needs
 Result<size_t> parse_shard_operands(Words words, node::ShardChange& change) {
   const auto take_group = [&](size_t at) -> Result<size_t> {
@@ -85,6 +104,7 @@ Result<size_t> parse_shard_operands(Words words, node::ShardChange& change) {
   };
   if (change.kind == ShardAction::rebalance || words.empty()) return size_t{0};
   if (change.kind == ShardAction::remove) return take_group(0);
+  if (change.kind == ShardAction::add_prefix) return parse_prefix_rule(words, change);
   if (change.kind == ShardAction::move) {
     COTERIE_TRY(slots, parse_slot_range(words[0]));
     change.slots = slots;
@@ -132,33 +152,14 @@ Result<void> parse_shard_option(std::string_view name, std::string_view value,
   return {};
 }
 
-std::string json_texts(const std::vector<std::string>& texts) {
-  std::string list;
-  for (const std::string& text : texts) list += (list.empty() ? "" : ",") + json_quoted(text);
-  return "[" + list + "]";
-}
-
-uint64_t slots_in(const state::SlotRanges& ranges) { return state::slot_set_of(ranges).count(); }
-
-std::string shard_group_json(const state::GroupRecord& group, const node::GroupStatus& status) {
-  return fmt::format(
-      R"({{"id":{},"slots":"{}","slot_count":{},"planned_slot_count":{},"nodes":[{}],"members":[{}],)"
-      R"("leader":{},"copies":{},"zones":{},"pinned_only":{},"leaving":{},"keys":{},"bytes":{},)"
-      R"("limit_bytes":{},"locks":{},"unreachable":[{}]}})",
-      group.id, state::slot_ranges_text(group.slots), slots_in(group.slots),
-      slots_in(group.planned), fmt::join(group.nodes, ","), fmt::join(group.members, ","),
-      status.leader ? std::to_string(status.leader.value) : "null", group.copies,
-      json_texts(group.zones), group.pinned_only, group.leaving, status.keys, status.bytes,
-      status.limit_bytes, status.locks, fmt::join(status.unreachable, ","));
-}
-
 Result<node::ShardChange> parse_shard_request(Words words, bool& may_end_backup) {
   const auto form = std::ranges::find_if(shard_forms, [&](const ShardForm& one) {
     return !words.empty() && same_word(words[0], one.name);
   });
   if (form == std::end(shard_forms))
-    return fail(Fault::invalid,
-                "COTERIE SHARD takes LIST, ADD, REMOVE, REBALANCE, MOVE, SET, PIN or UNPIN");
+    return fail(
+        Fault::invalid,
+        "COTERIE SHARD takes LIST, ADD, REMOVE, REBALANCE, MOVE, SET, PIN, UNPIN or PREFIX");
   if (words.size() <= form->operands)
     return fail(Fault::invalid, "wrong number of arguments for 'coterie|shard' command");
   node::ShardChange change{.kind = form->action};
@@ -199,55 +200,6 @@ Result<node::ShardChange> parse_shard_change(Words words) {
   return parse_shard_request(words, may_end_backup);
 }
 
-std::string move_reports_json(const std::vector<node::MoveReport>& reports) {
-  std::vector<std::string> all;
-  all.reserve(reports.size());
-  for (const node::MoveReport& one : reports) {
-    all.push_back(fmt::format(
-        R"({{"from":{},"to":{},"slot_count":{},"keys":{},"bytes":{},"longest_pause_ms":{},"error":{}}})",
-        one.from, one.to, one.slots, one.keys, one.sent_bytes, (one.longest_pause_us + 999) / 1'000,
-        one.error.empty() ? "null" : json_quoted(one.error)));
-  }
-  return fmt::format("[{}]", fmt::join(all, ","));
-}
-
-std::string shards_json(const node::Shards& shards, const node::NodeStatus& status) {
-  const state::ShardMap unsharded = state::unsharded_map();
-  const state::ShardMap& map = shards.map() == nullptr ? unsharded : *shards.map();
-  std::vector<std::string> groups, moves, pins;
-  for (const state::GroupRecord& group : map.groups) {
-    if (group.id != state::control_group)
-      groups.push_back(shard_group_json(group, shards.group_status(group.id)));
-  }
-  uint64_t slots_left = 0;
-  for (const state::SlotMove& move : map.moves) {
-    slots_left += slots_in(move.slots);
-    moves.push_back(fmt::format(R"({{"from":{},"to":{},"slots":"{}","slot_count":{}}})", move.from,
-                                move.to, state::slot_ranges_text(move.slots),
-                                slots_in(move.slots)));
-  }
-  pins.reserve(map.pins.size());
-  for (const state::Pin& pin : map.pins) {
-    pins.push_back(fmt::format(R"({{"tag":{},"slot":{},"group":{}}})",
-                               json_quoted(readable(pin.tag)), state::key_slot("{" + pin.tag + "}"),
-                               pin.group));
-  }
-  const node::ShardWork work = shards.work();
-  return fmt::format(
-      R"({{"sharded":{},"version":{},"settled":{},"control":{{"id":1,"slot_count":{},"leader":{},)"
-      R"("keys":{},"bytes":{}}},"groups":[{}],"moves":[{}],"slots_left":{},"slots_planned":{},)"
-      R"("moved":{},)"
-      R"("pins":[{}],"rate":{},"replace_after":{},"vacated":[{}],"cause":{},"pending":{},"problems":{}}})",
-      shards.map() != nullptr, map.version, work.settled(), slots_in(map.groups.front().slots),
-      status.leader ? std::to_string(status.leader.value) : "null",
-      shards.group_status(state::control_group).keys,
-      shards.group_status(state::control_group).bytes, fmt::join(groups, ","),
-      fmt::join(moves, ","), slots_left, map.slots_planned, move_reports_json(work.moves),
-      fmt::join(pins, ","), map.move_bytes_per_second, map.replace_after_seconds,
-      fmt::join(map.vacated, ","), json_quoted(map.cause), json_texts(work.pending),
-      json_texts(work.problems));
-}
-
 Outcome run_coterie_shard(LocalCall& call) {
   constexpr std::string_view no_cluster = "LOADING not executed: this node is in no cluster yet";
   node::Shards* shards = call.services.administration().shards();
@@ -260,7 +212,8 @@ Outcome run_coterie_shard(LocalCall& call) {
   if (call.client.pipeline().waiting()) return Outcome::held;
   if (call.services.view().local_state() == nullptr) return call.refuse(no_cluster);
   if (lists) {
-    call.reply.bulk(shards_json(*shards, call.services.view().status()));
+    call.reply.bulk(shards_json(*shards, call.services.view().status(),
+                                call.services.view().local_state()->data()));
     return Outcome::done;
   }
   if (change->kind == ShardAction::add && shards->map() == nullptr && !may_end_backup) {

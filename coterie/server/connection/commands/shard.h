@@ -14,7 +14,4 @@ Outcome run_coterie_shard(LocalCall& call);
 // `words` begin with the action. A change that is returned keeps the limits of shards.h.
 Result<node::ShardChange> parse_shard_change(Words words);
 
-// What COTERIE SHARD LIST answers. Fields are only ever added.
-std::string shards_json(const node::Shards& shards, const node::NodeStatus& status);
-
 }  // namespace coterie::server

@@ -188,6 +188,8 @@ const MergeRule patterns{Purpose::report, count_patterns, list_patterns, counted
 const MergeRule lines{Purpose::report, join_lines};
 const MergeRule outcomes{Purpose::act, join_outcomes};
 const MergeRule kills{Purpose::act, join_outcomes, nullptr, nullptr, kill_names_its_target};
+const MergeRule inquiries{Purpose::act, nullptr, nullptr, nullptr,
+                          [](const KnownUsers&, Words) { return false; }};
 }  // namespace merge_rules
 
 namespace {

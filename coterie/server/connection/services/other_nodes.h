@@ -29,8 +29,9 @@ extern const MergeRule channels, shard_channels;        // the names, each once
 extern const MergeRule subscribers, shard_subscribers;  // the sum for each name
 extern const MergeRule patterns;                        // the number of different ones
 extern const MergeRule lines;                           // one text after the other
-extern const MergeRule outcomes;  // of an action that only some nodes can carry out
-extern const MergeRule kills;     // the same, if the request names a client
+extern const MergeRule outcomes;   // of an action that only some nodes can carry out
+extern const MergeRule kills;      // the same, if the request names a client
+extern const MergeRule inquiries;  // none: the function itself asks the others, by inquire()
 }  // namespace merge_rules
 
 class OtherNodes {

@@ -8,6 +8,9 @@
 #include "coterie/base/readable.h"
 #include "coterie/server/connection/clients/audit.h"
 #include "coterie/server/connection/clients/errors.h"
+#include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/scope.h"
+#include "coterie/server/state/state.h"
 #include "coterie/server/state/text/replies.h"
 
 namespace coterie::server {
@@ -97,6 +100,7 @@ void Recorder::set_monitor(ClientInfo& client, bool monitor) {
 
 Duration Recorder::wants_words_from() const {
   if (!monitors_.empty() || settings_.audit != nullptr) return {};
+  if (hot_keys != nullptr && !hot_keys->has_ended(context_.now().monotonic)) return {};
   constexpr int64_t never = 1'000'000'000;
   // Replaying a command adds a little to its time.
   const int64_t slow = settings_.slow_microseconds < 0 ? never : settings_.slow_microseconds;
@@ -133,6 +137,8 @@ void Recorder::end(ObservedCall& call, std::string_view reply) {
   if (origin().own) {
     const bool failed = state::has_failed(reply);
     count(call, failed);
+    if (hot_keys != nullptr) [[unlikely]]
+      count_for_keys(call, reply);
     if (settings_.audit != nullptr && is_from_script(call)) [[unlikely]]
       settings_.audit->executed_in_script(requester(), origin().user, call, reply);
     if (failed || !inner_error_.empty()) [[unlikely]] {
@@ -188,6 +194,7 @@ Outcome Recorder::run_local(const state::CommandDefinition& command, LocalCall& 
   const bool failed = state::has_failed(call.reply.view());
   if (failed && call.in_transaction) measurements_.count_error(call.reply.view().substr(1));
   executed_locally(call.client, done, failed);
+  if (hot_keys != nullptr) count_for_keys(done, call.reply.view());
   return Outcome::done;
 }
 
@@ -207,6 +214,22 @@ void Recorder::count(const ObservedCall& call, bool failed) {
   if (failed) ++counts.failed;
   counts.spent = counts.spent + call.spent;
   if (settings_.latency_histograms) counts.latencies.add(call.spent);
+}
+
+// As in Redis, a script counts for the keys that it declares, and a transaction command by command.
+void Recorder::count_for_keys(const ObservedCall& call, std::string_view reply) {
+  if (!hot_keys->is_active(context_.now().monotonic) ||
+      call.command.reach == state::Reach::wrapper || is_from_script(call))
+    return;
+  const Instant began = process_.monotonic();
+  back_to_back = false;
+  std::vector<std::string_view> keys;
+  state::add_named_keys(call.command, call.args, keys);
+  if (keys.empty()) return;
+  const state::State* state = context_.view().local_state();
+  hot_keys->add(keys, state != nullptr ? state->data().keyspace.prefix_rules().get() : nullptr,
+                call.spent, state::traffic_bytes_of(call, reply));
+  hot_keys->overhead = hot_keys->overhead + (process_.monotonic() - began);
 }
 
 // The errors of outermost commands are counted by their connections.

@@ -12,6 +12,7 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "coterie/server/connection/access/permissions.h"
 #include "coterie/server/connection/access/tenants.h"
 #include "coterie/server/connection/clients/local_command.h"
+#include "coterie/server/connection/statistics/hot_keys.h"
 #include "coterie/server/state/execution/observer.h"
 
 namespace coterie::server {
@@ -61,11 +63,13 @@ class Recorder final : public state::Observer {
 
   std::deque<SlowCommand> slow_log;  // the newest first
   std::map<std::string_view, LatencySpikes> spikes;
+  std::unique_ptr<HotKeySession> hot_keys;  // null: none was begun, or it was reset
 
  private:
   const Client* requester() const;
   void executed_locally(const Client& client, const state::ObservedCall& call, bool failed);
   void count(const state::ObservedCall& call, bool failed);
+  void count_for_keys(const state::ObservedCall& call, std::string_view reply);
   void note_inner_error(std::string_view error);
   void log_if_slow(const state::ObservedCall& call, const Client* client);
   void note_if_spike(const state::ObservedCall& call);

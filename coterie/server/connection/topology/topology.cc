@@ -10,8 +10,10 @@
 #include "coterie/server/connection/clients/local_command.h"
 #include "coterie/server/connection/primaries/primaries.h"
 #include "coterie/server/node/messages/shards.h"
+#include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::server {
@@ -229,9 +231,15 @@ std::string cluster_port_error(const NodeContext& context, const Primaries& prim
   const Words args = request.words.subspan(request.command->name_words);
   const Primaries::Candidate* target = nullptr;
   uint16_t first_slot = 0;
+  const state::State* control = context.view().local_state();
   for (const state::ArgumentRun& run : state::keys_of_request(*request.command, args).keys) {
     for (size_t i = 0; i < run.count; ++i) {
-      const uint16_t slot = state::key_slot(args[run.first + i * run.step]);
+      const std::string_view key = args[run.first + i * run.step];
+      const uint16_t slot = state::key_slot(key);
+      // A client knows no prefix rules, and would learn nothing from a redirection.
+      if (control != nullptr && control->data().keyspace.prefix_rules() != nullptr &&
+          control->data().keyspace.slot_of(key) != slot)
+        return {};
       const Primaries::Candidate* primary = primaries.elsewhere(slot, context.now().monotonic);
       if (primary == nullptr || (target != nullptr && primary != target)) return {};
       if (std::exchange(target, primary) == nullptr) first_slot = slot;

@@ -38,7 +38,7 @@ void replay_first(std::span<const TracedCall>& calls, state::Observer& observer)
   if (call.kind == CallKind::denied) return replay_denial(call, *command, observer);
   if (call.kind == CallKind::failed_late) return observer.failed_late(*command);
   const std::vector<std::string_view> args(call.words.begin(), call.words.end());
-  state::ObservedCall observed{*command, call.db, args};
+  state::ObservedCall observed{*command, call.db, args, call.traffic_bytes};
   observer.begin(observed);
   while (!calls.empty() && calls.front().depth > call.depth) replay_first(calls, observer);
   observed.spent = call.spent;
@@ -85,7 +85,11 @@ void CallTracer::end(state::ObservedCall& call, std::string_view reply) {
   TracedCall& traced = trace.calls[place];
   traced.spent = clock_() - call.since;
   if (reply.starts_with('-')) traced.text = reply.substr(0, traced_text_bytes_max);
-  if (traced.spent >= words_from_) keep_words(call, traced);
+  if (traced.spent >= words_from_) {
+    if (open_.empty()) word_bytes_ = 0;  // the calls of a script must leave room for its keys
+    keep_words(call, traced);
+    traced.traffic_bytes = state::traffic_bytes_of(call, reply);
+  }
   if (!open_.empty()) return;
   trace.hits += static_cast<uint32_t>(activity_.counters.hits - counted_.hits);
   trace.misses += static_cast<uint32_t>(activity_.counters.misses - counted_.misses);

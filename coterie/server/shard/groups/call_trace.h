@@ -22,6 +22,9 @@ struct TracedCall {
   Duration spent = {};
   std::string text = {};                // the start of its error, or what was logged
   std::vector<std::string> words = {};  // its arguments, if they are wanted; or who was denied what
+  uint64_t traffic_bytes = 0;           // as in state::ObservedCall; only with the arguments
+
+  static constexpr size_t wire_fields_min = 7;
 };
 
 // Of one command of a client.

@@ -27,6 +27,9 @@ struct ClusterFacts {
   std::map<GroupId, uint64_t> bytes = {};
   std::string preferred_zone = {};  // for leaders; empty: none
   std::map<GroupId, std::vector<node::GroupStatus::LargeSlot>> large_slots = {};
+  node::SlotLoads loads = {};  // only for a rebalance
+  bool memory_by_need =
+      false;  // the replicas of a node share its ceiling, and do not divide it equally
 
   const NodeFacts* find(NodeId id) const {
     for (const NodeFacts& node : nodes) {

@@ -10,9 +10,12 @@
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/placement/lost_group.h"
 #include "coterie/server/shard/placement/planner.h"
+#include "coterie/server/shard/placement/slot_balance.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/router/group_reply.h"
+#include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/sharding/prefix_changes.h"
 
 namespace coterie::shard {
 
@@ -36,7 +39,7 @@ Reply plan_reply(const state::ShardMap& map, const state::ShardMap& next, const 
         change.node, groups_text(groups_on(map, change.node))));
   }
   ReplyBuilder reply;
-  reply.bulk(plan_json(map, next, facts, change.dry_run));
+  reply.bulk(plan_json(map, next, facts, change));
   return reply.take();
 }
 
@@ -102,6 +105,7 @@ ClusterFacts Placement::facts() const {
          .memory_ceiling = control_.memory_ceiling_of(member.node)});
   }
   if (const state::State* own = control_.local_state()) {
+    facts.memory_by_need = level_has(own->feature_level(), Feature::memory_by_need);
     facts.bytes[state::control_group] = own->memory_bytes();
     facts.large_slots[state::control_group] = large_slots_of(*own);
   }
@@ -120,6 +124,13 @@ node::ShardWork Placement::work() const {
   if (map() == nullptr) return {};
   const ClusterFacts known = facts();
   node::ShardWork work{pending_work(*map(), known)};
+  if (const state::State* own = control_.local_state()) {
+    for (const state::PrefixWork& one : state::prefix_work(own->data())) {
+      work.pending.push_back(fmt::format("the keys with the prefix '{}' are moving to {}",
+                                         readable(one.prefix),
+                                         one.adds ? "one slot" : "their own slots"));
+    }
+  }
   if (work.pending.empty() && !map()->cause.empty())
     work.pending.emplace_back("the control group is recording that the work is done");
   Overdue overdue;
@@ -192,9 +203,11 @@ void Placement::store(node::Ticket ticket, state::ShardMap next, Reply success) 
       send_operation(groups_, state::control_group, state::SetMap{std::move(next)}, done);
 }
 
-bool Placement::knows_all_sizes(const state::ShardMap& map) const {
+bool Placement::knows_all_sizes(const state::ShardMap& map, Instant since) const {
   return std::ranges::all_of(map.groups, [&](const state::GroupRecord& group) {
-    return !group.identity || group.slots.empty() || statuses_.status_of(group.id) != nullptr;
+    if (!group.identity || group.slots.empty()) return true;
+    const HeardStatus* heard = statuses_.status_of(group.id);
+    return heard != nullptr && heard->heard_at >= since;
   });
 }
 
@@ -204,6 +217,9 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   if (now - request.asked_at >=
       options_.request_timeout + facts_patience + groups_.slow_sync() * syncs_of_a_request)
     return answer(ticket, reply_error("TRYAGAIN not executed: the shard map keeps changing"));
+  using enum node::ShardChange::Kind;
+  if (request.change.kind == add_prefix || request.change.kind == drop_prefix)
+    return change_prefix(ticket, request);
   if (const NodeId node = map() == nullptr ? node_with_backlog(control_.status()) : NodeId()) {
     return answer(ticket, reply_error(fmt::format(
                               "ERR node {} has writes of EVENTUAL that are not applied yet: shard "
@@ -212,15 +228,20 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   }
   const state::ShardMap* applied = applied_map(groups_);
   const state::ShardMap current = applied == nullptr ? state::unsharded_map() : *applied;
-  const ClusterFacts known = facts();
-  using enum node::ShardChange::Kind;
+  ClusterFacts known = facts();
+  // Sizes from before the last handover would have a rebalance move the same data once more.
+  double bytes = 0;
+  for (const auto& [group, own] : known.bytes) bytes += static_cast<double>(own);
+  const bool weighs =
+      request.change.kind == rebalance && current.moves.empty() && bytes >= weighed_bytes_min / 4;
   const bool spreads = request.change.kind == add || request.change.kind == rebalance;
-  const bool knows_all =
-      knows_all_sizes(current) && (!spreads || std::ranges::all_of(known.nodes, &NodeFacts::up));
+  const bool knows_all = knows_all_sizes(current, weighs ? map_changed_at_ : Instant{INT64_MIN}) &&
+                         (!spreads || std::ranges::all_of(known.nodes, &NodeFacts::up));
   if (!knows_all && now - request.asked_at < facts_patience) {
     request.plan_at = now + facts_interval;
     return;
   }
+  if (request.change.kind == rebalance) known.loads = loads();
   Result<state::ShardMap> next =
       request.change.accepts_loss
           ? plan_loss_of_group(current, known, request.change,
@@ -235,6 +256,35 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   store(ticket, *std::move(next), std::move(success));
 }
 
+void Placement::change_prefix(node::Ticket ticket, Request& request) {
+  const state::State* own = control_.local_state();
+  if (own == nullptr || !own->data().has(Feature::prefix_rules)) {
+    return answer(ticket,
+                  reply_error(fmt::format("ERR prefix rules need feature level {}: run this "
+                                          "version on all nodes, without feature-level-max",
+                                          first_level_of(Feature::prefix_rules))));
+  }
+  const auto answer_with_plan = [this, ticket, dry_run = request.change.dry_run](bool changed) {
+    ReplyBuilder reply;
+    reply.bulk(fmt::format(
+        R"({{"changed":{},"dry_run":{},"version":{},"groups":[],"moves":[],"planned":[],"reasons":[]}})",
+        changed, dry_run, applied_map(groups_) != nullptr ? applied_map(groups_)->version : 0));
+    answer(ticket, reply.take());
+  };
+  const bool adds = request.change.kind == node::ShardChange::Kind::add_prefix;
+  const auto wanted = state::prefixes_after(own->data(), adds, request.change.tag);
+  if (!wanted) return answer(ticket, reply_error("ERR " + wanted.error().message));
+  if (request.change.dry_run)
+    return answer_with_plan(*wanted != state::wanted_prefixes(own->data()));
+  const std::string_view args[] = {adds ? "add" : "drop", request.change.tag};
+  request.call =
+      groups_.write(state::control_group, *state::command_by_number(state::change_prefixes_number),
+                    args, [this, ticket, answer_with_plan](Reply reply) {
+                      if (is_error(reply)) return answer(ticket, std::move(reply));
+                      answer_with_plan(GroupReply<uint64_t>(reply).answer == 1u);
+                    });
+}
+
 void Placement::answer(node::Ticket ticket, Reply reply) {
   requests_.erase(ticket);
   answers_.emplace_back(ticket, std::move(reply));
@@ -243,6 +293,8 @@ void Placement::answer(node::Ticket ticket, Reply reply) {
 
 void Placement::turn() {
   controller_.turn();
+  if (map() != nullptr && std::exchange(map_version_, map()->version) != map()->version)
+    map_changed_at_ = groups_.now().monotonic;
   for (auto at = requests_.begin(); at != requests_.end();) {
     auto& [ticket, request] = *at++;
     if (request.plan_at <= groups_.now().monotonic) plan(ticket, request);

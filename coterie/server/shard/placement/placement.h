@@ -29,6 +29,7 @@ class Placement final : public node::Shards {
     Duration request_timeout;
     std::function<std::vector<node::MoveReport>()> move_reports;
     std::function<std::shared_ptr<const node::ShardHealth>()> health = {};
+    std::function<node::SlotLoads()> loads = {};
   };
   // `control`: this node's part of the control group. All four outlive it.
   Placement(world::World& world, node::ControlGroup& control, Groups& groups,
@@ -38,6 +39,9 @@ class Placement final : public node::Shards {
   const state::ShardMap* map() const override { return groups_.map(); }
   node::GroupStatus group_status(GroupId group) const override;
   node::ShardWork work() const override;
+  node::SlotLoads loads() const override {
+    return options_.loads ? options_.loads() : node::SlotLoads();
+  }
   std::shared_ptr<const node::ShardHealth> health() const override {
     return options_.health ? options_.health() : nullptr;
   }
@@ -58,10 +62,11 @@ class Placement final : public node::Shards {
   };
 
   ClusterFacts facts() const;
-  bool knows_all_sizes(const state::ShardMap& map) const;
+  bool knows_all_sizes(const state::ShardMap& map, Instant since) const;
   // With an empty `success` the request is planned when the answer has come.
   void store(node::Ticket ticket, state::ShardMap next, Reply success);
   void plan(node::Ticket ticket, Request& request);
+  void change_prefix(node::Ticket ticket, Request& request);
   void answer(node::Ticket ticket, Reply reply);
 
   world::World& world_;
@@ -70,6 +75,8 @@ class Placement final : public node::Shards {
   const GroupStatuses& statuses_;
   const Options options_;
   Controller controller_;
+  uint64_t map_version_ = 0;
+  Instant map_changed_at_;
   std::map<node::Ticket, Request> requests_;
   std::vector<std::pair<node::Ticket, Reply>> answers_;
 };

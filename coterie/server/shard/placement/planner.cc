@@ -7,6 +7,7 @@
 
 #include "coterie/base/readable.h"
 #include "coterie/server/shard/placement/replica_plan.h"
+#include "coterie/server/shard/placement/slot_balance.h"
 #include "coterie/server/shard/placement/slot_plan.h"
 
 namespace coterie::shard {
@@ -45,6 +46,9 @@ class ChangePlanner {
         return unpin_tag();
       case vacate:
         return vacate_node();
+      case add_prefix:
+      case drop_prefix:
+        break;  // the rules are no part of the map
     }
     return {};
   }
@@ -138,7 +142,8 @@ class ChangePlanner {
 
   Result<void> rebalance_all() {
     map_.vacated.clear();
-    if (std::ranges::any_of(map_.groups, takes_slots)) plan_slots(map_, even_owners(map_));
+    if (std::ranges::any_of(map_.groups, takes_slots))
+      plan_slots(map_, facts_.memory_by_need ? balanced_owners(map_, facts_) : even_owners(map_));
     ReplicaPlan replicas(map_, facts_);
     replicas.rebalance();
     replicas.spread_leaders();
@@ -260,9 +265,13 @@ Result<state::ShardMap> plan_change(const state::ShardMap& map, const ClusterFac
 }
 
 std::string plan_json(const state::ShardMap& map, const state::ShardMap& next,
-                      const ClusterFacts& facts, bool dry_run) {
-  std::vector<std::string> groups, moves;
+                      const ClusterFacts& facts, const node::ShardChange& change) {
+  std::vector<std::string> groups, moves, counts, reasons;
+  if (change.kind == node::ShardChange::Kind::rebalance) reasons = reasons_of_balance(next, facts);
+  for (std::string& reason : reasons) reason = json_quoted(reason);
   for (const state::GroupRecord& group : next.groups) {
+    counts.push_back(
+        fmt::format(R"({{"id":{},"slot_count":{}}})", group.id, count_slots(group.planned)));
     const state::GroupRecord* before = map.find(group.id);
     if (before != nullptr && before->nodes == group.nodes && before->leaving == group.leaving)
       continue;
@@ -278,9 +287,11 @@ std::string plan_json(const state::ShardMap& map, const state::ShardMap& next,
                                 move.from, move.to, state::slot_ranges_text(move.slots),
                                 count_slots(move.slots), moving_bytes(next, facts, move)));
   }
-  return fmt::format(R"({{"changed":{},"dry_run":{},"version":{},"groups":[{}],"moves":[{}]}})",
-                     next != map, dry_run, dry_run ? map.version : next.version,
-                     fmt::join(groups, ","), fmt::join(moves, ","));
+  return fmt::format(R"({{"changed":{},"dry_run":{},"version":{},"groups":[{}],"moves":[{}],)"
+                     R"("planned":[{}],"reasons":[{}]}})",
+                     next != map, change.dry_run, change.dry_run ? map.version : next.version,
+                     fmt::join(groups, ","), fmt::join(moves, ","), fmt::join(counts, ","),
+                     fmt::join(reasons, ","));
 }
 
 }  // namespace coterie::shard

@@ -38,6 +38,6 @@ std::vector<std::string> pending_work(const state::ShardMap& map, const ClusterF
 
 // What COTERIE SHARD answers: the differences between two maps.
 std::string plan_json(const state::ShardMap& map, const state::ShardMap& next,
-                      const ClusterFacts& facts, bool dry_run);
+                      const ClusterFacts& facts, const node::ShardChange& change);
 
 }  // namespace coterie::shard

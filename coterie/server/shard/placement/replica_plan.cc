@@ -7,8 +7,6 @@
 #include <fmt/format.h>
 
 #include "coterie/base/mutant.h"
-#include "coterie/server/shard/groups/group_status.h"
-#include "coterie/server/shard/placement/slot_plan.h"
 
 namespace coterie::shard {
 
@@ -16,34 +14,6 @@ namespace {
 
 bool lists_node(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
-// The most that each group holds before or after the moves.
-std::map<GroupId, uint64_t> peak_bytes(const state::ShardMap& map, const ClusterFacts& facts) {
-  std::map<GroupId, uint64_t> peaks = bytes_after_moves(map, facts);
-  for (auto& [group, bytes] : peaks) bytes = std::max(bytes, facts.bytes_of(group));
-  return peaks;
-}
-
-struct NodeFill {
-  uint64_t replicas = 0;
-  GroupId largest = {};
-  uint64_t bytes = 0;  // of the largest
-};
-
-NodeFill fill_of(const state::ShardMap& map, const std::map<GroupId, uint64_t>& peaks,
-                 NodeId node) {
-  NodeFill fill;
-  for (const state::GroupRecord& group : map.groups) {
-    if (!lists_node(group.nodes, node)) continue;
-    ++fill.replicas;
-    if (peaks.at(group.id) >= fill.bytes) fill = {fill.replicas, group.id, peaks.at(group.id)};
-  }
-  return fill;
-}
-
-std::string mebibytes_text(uint64_t bytes) {
-  return fmt::format("{:.1f} MiB", static_cast<double>(bytes) / (1 << 20));
 }
 
 }  // namespace
@@ -54,7 +24,7 @@ bool allows_zone(const state::GroupRecord& group, const NodeFacts& node) {
 }
 
 ReplicaPlan::ReplicaPlan(state::ShardMap& map, const ClusterFacts& facts)
-    : facts_(facts), bytes_(peak_bytes(map, facts)) {
+    : facts_(facts), needs_(map, facts) {
   std::map<std::string, size_t> numbers;
   for (const NodeFacts& node : facts.nodes) {
     Host& host = hosts_[node.id];
@@ -70,7 +40,7 @@ ReplicaPlan::ReplicaPlan(state::ShardMap& map, const ClusterFacts& facts)
     for (const NodeId node : group.nodes) {
       if (!hosts_.contains(node)) continue;
       hosts_.at(node).replicas += group.leaving ? 0 : 1;
-      hosts_.at(node).sizes.insert(bytes_.at(group.id));
+      hosts_.at(node).groups.insert(group.id);
     }
   }
 }
@@ -88,10 +58,10 @@ ReplicaPlan::Crowding ReplicaPlan::crowding(const state::GroupRecord& group, con
 }
 
 bool ReplicaPlan::has_room(const state::GroupRecord& group, const Host& host) const {
-  const uint64_t ceiling = host.facts->memory_ceiling;
-  const uint64_t largest =
-      std::max(bytes_.at(group.id), host.sizes.empty() ? 0 : *host.sizes.rbegin());
-  return ceiling == 0 || largest <= ceiling_of_data_group(ceiling, host.sizes.size() + 1);
+  if (host.facts->memory_ceiling == 0) return true;
+  std::set<GroupId> groups = host.groups;
+  groups.insert(group.id);
+  return needs_.fit(groups, *host.facts);
 }
 
 bool ReplicaPlan::accepts(const state::GroupRecord& group, const Host& host) const {
@@ -130,14 +100,14 @@ void ReplicaPlan::put_on(state::GroupRecord& group, NodeId node) {
   group.nodes.push_back(node);
   Host& host = hosts_.at(node);
   host.replicas += group.leaving ? 0 : 1;
-  host.sizes.insert(bytes_.at(group.id));
+  host.groups.insert(group.id);
 }
 
 void ReplicaPlan::take_off(state::GroupRecord& group, NodeId node) {
   if (std::erase(group.nodes, node) == 0 || !hosts_.contains(node)) return;
   Host& host = hosts_.at(node);
   host.replicas -= group.leaving ? 0 : 1;
-  host.sizes.erase(host.sizes.find(bytes_.at(group.id)));
+  host.groups.erase(group.id);
 }
 
 Result<void> ReplicaPlan::fit(state::GroupRecord& group) {
@@ -155,13 +125,14 @@ std::string ReplicaPlan::why_too_few(const state::GroupRecord& group) const {
   for (const auto& [node, host] : hosts_) {
     if (lists_node(group.nodes, node)) continue;
     const NodeFacts& facts = *host.facts;
-    const std::string reason = facts.read_replica           ? "read replica"
-                               : !facts.up                  ? "down"
-                               : !allows_zone(group, facts) ? "in none of its zones"
-                               : facts.drained              ? "drained"
-                               : !host.takes_replicas       ? "being removed"
-                                                            : "no room for another replica, of " +
-                                                            mebibytes_text(bytes_.at(group.id));
+    const std::string reason =
+        facts.read_replica           ? "read replica"
+        : !facts.up                  ? "down"
+        : !allows_zone(group, facts) ? "in none of its zones"
+        : facts.drained              ? "drained"
+        : !host.takes_replicas
+            ? "being removed"
+            : "no room for another replica, of " + mebibytes_text(needs_.of_group(group.id));
     left_out[reason].push_back(node);
   }
   std::vector<std::string> reasons;
@@ -293,26 +264,6 @@ void ReplicaPlan::spread_leaders() {
     changed = false;
     for (const auto& [node, host] : hosts_) changed |= host.leads > 1 && pass_on_leadership(node);
   }
-}
-
-Result<void> check_room(const state::ShardMap& map, const state::ShardMap& next,
-                        const ClusterFacts& facts) {
-  const std::map<GroupId, uint64_t> peaks = peak_bytes(map, facts),
-                                    next_peaks = peak_bytes(next, facts);
-  for (const NodeFacts& node : facts.nodes) {
-    const NodeFill before = fill_of(map, peaks, node.id), fill = fill_of(next, next_peaks, node.id);
-    if (node.memory_ceiling == 0 || fill.bytes * fill.replicas <= before.bytes * before.replicas)
-      continue;
-    const uint64_t share = ceiling_of_data_group(node.memory_ceiling, fill.replicas);
-    if (fill.bytes <= share) continue;
-    return fail(
-        Fault::refused,
-        fmt::format(
-            "node {} has no room: group {} would hold about {}, and its share of that node's "
-            "memory ceiling would be {}. Add nodes, or give that one more memory",
-            node.id, fill.largest, mebibytes_text(fill.bytes), mebibytes_text(share)));
-  }
-  return {};
 }
 
 }  // namespace coterie::shard

@@ -13,6 +13,7 @@
 
 #include "coterie/base/result.h"
 #include "coterie/server/shard/placement/cluster_facts.h"
+#include "coterie/server/shard/placement/node_room.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
@@ -38,8 +39,8 @@ class ReplicaPlan {
     const NodeFacts* facts = nullptr;
     size_t machine = 0, zone = 0;  // equal names have equal numbers
     bool takes_replicas = false;
-    uint64_t replicas = 0, leads = 0;    // of the groups that stay
-    std::multiset<uint64_t> sizes = {};  // of all its replicas
+    uint64_t replicas = 0, leads = 0;  // of the groups that stay
+    std::set<GroupId> groups = {};     // also those that leave
   };
   // With how many other copies of a group a node shares its machine, and its zone.
   using Crowding = std::pair<unsigned, unsigned>;
@@ -60,13 +61,8 @@ class ReplicaPlan {
 
   const ClusterFacts& facts_;
   std::vector<state::GroupRecord*> groups_;  // without the control group
-  std::map<GroupId, uint64_t> bytes_;
+  const MemoryNeeds needs_;
   std::map<NodeId, Host> hosts_;
 };
-
-// The replicas of a node get equal shares of its memory ceiling. This refuses `next` if a replica would
-// exceed its share, unless that node is at least as full with `map`.
-Result<void> check_room(const state::ShardMap& map, const state::ShardMap& next,
-                        const ClusterFacts& facts);
 
 }  // namespace coterie::shard

@@ -76,7 +76,10 @@ SlotOwners planned_owners(const state::ShardMap& map) {
 }
 
 SlotOwners even_owners(const state::ShardMap& map) {
-  SlotOwners owners = state::slot_owners(map);
+  return even_owners(map, state::slot_owners(map));
+}
+
+SlotOwners even_owners(const state::ShardMap& map, SlotOwners owners) {
   state::SlotSet pinned;
   for (const state::Pin& pin : map.pins) {
     if (COTERIE_MUTANT("shard-rebalance-ignores-pins")) break;

@@ -26,6 +26,8 @@ SlotOwners planned_owners(const state::ShardMap& map);
 // Pinned slots go to their groups. The others are shared evenly among the groups that take slots, so that
 // as few as possible change their owner. REQUIRES: some group takes slots
 SlotOwners even_owners(const state::ShardMap& map);
+SlotOwners even_owners(const state::ShardMap& map,
+                       SlotOwners owners);  // as if these were the owners
 // Ordered by source and target.
 std::vector<state::SlotMove> moves_towards(const state::ShardMap& map, const SlotOwners& owners);
 // Sets `planned`, `moves` and `slots_planned`. REQUIRES: the owners are groups of the map

@@ -83,9 +83,11 @@ void Keyspace::take_keys(const Keyspace& arrived) {
 }
 
 void Keyspace::take_slots(const Keyspace& arrived) {
-  if (version_of(arrived.rules_) > version_of(rules_) &&
-      !COTERIE_MUTANT("shard-prefix-rules-stay-behind"))
-    set_prefix_rules(arrived.rules_);
+  if (version_of(arrived.rules_) != version_of(rules_)) {
+    if (memory_bytes() > 0 || version_of(arrived.rules_) < version_of(rules_))
+      return take_keys(arrived);
+    if (!COTERIE_MUTANT("shard-prefix-rules-stay-behind")) set_prefix_rules(arrived.rules_);
+  }
   for (uint8_t db = 0; db < databases; ++db) {
     if (arrived.records(db) == 0) continue;
     for (uint16_t slot = 0; slot < slots; slot = arrived.next_used_slot(db, slot)) {

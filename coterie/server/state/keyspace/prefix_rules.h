@@ -19,7 +19,7 @@
 
 namespace coterie::state {
 
-inline constexpr size_t prefix_rules_max = 256, prefix_bytes_max = 256;
+inline constexpr size_t prefix_rules_max = 256, prefix_bytes_max = 128;
 
 // The rule holds for the keys whose place (RecordTraits) is below `low`, and for none from `high` on.
 // Between the two it holds for the keys of `plain_slots`.
