@@ -52,6 +52,7 @@ void Node::start_sharding(bool was_running) {
   sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, was_running);
   copies_ = std::make_unique<shard::ClusterCopies>(*groups_, control_, held_);
   router_.use(sharding_->lanes, *copies_);
+  router_.relay_subscribers_by(sharding_->subscribers);
 }
 
 void Node::follow_map() {

@@ -59,9 +59,11 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
                 return replica == nullptr ? nullptr : &replica->backup_readers();
               }),
       watch(groups, lanes, mover),
-      repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)) {}
+      repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)),
+      subscribers(world, groups) {}
 
 void Sharding::turn(Instant now) {
+  subscribers.turn(now);
   mover.turn();
   backups.turn();
   watch.turn(now);
@@ -71,11 +73,13 @@ void Sharding::turn(Instant now) {
 
 Instant Sharding::next_deadline() const {
   if (lanes.has_work()) return Instant{INT64_MIN};
-  return std::min({lanes.next_deadline(), mover.next_deadline(), backups.next_deadline()});
+  return std::min({lanes.next_deadline(), mover.next_deadline(), subscribers.next_deadline(),
+                   backups.next_deadline()});
 }
 
 void Sharding::take_answers(node::Group::Answers& answers) {
   for (auto& answer : lanes.take_answers()) answers.push_back(std::move(answer));
+  for (auto& answer : subscribers.take_answers()) answers.push_back(std::move(answer));
   for (auto& answer : backups.take_answers()) answers.push_back(std::move(answer));
 }
 

@@ -3,6 +3,7 @@
 
 #include "coterie/server/shard/backups/cluster_backups.h"
 #include "coterie/server/shard/groups/node_groups.h"
+#include "coterie/server/shard/groups/subscriber_relay.h"
 #include "coterie/server/shard/health_watch.h"
 #include "coterie/server/shard/moves/mover.h"
 #include "coterie/server/shard/moves/slot_repair.h"
@@ -26,6 +27,7 @@ struct Sharding {
   ClusterBackups backups;
   HealthWatch watch;
   SlotRepair repair;
+  SubscriberRelay subscribers;
 };
 
 }  // namespace coterie::shard

@@ -28,6 +28,7 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/after_loss.h"
 #include "coterie/server/state/sharding/expiry_sweep.h"
+#include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 #include "coterie/server/state/text/numbers.h"
@@ -58,6 +59,8 @@ class Application {
     while (const auto id = state_.waiters.due(state_.now_ms)) executor_.time_out(*id);
     remove_expired(Limits::expired_removed_per_entry_max,
                    Limits::expired_fields_removed_per_entry_max);
+    if (state_.shard != nullptr && state_.shard->keeps_names)
+      state_.once.follow_time(state_.steady_ms());
     state_.once.expire(state_.steady_ms(), once_expired_per_entry_max);
     if (!state_.once.retired().empty())
       state_.once.shrink(state_.applied.value, state_.steady_ms(), once_retention(state_));
@@ -308,6 +311,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
   raise_level(*impl_, entry.feature_level);
   const std::shared_ptr<ViewCopies>& copies = impl_->view_copies;
   if (copies != nullptr && !copies->empty()) watch_for_views(*impl_);
+  const size_t published_before = out.published.size();
   Application application(*this, *impl_, out, before_request, entry.stamp_ms);
   application.time_moved();
   reclaim_some();
@@ -319,6 +323,7 @@ void State::apply(const Entry& entry, ApplyEffects& out, const BeforeRequest& be
     }
     application.keep_up_with_expiry(impl_->revision.value - before.value);
   }
+  if (impl_->shard != nullptr && out.published.size() > published_before) note_published(*impl_);
   note_time_passed(*impl_, before_ms, revision_before);
   if (copies != nullptr && copies->is_watching()) copies->settle();
   if (trials_ != nullptr) trials_->drop_ended(*impl_);

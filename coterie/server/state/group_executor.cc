@@ -217,7 +217,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
     const bool first = outcome.replies.empty(), alone = first && rest.empty();
     const bool blocks = class_of_request(*command, args) == CommandClass::blocking;
     if (blocks && !alone) return reply_error(malformed_routed);
-    scope.assign(command_table(), *command, args);
+    scope.assign(command_table(), *command, args, state_.shard->keeps_names);
     const Obstacle obstacle = obstacle_to(state_, scope, header->scripts_complete);
     if (obstacle.refusal == Refusal::locked && first && may_wait) {
       wait(origin, {line_of("holder", obstacle.holder->id)}, no_deadline);
@@ -239,7 +239,7 @@ Reply GroupExecutor::run_routed(const Origin& origin, bool may_wait) {
       break;
     }
     Reply& reply = *executed;
-    if (command->reach == Reach::script && executor_.script_left_group()) {
+    if (executor_.script_left_group()) {
       outcome.refusal = Refusal::spans;
       break;
     }

@@ -9,6 +9,7 @@
 #include "coterie/server/state/group_executor.h"
 #include "coterie/server/state/sharding/admission.h"
 #include "coterie/server/state/sharding/catalog.h"
+#include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/reservations.h"
 #include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/sharding/slot_import.h"
@@ -71,6 +72,7 @@ Reply GroupExecutor::run_operation(const Origin& origin) {
       one && state_.has(Feature::memory_by_need))
     return set_shares(state_, one->shares);
   if (const auto* one = std::get_if<Retire>(&*operation)) return retire(state_, *one);
+  if (auto reply = run_name_operation(state_, *operation)) return *std::move(reply);
   return reply_error(malformed_operation);
 }
 
@@ -110,6 +112,7 @@ Reply GroupExecutor::lock(const Origin& origin, const Lock& lock) {
   if (lock.shared && !state_.has(Feature::reads_without_locks)) return refuse_lock(behind);
   if (shard.catalog_version < lock.catalog) return refuse_lock(behind);
   if (time_reset_bars_lock(state_, lock.catalog)) return refuse_lock(aborted);
+  if (const auto refusal = refusal_of_names(state_, lock)) return refuse_lock(*refusal);
   const GroupTransaction* known = shard.locks.find(lock.id);
   if (lock.extends ? known == nullptr || known->stage != TransactionStage::holding
                    : known != nullptr)
@@ -159,6 +162,8 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
   locked.fetched = fetch(state_, lock.keys, lock.fetch_bytes, state_.now_ms);
   if ((lock.all || !lock.names.empty()) && state_.has(Feature::prefix_rules))
     locked.prefix_rules = version_of(state_.keyspace.prefix_rules()) + 1;
+  for (const NameQuestion& question : lock.questions)
+    locked.verdicts.push_back(verdict_on(state_, question));
   if (lock.all) locked.owned = ranges_of(shard.owned);
   return encode_answer(locked);
 }
@@ -267,6 +272,7 @@ Reply GroupExecutor::set_map(const SetMap& change) {
     state_.shard->group = control_group;
     state_.shard->owned.set();
     state_.shard->catalog_version = 1;
+    state_.shard->keeps_names = state_.has(Feature::names_in_slots);
   }
   shard_for_write(state_).map = std::make_shared<const ShardMap>(change.map);
   share_maxmemory(state_);

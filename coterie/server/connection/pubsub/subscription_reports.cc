@@ -24,6 +24,12 @@ node::Ticket write(const NodeContext& context, uint16_t command, Words args) {
   return context.gateway().write({}, *state::command_by_number(command), 0, args, {});
 }
 
+// The relay of a sharded cluster repairs lost counts itself.
+bool has_counts_of(const state::State& state, SessionId session) {
+  if (state::relays_subscribers(state.data())) return session == state::relayed_session;
+  return state.subscriber_counts().by_session().contains(session);
+}
+
 }  // namespace
 
 bool SubscriptionReports::in_use() const {
@@ -66,14 +72,15 @@ bool SubscriptionReports::idle() const {
     return false;
   if (!begun_) return !reported_ && subscriptions_.bytes() == 0;
   const state::State* state = context_.view().local_state();
-  return state != nullptr && state->subscriber_counts().by_session().contains(session_);
+  return state != nullptr && has_counts_of(*state, session_);
 }
 
 void SubscriptionReports::turn() {
   wants_turn_ = false;
   if (withdrawn_ || idle()) return;
   const state::State* state = context_.view().local_state();
-  if (state == nullptr || failovers_.majority_lost()) return confirm_up_to(changes_);
+  if (state == nullptr || (failovers_.majority_lost() && !state::relays_subscribers(state->data())))
+    return confirm_up_to(changes_);
   if (!in_use()) return catch_up();
   drop_unreachable(*state);
   if (counts_ == Counts::refused) confirm_up_to(changes_);
@@ -92,7 +99,7 @@ void SubscriptionReports::catch_up() {
 }
 
 void SubscriptionReports::report(const state::State& state) {
-  if (begun_ && !state.subscriber_counts().by_session().contains(session_)) start_over();
+  if (begun_ && !has_counts_of(state, session_)) start_over();
   if (!begun_ && (reported_ || subscriptions_.bytes() > 0)) {
     for (const Subscription kind :
          {Subscription::channel, Subscription::pattern, Subscription::shard_channel}) {

@@ -78,11 +78,14 @@ void Group::start_replica(store::Recovery&& recovery, std::optional<LoadedSnapsh
   options.activity = sink_.key_activity();
   replica_ = Replica::start(
       io_, log_, std::move(recovery), std::move(snapshot), record, options,
-      {.published = [this](const Payload& channel,
-                           const Payload& message) { sink_.on_published(channel, message); },
+      {.published =
+           [this](const Payload& channel, const Payload& message) {
+             diverted_ ? diverted_({channel, message}) : sink_.on_published(channel, message);
+           },
        .shard_published =
            [this](const Payload& channel, const Payload& message) {
-             sink_.on_shard_published(channel, message);
+             diverted_ ? diverted_({channel, message, true})
+                       : sink_.on_shard_published(channel, message);
            }});
   replica_->observe_by(sink_.observer());
   replica_->set_parameters(parameters_);

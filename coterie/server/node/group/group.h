@@ -50,6 +50,10 @@ class Group {
   // Files that are not under the current one of these keys are replaced from now on. REQUIRES: the
   // node was started with a keyring, and `keys` is not null
   virtual void set_keys(const std::shared_ptr<const store::Keyring>& keys);
+  // From now on published messages go there, and not to the clients.
+  void divert_messages(std::function<void(const state::Published&)> to) {
+    diverted_ = std::move(to);
+  }
   // At any moment: hands leadership over, waits (bounded) for what is under way, ends
   // the log cleanly; then calls done. Once.
   virtual void shut_down(std::function<void()> done);
@@ -145,6 +149,7 @@ class Group {
   const uint64_t first_ceiling_ = options_.replica.memory_ceiling;
   NodeParameters parameters_;
   ClientSink& sink_;
+  std::function<void(const state::Published&)> diverted_;
   store::Log log_;
   PeerTable peers_;
   DiskWatch disks_{io_, log_, peers_, election_timeout()};

@@ -21,6 +21,10 @@ std::string health_list(const Items& items, Write write) {
 std::string health_text(const std::string& text) { return json_quoted(readable(text, 500)); }
 std::string health_node(NodeId node) { return std::to_string(node.value); }
 
+std::string health_range(const state::SlotRange& range) {
+  return fmt::format("[{},{}]", range.first, range.last);
+}
+
 std::string_view memory_level_name(uint8_t level) {
   return level == 0 ? "ok" : level == 1 ? "nearly_full" : "full";
 }
@@ -29,16 +33,17 @@ std::string group_health_json(const GroupHealth& group) {
   const state::GroupRecord& record = group.record;
   const GroupStatus& status = group.status;
   return fmt::format(
-      R"({{"id":{},"leader":{},"here":{},"slots":{},"members":{},"unreachable":{},"copies":{},)"
+      R"({{"id":{},"leader":{},"here":{},"slots":{},"slot_ranges":{},)"
+      R"("members":{},"unreachable":{},"copies":{},)"
       R"("copies_up":{},"zones":{},"pinned_only":{},"leaving":{},"keys":{},"bytes":{},)"
       R"("limit_bytes":{},"memory_level":"{}","disks_full":{},"locks":{},"oldest_lock_ms":{},)"
       R"("mismatches":{}}})",
       record.id, status.leader ? health_node(status.leader) : "null", group.is_here, group.slots,
-      health_list(record.members, health_node), health_list(status.unreachable, health_node),
-      record.copies, group.copies_up(), health_list(record.zones, health_text), record.pinned_only,
-      record.leaving, status.keys, status.bytes, status.limit_bytes,
-      memory_level_name(status.memory_level), status.disks_full, status.locks,
-      status.oldest_lock_ms, status.mismatches);
+      health_list(record.slots, health_range), health_list(record.members, health_node),
+      health_list(status.unreachable, health_node), record.copies, group.copies_up(),
+      health_list(record.zones, health_text), record.pinned_only, record.leaving, status.keys,
+      status.bytes, status.limit_bytes, memory_level_name(status.memory_level), status.disks_full,
+      status.locks, status.oldest_lock_ms, status.mismatches);
 }
 
 std::string move_health_json(const MoveHealth& move) {

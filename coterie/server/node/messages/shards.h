@@ -53,7 +53,9 @@ struct GroupStatus {
   uint64_t segment_bytes = 0;               // only with `log_room`
   uint64_t table_bytes = 0;  // these two as in memory_limits.h, from feature level 12 on
   uint64_t credit_bytes = 0;
-  Payload room = {};  // a state::RoomReport, from feature level 13 on
+  Payload room = {};                        // a state::RoomReport, from feature level 13 on
+  Revision revision = {};                   // these two from feature level 13 on
+  std::vector<SessionId> subscribing = {};  // whose subscribers it counts
 
   uint64_t counted_bytes() const { return bytes + table_bytes - std::min(bytes, credit_bytes); }
 

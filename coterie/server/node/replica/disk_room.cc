@@ -70,7 +70,13 @@ DiskUse use_of_operation(std::string_view bytes) {
     return DiskUse::growth;
   if (const auto* lock = std::get_if<state::Lock>(&*operation))
     return lock->all ? DiskUse::way_out : DiskUse::deletion;
-  if (std::holds_alternative<state::Await>(*operation)) return DiskUse::read;
+  if (const auto* merge = std::get_if<state::MergeNames>(&*operation))
+    return merge->records.empty() ? DiskUse::read : DiskUse::growth;
+  if (std::holds_alternative<state::Await>(*operation) ||
+      std::holds_alternative<state::Heard>(*operation) ||
+      std::holds_alternative<state::Seal>(*operation) ||
+      std::holds_alternative<state::VoidNumbers>(*operation))
+    return DiskUse::read;
   DiskUse use = DiskUse::way_out;
   if (const auto* commit = std::get_if<state::Commit>(&*operation)) {
     for (const state::Step& step : commit->own.steps) use = std::min(use, use_of_step(step));

@@ -14,6 +14,7 @@
 #include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/groups/group_status.h"
 #include "coterie/server/state/requests/effects.h"
+#include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
 
@@ -161,6 +162,7 @@ struct GapRefused {
 struct Notices {
   Index index = {};  // 0: reads have caused them
   std::vector<state::Published> published = {};
+  std::vector<state::MessageMark> follows = {};  // see message_order.h
 };
 // A request of the link: RemoteRead::number, or a number of its session (state::routed_position_shift).
 struct RequestName {

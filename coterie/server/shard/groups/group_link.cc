@@ -215,7 +215,7 @@ void GroupLink::take_event(LinkEvent&& event, Now now) {
     if (advanced->session == session_.id())
       session_.advanced(advanced->last_applied, advanced->replies_full, now);
   } else if (const auto* notices = std::get_if<Notices>(&event)) {
-    tell_clients(*notices);
+    tell_clients(*notices, now.monotonic);
   } else if (auto* executed = std::get_if<Executed>(&event)) {
     tell_clients(std::move(*executed));
   } else if (const auto* gap = std::get_if<GapRefused>(&event)) {
@@ -243,6 +243,7 @@ void GroupLink::on_attached(const Attached& attached, Now now) {
   session_.send_again();
   if (told_) lose_track_of_keys();
   told_ = attached.applied;
+  if (options_.messages != nullptr) options_.messages->advance(options_.group, told_);
 }
 
 // Nobody knows what is done to keys while there is no stream.
@@ -279,15 +280,10 @@ void GroupLink::tell_clients(Executed&& executed) {
     activity->accesses.push_back({access.kind, {{}, ticket_of(access.by)}, std::move(access.key)});
 }
 
-void GroupLink::tell_clients(const Notices& notices) {
+void GroupLink::tell_clients(const Notices& notices, Instant now) {
   told_ = std::max(told_, notices.index);
-  for (const state::Published& one : notices.published) {
-    if (one.sharded) {
-      clients_.on_shard_published(one.channel, one.message);
-    } else {
-      clients_.on_published(one.channel, one.message);
-    }
-  }
+  if (options_.messages == nullptr) return deliver_notices(clients_, notices);
+  options_.messages->receive(options_.group, notices, now);
 }
 
 void GroupLink::tick(Now now) {

@@ -23,6 +23,7 @@
 #include "coterie/server/node/replica/session.h"
 #include "coterie/server/shard/groups/group_frames.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/groups/message_order.h"
 #include "coterie/server/shard/groups/stream_end.h"
 #include "coterie/server/world/world.h"
 
@@ -38,6 +39,7 @@ struct LinkOptions {
   uint64_t run = 0;  // a random number of this process; not 0
   Duration request_timeout;
   Duration election_timeout;
+  MessageOrder* messages = nullptr;  // outlives the link; nullptr: messages never wait
 };
 
 class GroupLink {
@@ -110,7 +112,7 @@ class GroupLink {
   void close_stream();
   void take_event(LinkEvent&& event, Now now);
   void on_attached(const Attached& attached, Now now);
-  void tell_clients(const Notices& notices);
+  void tell_clients(const Notices& notices, Instant now);
   void tell_clients(Executed&& executed);
   node::Ticket ticket_of(const RequestName& name) const;
   Interests interests() const;

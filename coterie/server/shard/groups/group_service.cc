@@ -22,7 +22,7 @@ constexpr Duration stream_silence_max = seconds(60);
 constexpr uint64_t events_bytes_max = 1u << 20;  // of one message, but one event at least
 
 uint64_t bytes_of_notices(const Notices& notices) {
-  uint64_t bytes = sizeof(LinkEvent);
+  uint64_t bytes = sizeof(LinkEvent) + notices.follows.size() * sizeof(state::MessageMark);
   for (const state::Published& one : notices.published)
     bytes += sizeof one + one.channel.size() + one.message.size();
   return bytes;
@@ -349,7 +349,11 @@ void GroupService::report_executed() {
 
 void GroupService::applied(const state::State& state, const state::ApplyEffects& effects) {
   report_executed();
-  if (!effects.published.empty()) publish({state.applied(), effects.published});
+  if (!effects.published.empty()) {
+    Notices notices{state.applied(), effects.published};
+    if (const auto& shard = state.data().shard) notices.follows = shard->messages_followed;
+    publish(std::move(notices));
+  }
   for (auto& [node, stream] : streams_) {
     if (!stream.replica) continue;
     for (const state::SessionReply& reply : effects.replies) {

@@ -43,6 +43,11 @@ void add_condition(GroupStatus& status, const state::State& state, WallTime now)
   }
   status.out_of_memory = state::is_out_of_memory(data);
   status.memory_level = static_cast<uint8_t>(state::memory_level(data));
+  if (data.has(Feature::channels_in_slots)) {
+    status.revision = data.revision;
+    for (const auto& [session, counts] : data.subscribers.by_session())
+      status.subscribing.push_back(session);
+  }
   if (data.shard == nullptr) return;
   status.mismatches = data.shard->mismatches;
   status.locks = data.shard->locks.all().size();

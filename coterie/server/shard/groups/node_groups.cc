@@ -88,6 +88,10 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
   }
   replicas_.follow(*map_);
   control_.note_sharding();
+  control_.divert_messages([this](const state::Published& one) { on_control_message(one); });
+  for (GroupId group(2); group <= map_->last_group; group = group.next()) {
+    if (has_left(group) && find_link(group) == nullptr) messages_.forget(group);
+  }
   tend_at_ = Instant{INT64_MIN};
   world_.want_turn();
 }
@@ -120,6 +124,7 @@ void NodeGroups::drop_outdated_link(const state::GroupRecord& record) {
   link->take_answers(answers_);
   abandon_calls(record.id);
   links_.erase(record.id);
+  messages_.forget(record.id);
   run_ = 0;
 }
 
@@ -147,7 +152,8 @@ GroupLink& NodeGroups::link_to(GroupId group) {
   const node::ReplicaOptions& options = control_.options().replica;
   link = std::make_unique<GroupLink>(
       static_cast<Transport&>(*this), clients_,
-      LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min},
+      LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min,
+                  &messages_},
       [this](CallId call, uint64_t position) { return ticket_of(call, position); });
   return *link;
 }
@@ -195,6 +201,7 @@ CallId NodeGroups::write(GroupId group, const state::CommandDefinition& command,
                       "{} fit into its log: write less at a time",
                       group, bytes, write_bytes_max)));
   }
+  send_news(group);
   if (group == state::control_group)
     return expect(control_.write(command, 0, args), std::move(call));
   if (turns_away(group, command))
@@ -260,6 +267,7 @@ void NodeGroups::take_control_replies(node::Group::Answers& replies) {
 }
 
 void NodeGroups::call_back() {
+  if (map_) release_messages();
   for (const auto& [group, link] : links_) link->take_answers(answers_);
   for (auto& [id, reply] : std::exchange(answers_, {})) {
     const auto found = calls_.find(id);
@@ -501,6 +509,7 @@ void NodeGroups::tend(Instant now) {
         "others: use an empty --data");
   }
   excuse_slow_syncs();
+  compare_revisions();
   const std::optional<Now> complete_at = control_.freshness().complete_at;
   const Duration election_timeout = control_.election_timeout();
   const bool fresh =
@@ -513,6 +522,7 @@ void NodeGroups::tend(Instant now) {
   std::erase_if(links_, [&](const auto& one) {
     if (!has_left(one.first) || !one.second->idle() || one.second->leader(now)) return false;
     abandon_calls(one.first);
+    messages_.forget(one.first);
     return true;
   });
 }

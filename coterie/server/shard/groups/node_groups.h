@@ -146,6 +146,11 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   void tend(Instant now);
   void excuse_own_work(Now now);
   void excuse_slow_syncs();
+  // These four are in node_groups_news.cc.
+  void compare_revisions();
+  void send_news(GroupId group);
+  void on_control_message(const state::Published& message);
+  void release_messages();
 
   world::World& world_;
   const node::GroupMap& held_;
@@ -161,6 +166,10 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   Replicas replicas_;
   Reconciler reconciler_{*this, *this, control_, replicas_};
   SlowSyncs slow_syncs_{control_.options().replica.raft.sync_time_max};
+  MessageOrder messages_{clients_, control_.options().replica.request_timeout / 2};
+  Revision highest_revision_;  // of any group
+  std::map<GroupId, Revision> revisions_told_;
+  unsigned tends_ = 0;
   std::map<GroupId, std::unique_ptr<GroupLink>> links_;
   uint64_t run_ = 0;  // drawn when the first link is made
   boost::unordered_flat_map<CallId, Call> calls_;

@@ -60,6 +60,7 @@ Mover::~Mover() = default;
 void Mover::turn() {
   const state::ShardMap* map = groups_.map();
   if (map == nullptr) return;
+  inheritance_.turn(now());
   if (now() >= sweep_at_) {
     sweep_at_ = now() + import_sweep_interval;
     cancel_abandoned_imports();
@@ -83,7 +84,7 @@ void Mover::turn() {
 
 Instant Mover::next_deadline() const {
   if (groups_.map() == nullptr) return Instant::never();
-  Instant next = sweep_at_;
+  Instant next = std::min(sweep_at_, inheritance_.next_deadline());
   for (const auto& [group, sender] : senders_) {
     next = std::min({next, sender.report_at,
                      sender.batch != nullptr ? sender.batch->next_deadline() : sender.look_at});
@@ -107,6 +108,8 @@ void Mover::drive(GroupId from, Sender& sender, bool leads) {
   if (sender.batch == nullptr && leads && (map_changed || now() >= sender.look_at)) {
     std::erase_if(sender.targets,
                   [&](const auto& target) { return !has_move(map, from, target.first); });
+    std::erase_if(sender.source.names,
+                  [&](const auto& one) { return !has_move(map, from, one.first); });
     begin_batch(from, sender);
   }
   if (now() < sender.report_at) return;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "coterie/server/node/messages/move_report.h"
+#include "coterie/server/shard/moves/name_inheritance.h"
 #include "coterie/server/shard/moves/slot_batch.h"
 
 namespace coterie::shard {
@@ -71,6 +72,7 @@ class Mover {
   Groups& groups_;
   Coordinator& coordinator_;
   const Options options_;
+  NameInheritance inheritance_{groups_, options_.limits.piece_work};
   std::map<GroupId, Sender> senders_;
   std::map<std::pair<GroupId, GroupId>, HeardReport> heard_;
   std::map<uint64_t, WatchedImport> imports_;  // into the groups that this node leads

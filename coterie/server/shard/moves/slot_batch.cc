@@ -59,6 +59,9 @@ SlotBatch::SlotBatch(Groups& groups, Coordinator& coordinator, Source& source,
       sender_(plan.slots),
       target_digest_(sender_.digest()),
       small_work_(limits.piece_work) {
+  names_ = std::move(source.names[plan.to]);
+  if (names_ == nullptr || !names_->has_same_target())
+    names_ = std::make_unique<NameTransfer>(groups, plan.to, piece_work_);
   begin_import();
 }
 
@@ -100,6 +103,7 @@ void SlotBatch::begin_round() {
   const state::State* replica = groups_.local_state(plan_.from);
   if (replica == nullptr || replica->keys_dropped()) return end({});
   sender_.begin_round(replica->data().keyspace);
+  names_->begin_round(replica->data());
   ++rounds_;
   stage_ = Stage::sending;
 }
@@ -113,7 +117,12 @@ void SlotBatch::turn() {
   for (size_t turns = attempt_ ? pieces_under_way_max : 1;
        turns > 0 && may_send() && send_at() <= now(); --turns)
     send_piece();
-  if (stage_ == Stage::sending && sender_.round_ended() && calls_.empty()) end_round();
+  if (stage_ == Stage::sending) {
+    names_->turn();
+    progress_at_ = std::max(progress_at_, names_->progress_at());
+    if (!names_->error().empty()) return end(names_->error());
+    if (sender_.round_ended() && calls_.empty() && names_->round_ended()) end_round();
+  }
   if (now() < lock_deadline()) return;
   const GroupId silent = stage_ == Stage::locking       ? attempt_->waits_for()
                          : stage_ == Stage::catching_up ? plan_.from
@@ -131,7 +140,8 @@ Instant SlotBatch::next_deadline() const {
   if (ended() || (stage_ == Stage::catching_up && replica_has_lock()) ||
       (stage_ == Stage::locking && !paused_since_ && attempt_->holds_locks_in(plan_.from)))
     return now();
-  return std::min(may_send() ? send_at() : Instant::never(), lock_deadline());
+  return std::min(
+      {may_send() ? send_at() : Instant::never(), lock_deadline(), names_->next_deadline()});
 }
 
 bool SlotBatch::may_send() const {
@@ -172,7 +182,7 @@ void SlotBatch::end_round() {
   if (target_digest_ != sender_.digest())
     return end("the keys that have arrived differ from those that were sent, which is a bug");
   if (attempt_) return commit();
-  const uint64_t work = sender_.round_work();
+  const uint64_t work = sender_.round_work() + names_->round_work();
   if ((rounds_ > 1 && work <= small_work_) || rounds_ >= batch_rounds_max) return lock();
   if (rounds_ > 1 && work > previous_work_ / 2) {
     small_work_ *= 2;
@@ -239,6 +249,8 @@ void SlotBatch::give_up() {
 void SlotBatch::end(std::string error) {
   stage_ = Stage::ended;
   error_ = std::move(error);
+  if (moved_) source_.names[plan_.to] = std::move(names_);
+  names_.reset();
   unlock();
   for (const auto& [number, call] : std::exchange(calls_, {})) groups_.cancel(call);
   // The target refuses this if the handover may still be committed.

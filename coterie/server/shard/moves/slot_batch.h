@@ -3,6 +3,7 @@
 // It sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
 // become small, a transaction locks the slots, the last round is sent, and the slots change their owner.
 // The control group is the home of that transaction, because it is the one group that is never dropped.
+// Each round also sends the records of ONCE and FENCE (name_transfer.h).
 //
 // Clients of the slots wait from the lock to the end. If the last round turns out to be large after all,
 // as it does after FLUSHALL, the lock is released and the rounds go on. What counts as small doubles
@@ -11,11 +12,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "coterie/base/byte_pace.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/moves/name_transfer.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/sharding/shard_map.h"
@@ -46,6 +49,8 @@ class SlotBatch {
   struct Source {
     BytePace pace;  // keeps ShardMap::move_bytes_per_second
     uint64_t last_import = 0;
+    // By target: that of the last batch, if it has succeeded. The next one sends only the differences.
+    std::map<GroupId, std::unique_ptr<NameTransfer>> names = {};
   };
   // `patience`: for how long it keeps or awaits the locks while nothing happens.
   SlotBatch(Groups& groups, Coordinator& coordinator, Source& source, const BatchPlan& plan,
@@ -103,6 +108,7 @@ class SlotBatch {
   uint64_t last_call_ = 0;
 
   state::SlotSender sender_;
+  std::unique_ptr<NameTransfer> names_;  // until it has ended
   uint64_t sequence_ = 0;
   uint64_t target_digest_;
   unsigned rounds_ = 0;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "coterie/server/shard/rehearsal/known_room.h"
+#include "coterie/server/shard/rehearsal/name_knowledge.h"
 #include "coterie/server/state/keyspace/keyspace.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/values/stream_id.h"
@@ -41,6 +42,9 @@ struct Knowledge {
   // The slots of each group, if whole groups are locked.
   std::map<GroupId, state::SlotRanges> whole_groups;
   bool has_control = false;
+  NameKnowledge names;
+  // The locked group that publishes all messages, so that they keep their order. 0: the control group.
+  GroupId publisher;
   // For feeds and views: every group, and the position of the feed that the transaction collects.
   std::vector<GroupId> all_groups;
   std::optional<state::FeedName> feed;

@@ -70,9 +70,10 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
 
 void Rehearser::adopt_control(const state::StateData& control) {
   if (!known_.has_control || std::exchange(has_control_, true)) return;
+  scratch_.subscribers = control.subscribers;
+  if (!known_.names.empty()) return;
   scratch_.once = control.once;
   scratch_.fences = control.fences;
-  scratch_.subscribers = control.subscribers;
 }
 
 Rehearsed Rehearser::run(std::span<const Payload> requests) {
@@ -82,6 +83,7 @@ Rehearsed Rehearser::run(std::span<const Payload> requests) {
   state::GroupExecutor of_group(scratch_, executor);
   scratch_.now_ms =
       known_.time_ms;  // only now, so that chance is the same in a pass at a later time
+  known_.names.assume_in(scratch_);
   std::vector<Reply> replies;
   for (const Payload& bytes : requests) {
     const auto request = state::CommandView::trusted(bytes.view());
@@ -206,7 +208,16 @@ void Rehearser::execute(state::Execution& x) {
            scratch_.keyspace.next_deadline_ms() != state::no_deadline;
 }
 
+// Subscribers are not locked, so the step may count others than this reply.
+Reply Rehearser::publish(const Call& call) {
+  const uint64_t hash = note_command(known_.publisher, call, scratch_.revision).hash;
+  const std::optional<Reply> receivers = answer_to(known_.publisher, {hash});
+  const Reply guess = run_here(call);  // the message counts against the working memory
+  return receivers.value_or(guess);
+}
+
 Reply Rehearser::run_in_control_group(const Call& call) {
+  if (known_.publisher && state::is_publication(call.command)) return publish(call);
   if (call.command.kind != state::CommandClass::read) note_control_command(call.command, call.args);
   return run_here(call);
 }
@@ -221,13 +232,14 @@ void Rehearser::note_control_command(const state::CommandDefinition& command, Ar
 }
 
 void Rehearser::note_control_step(state::Step step) {
-  need_control();
+  const GroupId keeper = known_.names.group_of(step);
+  if (!keeper) need_control();
   const auto* command = std::get_if<state::CommandStep>(&step);
   const auto* once = std::get_if<state::OnceStep>(&step);
   const Payload bytes = command != nullptr ? command->command
                         : once != nullptr  ? once->reply
                                            : Payload();
-  log_.note(state::control_group, std::move(step), bytes.view(), 0);
+  log_.note(keeper ? keeper : state::control_group, std::move(step), bytes.view(), 0);
 }
 
 state::Execution::Context Rehearser::context_of(const Call& call) const {

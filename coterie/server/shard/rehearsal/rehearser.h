@@ -70,6 +70,7 @@ class Rehearser final : public state::Rehearsal {
   void adopt_control(const state::StateData& control);
   void adopt_arrivals();
   Reply run_in_control_group(const Call& call);
+  Reply publish(const Call& call);
   state::Execution::Context context_of(const Call& call) const;
   int64_t expiry_ms(const Call& call) const {
     return call.outer.context().holds_expiry ? 0 : scratch_.now_ms;

@@ -202,9 +202,10 @@ bool Lane::prepare_scripts(Request& request) {
       script_sources(request, routing_.groups.local_state(state::control_group));
   request.scripts_known = true;
   if (sources.new_ones.empty() && !sources.some_unknown) return true;
-  Done done = of_round([this, &request](const Reply& reply) {
+  if (routing_.outages.is_down(state::control_group)) return true;  // others will say NOSCRIPT
+  Done done = routing_.unless_control_is_down(of_round([this, &request](const Reply& reply) {
     if (is_error(reply)) answer(request, not_executed_because_of(reply));
-  });
+  }));
   if (sources.new_ones.empty()) {
     routing_.catch_up(std::move(done));
     return false;
@@ -246,6 +247,11 @@ void Lane::read_view(Request& request) {
 // 0: the next round goes to single groups.
 size_t Lane::requests_for_one_run() {
   const Request& first = queue_.front();
+  if (first.is_seal && routing_.has(Feature::names_in_slots)) {
+    size_t seals = 1;
+    while (seals < std::min(queue_.size(), shared_requests_max) && queue_[seals].is_seal) ++seals;
+    return seals;
+  }
   GroupId previous = first.group(routing_);
   if (!first.is_plain || (previous && !ordered_)) return previous ? 0 : 1;
   const size_t alone = previous ? 0 : 1;

@@ -133,6 +133,7 @@ void Lanes::turn() {
   if (routing_.groups.map() == nullptr) return;
   const Instant now = routing_.groups.now().monotonic;
   turn_began_.reset();
+  routing_.observe_outages(now);
   if (drained_ == Drained::no) drain();
   routing_.surveyor.turn(now);
   for (; !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {

@@ -20,6 +20,11 @@ void Request::locate(const state::Scope& scope) {
     if (own != *slot) other_slots.push_back(own);
   }
   control = scope.control;
+  has_names = !scope.wrappers.empty();
+  publishes = scope.publishes;
+  nests_scripts = scope.nests_scripts;
+  is_seal = !scope.seal.empty();
+  if (is_seal) slot.reset();
   needs_transaction = scope.needs_transaction;
   reads_view = command->reach == state::Reach::view_copy &&
                arity_fits(*command, view().argc() + command->name_words);
@@ -32,6 +37,8 @@ void Request::locate(const state::Scope& scope) {
 
 GroupId Request::group(Routing& routing) const {
   if (needs_transaction || awaits_feeds || reads_view) return {};
+  if ((has_names || publishes || nests_scripts) && !routing.has(Feature::names_in_slots))
+    return state::is_publication(*command) ? state::control_group : GroupId();
   if (control) return state::control_group;
   const GroupId owner = routing.owner_of(slot.value_or(0));
   const auto is_there = [&](uint16_t other) { return routing.owner_of(other) == owner; };

@@ -26,6 +26,10 @@ struct Request {
   std::vector<uint16_t> other_slots = {};  // of further keys
   bool control = false;
   bool needs_transaction = false;
+  bool has_names = false;  // of ONCE or FENCE
+  bool publishes = false;  // these two as in state::Scope
+  bool nests_scripts = false;
+  bool is_seal = false;          // seal_run.h
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain = false;  // it only names keys, so it can share a transaction with its neighbours
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys

@@ -5,12 +5,21 @@
 
 #include "coterie/base/features.h"
 #include "coterie/server/shard/groups/cluster_copies.h"
+#include "coterie/server/shard/groups/subscriber_relay.h"
 #include "coterie/server/shard/router/lanes.h"
+#include "coterie/server/state/commands/publish.h"
 
 namespace coterie::shard {
 
 node::Ticket Router::write(node::Asker asker, const state::CommandDefinition& definition,
                            uint8_t db, Words args, state::Caller caller) {
+  if (uses_lanes() && definition.number == state::number::count_subscribers &&
+      control_.local_state() != nullptr &&
+      state::relays_subscribers(control_.local_state()->data())) {
+    const node::Ticket ticket = control_.take_ticket();
+    subscribers_->report(ticket, args);
+    return ticket;
+  }
   if (!uses_lanes() || asker.connection == 0) return control_.write(definition, db, args, caller);
   const node::Ticket ticket = control_.take_ticket();
   lanes_->write(ticket, asker, definition, db, args, caller);

@@ -9,6 +9,7 @@ namespace coterie::shard {
 
 class ClusterCopies;
 class Lanes;
+class SubscriberRelay;
 
 class Router final : public node::Gateway {
  public:
@@ -20,6 +21,7 @@ class Router final : public node::Gateway {
     lanes_ = &lanes;
     copies_ = &copies;
   }
+  void relay_subscribers_by(SubscriberRelay& relay) { subscribers_ = &relay; }
   // The control group says why a node that was removed, or has diverged, serves nobody.
   bool uses_lanes() const {
     return lanes_ != nullptr && !control_.removed() && !control_.has_diverged();
@@ -49,6 +51,7 @@ class Router final : public node::Gateway {
  private:
   node::ControlGroup& control_;
   Lanes* lanes_ = nullptr;
+  SubscriberRelay* subscribers_ = nullptr;
   ClusterCopies* copies_ = nullptr;
 };
 

@@ -83,6 +83,20 @@ void Routing::catch_up(Done done) {
   if (catching_up_.empty()) begin_catching_up();
 }
 
+Done Routing::unless_control_is_down(Done done) {
+  return [once = dispensable_.emplace_back(std::make_shared<Done>(std::move(done)))](Reply reply) {
+    if (*once) std::exchange(*once, nullptr)(std::move(reply));
+  };
+}
+
+void Routing::observe_outages(Instant now) {
+  outages.observe(groups, now);
+  std::erase_if(dispensable_, [](const auto& once) { return !*once; });
+  if (!outages.is_down(state::control_group)) return;
+  for (const auto& once : std::exchange(dispensable_, {}))
+    std::exchange(*once, nullptr)(reply_ok());
+}
+
 void Routing::begin_catching_up() {
   catching_up_ = std::exchange(catch_up_next_, {});
   catch_up_with(groups, state::control_group, [this](const Reply& reply) {

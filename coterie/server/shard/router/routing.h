@@ -10,6 +10,7 @@
 #include "coterie/base/features.h"
 #include "coterie/server/node/messages/gateway.h"
 #include "coterie/server/node/messages/router_counters.h"
+#include "coterie/server/shard/groups/outages.h"
 #include "coterie/server/shard/rehearsal/waiting_room.h"
 #include "coterie/server/shard/room/surveyor.h"
 #include "coterie/server/shard/router/coordinator.h"
@@ -52,6 +53,10 @@ class Routing {
   // Calls `done` with the reply of a read of the control group that begins after this call. Unless that
   // is an error, the map and the catalog are then up to date.
   void catch_up(Done done);
+  // For a call to the control group that a request can do without: `done` gets its reply, or OK as soon as
+  // that group is down.
+  Done unless_control_is_down(Done done);
+  void observe_outages(Instant now);  // due in every turn
   // Where this node's clients hear of reads and changes. nullptr: none of them tracks keys.
   state::Activity* tracking() const;
   Payload encoded(const state::RoutedHeader& header);  // nearly all requests have the same
@@ -63,6 +68,7 @@ class Routing {
   Coordinator coordinator;
   Surveyor surveyor{groups, options.patience};
   RouterCounters counters;
+  Outages outages{options.patience};
   WaitingRoom waiting_room;
 
  private:
@@ -74,6 +80,7 @@ class Routing {
   Payload usual_header_;
   uint64_t catalog_of_header_ = 0;
   std::vector<Done> catching_up_, catch_up_next_;
+  std::vector<std::shared_ptr<Done>> dispensable_;  // empty ones have been called
 };
 
 // Errors for requests that have had no effect.

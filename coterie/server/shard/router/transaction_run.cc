@@ -46,6 +46,8 @@ TransactionRun::TransactionRun(Routing& routing, Plan plan, std::function<void(O
     scope.assign(state::command_table(), *state::command_by_number(request.command()), args);
     keys_.insert(scope.keys.begin(), scope.keys.end());
     names_.insert(names_.end(), scope.names.begin(), scope.names.end());
+    records_.add(scope, request.caller().user);
+    seals_ |= !scope.seal.empty();
     with_control_ |= scope.control;
     with_all_groups_ |= scope.all_groups;
     if (scope.feed) feed_ = {db_, std::string(*scope.feed)};

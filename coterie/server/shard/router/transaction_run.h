@@ -92,6 +92,8 @@ class TransactionRun final : public Run {
   // Of all attempts.
   std::optional<Instant> wait_until_;
   std::set<std::string> keys_;
+  NameKnowledge records_;
+  bool seals_ = false;
   std::vector<std::string> names_;
   std::vector<state::Guard> guards_;
   std::vector<std::string> watched_;  // the keys of a WATCH, in its order

@@ -25,6 +25,12 @@ void TransactionRun::begin_attempt() {
   known_.whole_groups.clear();
   known_.has_control = false;
   known_.owners_keep_trials = routing_.has(Feature::kept_trials);
+  if (routing_.has(Feature::names_in_slots)) {
+    if (seals_) return end({.replies = {}, .needs_rehearsal = true});  // the level has just risen
+    known_.names = records_;
+    std::erase_if(names_, state::is_lock_name_of_wrapper);
+  }
+  with_control_ |= !names_.empty();
   collection_ = {};
   no_room_.clear();
   guards_hold_ = true;
@@ -38,6 +44,8 @@ std::map<GroupId, state::Lock> TransactionRun::locks_for(const std::set<std::str
   for (const std::string& key : keys)
     locks[routing_.owner_of(state::key_slot(key))].keys.push_back(key);
   if (with_control_ && !known_.has_control) locks[state::control_group].names = names_;
+  if (first)
+    known_.names.ask(locks, [this](std::string_view key) { return routing_.owner_of_key(key); });
   if (first && with_all_) {
     for (const GroupId group : plan_.shown.empty() ? routing_.groups_with_slots() : plan_.shown)
       locks[group].all = true;
@@ -94,6 +102,7 @@ void TransactionRun::lock(const std::set<std::string>& keys, bool first) {
         plan_.collects ? routing_.owner_of(state::key_slot(feed_->name)) : locks.rbegin()->first;
     const Duration patience = routing_.options.patience * (int64_t{1} << std::min(suspicions_, 4u));
     attempt_ = std::make_unique<Attempt>(routing_.coordinator, home, patience);
+    if (routing_.has(Feature::channels_in_slots)) known_.publisher = home;
     groups_to_lock_ = std::ssize(locks);
     known_.seed = mix_seed(attempt_->id().run, attempt_->id().number);
     queries_.emplace(routing_, *attempt_, known_, plan_.requests.size() > 1);
@@ -162,6 +171,7 @@ void TransactionRun::on_granted(const std::map<GroupId, std::vector<std::string>
   if (std::exchange(rules_, rules) != rules) rehearsal_->abandon();
   const size_t keys_before = known_.keys.size();
   for (const auto& [group, locked] : result.granted) {
+    known_.names.learn(group, locked);
     guards_hold_ &= locked.guards_hold;
     if (!locked.no_room.empty()) no_room_[group] = locked.no_room;
     const std::vector<std::string>& asked = keys.at(group);

@@ -52,15 +52,25 @@ bool set_counts(SubscriberCounts& counts, SessionId session,
 void publish(Execution& x) { publish_to(Subscription::channel, x); }
 void spublish(Execution& x) { publish_to(Subscription::shard_channel, x); }
 
+bool relays_subscribers(const StateData& control) {
+  return control.shard != nullptr && control.has(Feature::channels_in_slots);
+}
+
+bool apply_subscriber_report(SubscriberCounts& counts, SessionId session,
+                             std::span<const std::string_view> args) {
+  if (args.empty()) return false;
+  if (args[0] == "begin") counts.begin(session);
+  return counts.by_session().contains(session) && set_counts(counts, session, args.subspan(1));
+}
+
 void count_subscribers(StateData& state, SessionId session, std::span<const std::string_view> args,
                        ReplyBuilder& reply) {
   SubscriberCounts& counts = state.subscribers;
-  if (!args.empty() && args[0] == "begin") counts.begin(session);
+  if (!args.empty() && args[0] == "begin") counts.drop(session);
   // After the ceiling has fallen, a node can still report that its counts shrink.
   const uint64_t bytes_max = std::max(subscriber_bytes_max(state), counts.memory_bytes());
-  const bool counted = !args.empty() && counts.by_session().contains(session) &&
-                       set_counts(counts, session, args.subspan(1)) &&
-                       counts.memory_bytes() <= bytes_max;
+  const bool counted =
+      apply_subscriber_report(counts, session, args) && counts.memory_bytes() <= bytes_max;
   if (!counted) counts.drop(session);
   reply.integer(counted ? static_cast<int64_t>(session.value) : 0);
 }

@@ -89,8 +89,8 @@ class StateHost final : public script::Host {
       if (command != nullptr && state_.observer != nullptr)
         state_.observer->refused(*command, error);
     } else if (&checked_as(*command, words) != command) {
-      // Only the control group counts subscribers.
-      if (state_.shard != nullptr && state_.shard->map == nullptr) return leave_group();
+      if (state_.shard != nullptr && state_.shard->map == nullptr && !state_.shard->keeps_names)
+        return leave_group();  // it does not count subscribers
       if (rehearsal_ != nullptr) rehearsal_->need_control();
       const Observation observation(state_.observer, *command, db_, words.subspan(1), reply);
       steps = steps_of(state_, db_, *command, words) +

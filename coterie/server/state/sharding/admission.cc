@@ -82,6 +82,7 @@ std::optional<Reply> refuse_misrouted_read(const StateData& state, const Command
 bool script_may_call(const StateData& state, const CommandDefinition& command,
                      std::span<const std::string_view> args) {
   if (COTERIE_MUTANT("shard-script-calls-unchecked")) return true;
+  if (is_publication(command) && state.shard->keeps_names) return true;
   if (command.reach == Reach::control) return state.shard->map != nullptr;
   if (command.reach != Reach::keys || looks_keys_up(command, args)) return false;
   std::vector<std::string_view> keys;

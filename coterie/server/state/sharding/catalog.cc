@@ -11,6 +11,7 @@
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/quotas.h"
+#include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -31,6 +32,7 @@ struct Catalog {
   uint64_t time_resets_asked = 0;  // these two as in TimeResets
   uint64_t time_resets_catalog = 0;
   std::string import_owner, import_source;  // empty: no import is under way
+  Payload voided_numbers = {};
 
   static constexpr size_t wire_fields_min = 5;
 };
@@ -98,6 +100,7 @@ Payload encode_catalog(const StateData& control) {
     catalog.import_owner = control.current_import->owner;
     catalog.import_source = control.current_import->source;
   }
+  catalog.voided_numbers = control.shard->voided_numbers;
   return to_wire(catalog);
 }
 
@@ -117,7 +120,8 @@ bool install_catalog(StateData& state, const Payload& contents) {
   if (std::exchange(shard.script_flushes, catalog->script_flushes) != catalog->script_flushes)
     state.scripts = {};
   if (!install_users(state, catalog->users) || !install_libraries(state, catalog->libraries) ||
-      !adopt_quotas(state, catalog->quotas))
+      !adopt_quotas(state, catalog->quotas) ||
+      !install_voided_numbers(state, catalog->voided_numbers))
     return false;
   // The control group has yet to reach this group's level, and will then grant it too.
   if (state.has(Feature::true_estimate) && std::ranges::count(words, "memory-credit") == 0)

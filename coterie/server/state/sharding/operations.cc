@@ -36,6 +36,7 @@ template Reply encode_answer(const RoutedOutcome&);
 template Reply encode_answer(const Locked&);
 template Reply encode_answer(const RoomOffer&);
 template Reply encode_answer(const Decision&);
+template Reply encode_answer(const Sealed&);
 template Reply encode_answer(const Rehearsed&);
 template Reply encode_answer(const Crossed&);
 
@@ -47,6 +48,7 @@ std::optional<Answer> decode_answer(const Reply& reply) {
 template std::optional<RoutedOutcome> decode_answer(const Reply&);
 template std::optional<Locked> decode_answer(const Reply&);
 template std::optional<RoomOffer> decode_answer(const Reply&);
+template std::optional<Sealed> decode_answer(const Reply&);
 template std::optional<Decision> decode_answer(const Reply&);
 template std::optional<Crossed> decode_answer(const Reply&);
 template std::optional<Rehearsed> decode_answer(const Reply&);

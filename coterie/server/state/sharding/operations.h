@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -147,6 +148,25 @@ struct RoomOffer {
   bool can_evict = false;
 };
 
+// About a number of ONCE, or a resource of FENCE.
+struct NameQuestion {
+  bool is_once = false;
+  std::string name = {};
+  uint64_t number = 0;
+
+  bool operator==(const NameQuestion&) const = default;
+  bool operator<(const NameQuestion& other) const {
+    return std::tie(is_once, name, number) < std::tie(other.is_once, other.name, other.number);
+  }
+};
+struct NameVerdict {
+  Payload reply = {};  // what ONCE answers without executing its command; empty: it executes it
+  uint64_t token = 0;  // both as in FenceTable::Threshold
+  bool seen = false;
+
+  bool operator==(const NameVerdict&) const = default;
+};
+
 // Takes locks, and reads what they protect. The answer is Locked.
 struct Lock {
   TransactionId id;
@@ -170,6 +190,7 @@ struct Lock {
   uint64_t clock = 0;                     // the group's clock for feeds is raised to this
   bool shared = false;                    // it only keeps writers away, and nothing is sent back
   std::optional<RoomRequest> room = {};
+  std::vector<NameQuestion> questions = {};  // about some of `names`
 
   static constexpr size_t wire_fields_min = 19;
 };
@@ -206,6 +227,7 @@ struct Locked {
   // One more than the version of the prefix rules, if `all` or names were asked for. 0 below level 13.
   uint64_t prefix_rules = 0;
   Payload room = {};  // the answer RoomOffer, if the Lock has asked for room. It replaces `no_room`
+  std::vector<NameVerdict> verdicts = {};  // on the questions
 
   static constexpr size_t wire_fields_min = 14;
 };
@@ -243,7 +265,7 @@ struct ResultStep {
   static constexpr size_t wire_fields_min = 7;
 };
 
-// Both for the control group.
+// Both for the group that keeps the record.
 struct OnceStep {
   std::string client = {};
   uint64_t number = 0;
@@ -477,8 +499,51 @@ struct SetShares {
   RoomShares shares;
 };
 
+// --- ONCE, FENCE and messages, from level 13 on (name_operations.h).
+
+// The answer is ShardState::keeps_names, as 1 or 0.
+struct MergeNames {
+  Payload records = {};  // a piece of a NameSender, or nothing
+  // The group has all earlier records now. It begins to keep names if it counts the subscribers of these.
+  bool completes = false;
+  std::vector<NodeId> listeners = {};
+};
+
+// For the control group, when all groups have its tables. The answer is 0 while it has slots or locks.
+struct DropNames {};
+
+// Stores these replies under the numbers that are still fresh. The answer is Sealed.
+struct Seal {
+  std::vector<OnceStep> numbers = {};
+};
+struct Sealed {
+  SlotRanges slots = {};              // that the group owns
+  std::vector<Payload> replies = {};  // of each number. Empty: it has to be asked again
+};
+
+// For the control group: through the catalog, these numbers and the lower ones of their clients expire
+// in all groups. The answer is 1, or 0 if there is no room.
+struct VoidNumbers {
+  std::vector<OnceStep> numbers = {};
+};
+
+// The messages of a group up to an entry.
+struct MessageMark {
+  GroupId group;
+  Index index = {};
+
+  bool operator==(const MessageMark&) const = default;
+};
+// What a node has heard of other groups. The group's next messages come after these, and its next tokens
+// are above this revision.
+struct Heard {
+  std::vector<MessageMark> messages = {};
+  Revision revision = {};
+};
+
 using Operation = std::variant<Lock, Commit, Abort, Finish, Forget, Await, SetCatalog, SetMap,
-                               BeginImport, ImportRecords, CancelImport, Retire, SetShares>;
+                               BeginImport, ImportRecords, CancelImport, Retire, SetShares,
+                               MergeNames, DropNames, Seal, VoidNumbers, Heard>;
 
 // --- Encodings. Those of answers begin with a byte that begins no other reply.
 

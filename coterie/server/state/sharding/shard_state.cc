@@ -2,6 +2,7 @@
 #include "coterie/server/state/sharding/shard_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
@@ -43,6 +44,31 @@ struct StoredShard {
   std::vector<StoredShares> views = {};
   uint64_t data_groups = 0;
 };
+
+// It follows in the same frame, unless all of it is empty.
+struct StoredNames {
+  bool keeps_names = false;
+  Payload voided_numbers = {};
+  std::vector<MessageMark> messages_heard = {}, messages_followed = {};
+
+  bool operator==(const StoredNames&) const = default;
+};
+
+Payload stored_names(const ShardState& shard) {
+  const StoredNames stored{shard.keeps_names, shard.voided_numbers, shard.messages_heard,
+                           shard.messages_followed};
+  return stored == StoredNames() ? Payload() : to_wire(stored);
+}
+
+bool read_names(ShardState& shard, snapshot::FrameReader& in) {
+  auto stored = from_wire<StoredNames>(Payload::copy_of(in.get_bytes()));
+  if (!stored) return false;
+  shard.keeps_names = stored->keeps_names;
+  shard.voided_numbers = stored->voided_numbers;
+  shard.messages_heard = std::move(stored->messages_heard);
+  shard.messages_followed = std::move(stored->messages_followed);
+  return true;
+}
 
 Payload stored_form(const ShardState& shard) {
   StoredShard stored{shard.group,
@@ -132,9 +158,11 @@ void share_maxmemory(StateData& state) {
 
 void write_shard_state(const StateData& state, snapshot::FrameWriter& frame) {
   if (state.shard == nullptr) return;
+  Payload names = stored_names(*state.shard);
   visit_stored_forms(*state.shard, [&](const Payload& bytes) {
     frame.begin(snapshot::FrameKind::shard);
     frame.put_bytes(bytes.view());
+    if (!names.empty()) frame.put_bytes(std::exchange(names, {}).view());
     frame.end();
   });
   write_room(state, frame);
@@ -146,6 +174,7 @@ bool read_shard_state(StateData& state, snapshot::FrameReader& in) {
   if (!stored || !state.has(Feature::shards)) return false;
   state.shard = std::make_shared<ShardState>();
   ShardState& shard = *state.shard;
+  if (!in.at_end() && !(state.has(Feature::names_in_slots) && read_names(shard, in))) return false;
   shard.group = stored->group;
   shard.owned = slot_set_of(stored->owned);
   shard.catalog_version = stored->catalog_version;
@@ -177,6 +206,7 @@ void add_shard_state_to(Digest& digest, const StateData& state) {
   if (state.shard == nullptr) return;
   visit_stored_forms(*state.shard, [&](const Payload& bytes) { digest.add(bytes.view()); });
   add_room_to(digest, state);
+  if (const Payload names = stored_names(*state.shard); !names.empty()) digest.add(names.view());
   add_imports_to(digest, state);
 }
 

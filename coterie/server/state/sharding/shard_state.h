@@ -60,6 +60,12 @@ struct ShardState {
   std::map<std::string, std::vector<ViewShare>, std::less<>> view_shares;
   std::map<TransactionId, Reservation> reservations;  // both are stored with the GroupRoom
   ExpirySweep sweep;
+  // It executes ONCE, FENCE and PUBLISH for its slots. That needs level 13, and the records that the control
+  // group has kept before.
+  bool keeps_names = false;
+  Payload voided_numbers;  // see VoidNumbers; only the control group has them
+  // See Heard: for its next messages, and for those of the last entry that had some. Both by group.
+  std::vector<MessageMark> messages_heard, messages_followed;
 };
 
 // Copies it first if a copy of the state shares it. REQUIRES: state.shard != nullptr

@@ -223,6 +223,7 @@ class MemoryCluster {
     const GroupId from = state::slot_owners(*node().map())[slots[0].first];
     const uint64_t import = (from.value << 40) + ++imports_;
     send_operation(node(), to, state::BeginImport{import, from, slots}, [](const Reply&) {});
+    send_operation(node(), to, state::MergeNames{.completes = true}, [](const Reply&) {});
     Attempt attempt(node().lanes->coordinator(), to, seconds(1));
     std::map<GroupId, state::Lock> locks;
     locks[state::control_group];

@@ -1,0 +1,81 @@
+// See message_order.h.
+#include "coterie/server/shard/groups/message_order.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+
+namespace coterie::shard {
+
+void deliver_notices(node::ClientSink& clients, const Notices& notices) {
+  for (const state::Published& one : notices.published) {
+    if (one.sharded) {
+      clients.on_shard_published(one.channel, one.message);
+    } else {
+      clients.on_published(one.channel, one.message);
+    }
+  }
+}
+
+bool MessageOrder::must_wait(const Notices& notices) const {
+  if (COTERIE_MUTANT("shard-message-overtakes")) return false;
+  return std::ranges::any_of(notices.follows, [&](const state::MessageMark& mark) {
+    const auto found = sources_.find(mark.group);
+    if (found == sources_.end()) return true;
+    const Source& source = found->second;
+    return source.received < mark.index ||
+           (!source.held.empty() && source.held.front().notices.index <= mark.index);
+  });
+}
+
+void MessageOrder::receive(GroupId from, const Notices& notices, Instant now) {
+  Source& source = sources_[from];
+  if (notices.index) {
+    source.received = source.newest = notices.index;
+    source.arrival = ++arrivals_;
+  }
+  if (source.held.empty() && !must_wait(notices)) return deliver_notices(clients_, notices);
+  uint64_t bytes = sizeof(Held);
+  for (const state::Published& one : notices.published)
+    bytes += sizeof one + one.channel.size() + one.message.size();
+  source.held.push_back({notices, now + patience_, bytes});
+  held_bytes_ += bytes;
+}
+
+void MessageOrder::forget(GroupId group) {
+  advance(group, Index(UINT64_MAX));
+  sources_[group].arrival = 0;
+}
+
+void MessageOrder::turn(Instant now) {
+  while (held_bytes_ > 0) {
+    std::deque<Held>* next = nullptr;
+    bool waits = true;
+    for (auto& [group, source] : sources_) {
+      if (source.held.empty()) continue;
+      waits = must_wait(source.held.front().notices);
+      if (!waits || next == nullptr || source.held.front().until < next->front().until)
+        next = &source.held;
+      if (!waits) break;
+    }
+    if (next == nullptr || (waits && now < next->front().until && held_bytes_ <= held_bytes_max))
+      return;
+    const Held first = std::move(next->front());
+    next->pop_front();
+    held_bytes_ -= first.bytes;
+    deliver_notices(clients_, first.notices);
+  }
+}
+
+std::vector<state::MessageMark> MessageOrder::take_news_for(GroupId target) {
+  std::vector<state::MessageMark> news;
+  const uint64_t told = arrivals_ == 0 ? 0 : std::exchange(sources_[target].told, arrivals_);
+  if (told == arrivals_) return news;
+  for (const auto& [group, source] : sources_) {
+    if (group != target && source.arrival > told) news.push_back({group, source.newest});
+  }
+  return news;
+}
+
+}  // namespace coterie::shard
