@@ -7,6 +7,7 @@
 
 #include "coterie/server/node/control/control_group.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
 
