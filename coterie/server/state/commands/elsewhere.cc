@@ -60,7 +60,7 @@ std::span<const CommandDefinition> commands_about_node() {
     return CommandDefinition{.name = name, .feature_level = level};
   };
   constexpr uint16_t later = first_level_of(Feature::eventual);
-  static constexpr CommandDefinition all[] = {
+  static const CommandDefinition all[] = {
       named("acl"),       named("asking"),  named("bgrewriteaof"),    named("bgsave"),
       named("cluster"),   named("debug"),   named("failover"),        named("lastsave"),
       named("latency"),   named("memory"),  named("module"),          named("monitor"),
@@ -74,14 +74,14 @@ std::span<const CommandDefinition> administration_in_log() {
   constexpr auto admin = [](std::string_view name) {
     return CommandDefinition{.name = name, .arity = -1, .flags = flag_admin};
   };
-  static constexpr CommandDefinition of_config[] = {admin("config|set")};
-  static constexpr CommandDefinition of_acl[] = {admin("acl|setuser"), admin("acl|deluser"),
-                                                 admin("acl|load")};
-  static constexpr CommandDefinition of_coterie[] = {
+  static const CommandDefinition of_config[] = {admin("config|set")};
+  static const CommandDefinition of_acl[] = {admin("acl|setuser"), admin("acl|deluser"),
+                                             admin("acl|load")};
+  static const CommandDefinition of_coterie[] = {
       admin("coterie|backup"),    admin("coterie|setquota"),  admin("coterie|delquota"),
       admin("coterie|setlimits"), admin("coterie|dellimits"), admin("coterie|drain"),
       admin("coterie|undrain"),   admin("coterie|import"),    admin("coterie|resettime")};
-  static constexpr CommandDefinition all[] = {
+  static const CommandDefinition all[] = {
       {.number = 1105, .name = "config", .group = "server", .subcommands = of_config},
       {.number = 1127, .name = "acl", .group = "server", .subcommands = of_acl},
       {.number = 1201, .name = "coterie", .group = "coterie", .subcommands = of_coterie},
