@@ -12,6 +12,7 @@ RouterOptions router_options(world::World& world, const node::ReplicaOptions& re
   return {.run = world.entropy(),
           .request_timeout = replica.request_timeout,
           .patience = node::in_proportion(RouterOptions().patience, election_timeout),
+          .linger = milliseconds(1),
           .clients = &clients,
           .follows_direct_requests = was_running};
 }

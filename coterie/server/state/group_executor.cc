@@ -43,6 +43,15 @@ constexpr CommandDefinition shard_definitions[] = {
      .group = "internal",
      .summary = "A step of a transaction across groups or of a slot move, or a change of the map.",
      .arguments = "operation"},
+    {.number = number::staging,
+     .name = "staging",
+     .arity = -2,
+     .flags = flag_write | flag_blocking | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::staged_commits),
+     .group = "internal",
+     .summary = "A step of a transaction across groups that takes one commit.",
+     .arguments = "operation [commands]"},
     {.number = number::rehearse,
      .name = "rehearse",
      .arity = 2,
@@ -140,6 +149,7 @@ Reply GroupExecutor::execute_in_group(const Origin& origin) {
   if (command != nullptr) {
     if (command->number == number::routed) return run_routed(origin, true);
     if (command->number == number::shard_operation) return run_operation(origin);
+    if (command->number == number::staging) return run_staging(origin);
     // Only the node's own requests come without the router.
     if (command->kind != CommandClass::internal || command->reach != Reach::control)
       return refusal_answer(Refusal::unrouted, origin.request.bytes());

@@ -2,7 +2,8 @@
 // commands as far as their keys are here and not locked, and takes part in transactions across groups.
 // It gets the requests of one entry first, and passes their commands on to the Executor, which never
 // calls it. The routed commands are in group_executor.cc, the locks and decisions in
-// group_executor_locks.cc, and the steps in group_executor_steps.cc and group_executor_changes.cc.
+// group_executor_locks.cc, the votes in group_executor_staging.cc,
+// and the steps in group_executor_steps.cc and group_executor_changes.cc.
 //
 // A request that meets a lock waits as BLPOP does, in the line of a key that stands for the holder. So
 // snapshots, cancellation and closed sessions need nothing new.
@@ -16,10 +17,12 @@
 
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::state {
 
 struct RoutedScratch;
+struct StageCommands;
 class TrialCopies;
 
 class GroupExecutor {
@@ -75,8 +78,18 @@ class GroupExecutor {
   Reply set_catalog(const SetCatalog& catalog);
   Reply set_map(const SetMap& change);
   void end_transaction(const TransactionId& id, Payload parts_to_keep);
+  void release(const TransactionId& id, Payload parts_to_keep);
+  void serve_after(std::span<const TransactionId> released);
   void grant_waiting();
   void wake_awaiters(const LockSet& released);
+
+  Reply run_staging(const Origin& origin);
+  Reply begin_stage(const Origin& origin, const Stage& stage);
+  void resume_stage(const TransactionId& id);
+  Reply vote(const Origin& origin, const Stage& stage, StageCommands& commands, bool has_waited);
+  Reply poll(const Poll& poll);
+  Reply withdraw(const Withdraw& withdraw);
+  Reply settle(const Settle& settle);
 
   void apply_part(const TransactionId& id, const Part& part);
   Reply run_step(const Step& step);

@@ -171,6 +171,10 @@ Reply GroupExecutor::grant(const Lock& lock, const LockSet& locks) {
 void GroupExecutor::grant_waiting() {
   for (const TransactionId& id : state_.shard->locks.waiting()) {
     if (!state_.shard->locks.is_free(id, state_.shard->locks.find(id)->locks)) continue;
+    if (state_.shard->locks.find(id)->is_staged()) {
+      resume_stage(id);
+      continue;
+    }
     const Waiter* next = state_.waiters.next(0, line_of("lock", id), 0);
     const std::optional<Operation> operation =
         next == nullptr ? std::nullopt : operation_of(CommandView::trusted(next->command.view()));
@@ -186,19 +190,32 @@ void GroupExecutor::grant_waiting() {
   }
 }
 
-// Those who waited for single commands go first: they take no time, so they starve nobody.
 void GroupExecutor::end_transaction(const TransactionId& id, Payload parts_to_keep) {
+  release(id, std::move(parts_to_keep));
+  serve_after({&id, 1});
+}
+
+void GroupExecutor::release(const TransactionId& id, Payload parts_to_keep) {
   release_room(state_, id);
   LockTable& locks = shard_for_write(state_).locks;
   wake_awaiters(locks.find(id)->locks);
   const bool has_slots = !locks.find(id)->locks.slots.empty();
+  const bool is_staged = locks.find(id)->is_staged();
   parts_to_keep.empty() ? locks.remove(id) : locks.commit(id, std::move(parts_to_keep));
+  if (state_.waiters.empty()) return;
+  if (const Waiter* waiter = state_.waiters.next(0, line_of("lock", id), 0)) {
+    const Vote absent{.outcome = Vote::Outcome::absent, .epoch = state_.shard->epoch};
+    executor_.answer(Waiter(*waiter),
+                     is_staged ? encode_vote(absent) : refuse_lock(Locked::Outcome::aborted));
+  }
+  if (has_slots && std::exchange(slots_left_, false)) interrupt_waiters_of_moved_keys();
+}
+
+// Those who waited for single commands go first: they take no time, so they starve nobody.
+void GroupExecutor::serve_after(std::span<const TransactionId> released) {
   if (!state_.waiters.empty()) {
-    if (const Waiter* waiter = state_.waiters.next(0, line_of("lock", id), 0))
-      executor_.answer(Waiter(*waiter), refuse_lock(Locked::Outcome::aborted));
-    if (has_slots && std::exchange(slots_left_, false)) interrupt_waiters_of_moved_keys();
     executor_.serve_waiters();
-    serve_line_of(id);
+    for (const TransactionId& id : released) serve_line_of(id);
   }
   grant_waiting();
 }

@@ -23,7 +23,9 @@ Fetched GroupExecutor::fetch(const StateData& state, std::span<const std::string
 
 Reply GroupExecutor::rehearse(const StateData& state, const Rehearse& asked, TrialCopies& copies) {
   if (asked.lists_outboxes && state.shard != nullptr)
-    return encode_answer(Rehearsed{.outboxes = waiting_entries(state)});
+    return encode_answer(Rehearsed{.outboxes = waiting_entries(state),
+                                   .clock = state.shard->feed_clock,
+                                   .oldest_lock = state.shard->locks.oldest_acknowledged()});
   if (!holds_locks(state, asked.id, asked.locks)) return encode_answer(Rehearsed{});
   const int64_t since_ms = state.shard->locks.find(asked.id)->since_ms;
   Rehearsed rehearsed{.holds_locks = true,

@@ -23,6 +23,7 @@
 #include "coterie/server/state/sharding/group_probe.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/server/state/sharding/staging.h"
 #include "coterie/server/state/sharding/trial_copies.h"
 
 namespace coterie::state {
@@ -93,8 +94,9 @@ void prefetch_inner_keys(const Keyspace& keyspace, std::span<const CommandView> 
   size_t count = 0;
   size_t left = 512;  // more would push each other out of the cache
   for (const CommandView& request : requests) {
-    const bool holds_commands =
-        request.command() == number::routed || request.command() == number::exec;
+    const bool holds_commands = request.command() == number::routed ||
+                                request.command() == number::staging ||
+                                request.command() == number::exec;
     if (!holds_commands || request.argc() != 2) continue;
     for (std::string_view rest = request.arg(1); !rest.empty() && left > 0; --left) {
       const auto inner = CommandView::check(rest);

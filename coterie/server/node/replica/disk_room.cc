@@ -12,6 +12,7 @@
 #include "coterie/server/state/data/transaction.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/sharding/operations.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::node {
 
@@ -106,6 +107,8 @@ DiskUse disk_use_of(const state::CommandView& command) {
   const uint16_t number = command.command();
   if ((number == state::number::exec || number == state::number::routed) && command.argc() == 2)
     return use_of_commands(command.arg(1));
+  if (number == state::number::staging)
+    return command.argc() == 2 ? use_of_commands(command.arg(1)) : DiskUse::way_out;
   if (number == state::number::shard_operation && command.argc() == 1)
     return use_of_operation(command.arg(0));
   const state::CommandDefinition* definition = state::command_by_number(number);

@@ -14,6 +14,7 @@ namespace coterie::shard {
 namespace {
 constexpr Duration usual_link_patience = milliseconds(250);
 constexpr Duration usual_leader_silence_max = seconds(3);  // it sends its status every second
+constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
 constexpr Duration leader_search_interval = milliseconds(100);
 constexpr size_t follower_reads_max = 64;        // under way at once
 constexpr size_t requests_bytes_max = 1u << 20;  // of one message, but one request at least
@@ -262,7 +263,6 @@ Interests GroupLink::interests() const {
 
 node::Ticket GroupLink::ticket_of(const RequestName& name) const {
   if (name.number == 0 || !ticket_of_) return 0;
-  constexpr uint64_t number_bits = (uint64_t{1} << state::routed_position_shift) - 1;
   const uint64_t number = name.number & number_bits;
   return ticket_of_(name.is_read ? number : session_.ticket_of(number),
                     name.number >> state::routed_position_shift);
@@ -270,8 +270,12 @@ node::Ticket GroupLink::ticket_of(const RequestName& name) const {
 
 void GroupLink::tell_clients(Executed&& executed) {
   state::Activity* activity = clients_.key_activity();
-  for (const Executed::Trace& trace : executed.traces)
-    replay(trace.calls, ticket_of(trace.of), clients_.observer(), activity);
+  for (auto& [of, calls] : executed.traces) {
+    const Groups::TraceTaker* taker =
+        of.is_read || !taker_of_ ? nullptr : taker_of_(session_.ticket_of(of.number & number_bits));
+    taker != nullptr ? (*taker)(of.number >> state::routed_position_shift, std::move(calls))
+                     : replay(calls, ticket_of(of), clients_.observer(), activity);
+  }
   if (activity == nullptr) return;
   activity->counters.expired += executed.expired;
   activity->counters.evicted += executed.evicted;

@@ -53,6 +53,10 @@ class GroupLink {
   GroupLink(Transport& transport, node::ClientSink& clients, const LinkOptions& options,
             TicketOf ticket_of = {});
 
+  // As Groups::divert_traces, for the calls for which `taker_of` is not null.
+  using TakerOf = std::function<const Groups::TraceTaker*(CallId call)>;
+  void divert_traces(TakerOf taker_of) { taker_of_ = std::move(taker_of); }
+
   // It believes no node before the record has an identity.
   void follow(const state::GroupRecord& record);
   ClusterId identity() const { return identity_; }
@@ -130,6 +134,7 @@ class GroupLink {
   const Duration silence_max_;
   const ReplicaId replica_;
   const TicketOf ticket_of_;
+  TakerOf taker_of_;
   node::Session session_;
   Instant due_at_{INT64_MIN};
   ClusterId identity_;

@@ -23,6 +23,8 @@ struct ShardMap;
 
 namespace coterie::shard {
 
+struct CallTrace;  // call_trace.h
+
 // Names a request for cancel() and unblock(). Never 0.
 using CallId = uint64_t;
 // Called once, in a later turn or later in this one, never from within a call of Groups. It may make
@@ -78,6 +80,10 @@ class Groups {
   // As in node::Gateway. After cancel(), `done` is not called.
   virtual void cancel(CallId call) = 0;
   virtual bool unblock(CallId call) = 0;
+  // What the commands of this write to a data group execute is told to `taker`, before the reply, and not
+  // to the node's statistics.
+  using TraceTaker = std::function<void(size_t position, CallTrace&&)>;
+  virtual void divert_traces(CallId /*call*/, TraceTaker&& /*taker*/) {}
 
   // The newest map that this node knows. nullptr: the cluster is not sharded. Valid within the turn.
   virtual const state::ShardMap* map() const = 0;
@@ -104,6 +110,10 @@ class Groups {
   // The groups that this node leads, with the control group.
   virtual std::vector<GroupId> led_here() const = 0;
   virtual NodeId leader(GroupId group) const = 0;  // 0: none is known
+
+  // The link to that node has closed and is not back, so the node has probably ended.
+  virtual bool has_lost(NodeId /*node*/) const { return false; }
+  virtual uint64_t links_lost() const { return 0; }  // how often that has happened
 
   // To this node too. The receiver's listener gets it in a later call.
   virtual void send(NodeId to, Topic topic, Payload message) = 0;

@@ -9,6 +9,7 @@
 #include "coterie/server/node/group/force_new_cluster.h"
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::shard {
 
@@ -155,6 +156,11 @@ GroupLink& NodeGroups::link_to(GroupId group) {
       LinkOptions{self(), group, run_, options.request_timeout, options.raft.election_timeout_min,
                   &messages_},
       [this](CallId call, uint64_t position) { return ticket_of(call, position); });
+  link->divert_traces([this](CallId call) {
+    const auto found = calls_.find(call);
+    return found != calls_.end() && found->second.takes_traces ? &found->second.takes_traces
+                                                               : nullptr;
+  });
   return *link;
 }
 
@@ -173,8 +179,8 @@ CallId NodeGroups::expect(CallId id, Call call) {
 
 // A group leaves the map only without slots, so the router may look for the keys elsewhere.
 Reply NodeGroups::answer_of_removed_group(uint16_t command) {
-  if (command == state::number::shard_operation || command == state::number::rehearse ||
-      command == state::number::trial)
+  if (command == state::number::shard_operation || command == state::number::staging ||
+      command == state::number::rehearse || command == state::number::trial)
     return reply_error("UNBLOCKED not executed: the group was removed");
   return state::encode_answer(state::RoutedOutcome{.refusal = state::Refusal::moved});
 }
@@ -238,6 +244,10 @@ node::Ticket NodeGroups::ticket_of(CallId call, uint64_t position) const {
   const auto found = calls_.find(call);
   if (found == calls_.end() || position > found->second.further_tickets.size()) return 0;
   return position == 0 ? found->second.ticket : found->second.further_tickets[position - 1];
+}
+
+void NodeGroups::divert_traces(CallId call, TraceTaker&& taker) {
+  calls_.at(call).takes_traces = std::move(taker);
 }
 
 void NodeGroups::cancel(CallId call) {
@@ -448,6 +458,8 @@ void NodeGroups::deliver_to_link(Received&& received, Now now) {
 }
 
 void NodeGroups::on_link(NodeId peer, world::LinkChange change) {
+  if (change == world::LinkChange::outgoing_up) lost_.erase(peer);
+  if (change == world::LinkChange::outgoing_down && lost_.insert(peer).second) ++links_lost_;
   for (const auto& [group, link] : links_) link->on_link(peer, change);
 }
 

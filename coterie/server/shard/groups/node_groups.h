@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,9 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   CallId read(GroupId group, const GroupRead& read, Done done) override;
   void cancel(CallId call) override;
   bool unblock(CallId call) override;
+  void divert_traces(CallId call, TraceTaker&& taker) override;
+  bool has_lost(NodeId node) const override { return lost_.contains(node); }
+  uint64_t links_lost() const override { return links_lost_; }
   const state::ShardMap* map() const override { return map_.get(); }
   const state::State* local_state(GroupId group) const override;
   node::GroupIndexes group_indexes() const override;
@@ -109,6 +113,7 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
     Done done;
     node::Ticket ticket = 0;  // of its first command
     std::vector<node::Ticket> further_tickets = {};
+    TraceTaker takes_traces = {};
   };
   struct Received {
     NodeId from;
@@ -182,6 +187,8 @@ class NodeGroups final : public Groups, public GroupStatuses, private Transport 
   bool control_was_called_ = false;  // since its last turn
   bool stopping_ = false;
   bool calls_stopped_ = false;
+  std::set<NodeId> lost_;
+  uint64_t links_lost_ = 0;
 };
 
 }  // namespace coterie::shard

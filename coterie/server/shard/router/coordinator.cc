@@ -7,6 +7,7 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/sharding/catalog.h"
+#include "coterie/server/state/sharding/scope.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/state.h"
 
@@ -16,7 +17,19 @@ namespace {
 
 using LockOutcome = state::Locked::Outcome;
 
-constexpr Duration forget_interval = milliseconds(100);
+// Whether nobody can tell that the part is not applied yet, because it changes only what it has locked.
+bool is_hidden_by_locks(const state::Part& part) {
+  return std::ranges::all_of(part.steps, [&](const state::Step& step) {
+    if (part.group == state::control_group) return false;
+    if (const auto* one = std::get_if<state::CommandStep>(&step)) {
+      const uint16_t number = state::CommandView::trusted(one->command.view()).command();
+      return !state::is_publication(*state::command_by_number(number));
+    }
+    return std::holds_alternative<state::ResultStep>(step) ||
+           std::holds_alternative<state::OnceStep>(step) ||
+           std::holds_alternative<state::FenceStep>(step);
+  });
+}
 
 void ignore_reply(const Reply& /*reply*/) {}
 
@@ -36,8 +49,14 @@ CallId catch_up_with(Groups& groups, GroupId group, Done done) {
       std::move(done));
 }
 
+state::TransactionId Coordinator::begin() {
+  running_.insert(running_.end(), ++last_number_);
+  return {groups_.self(), run_, last_number_};
+}
+
 bool Coordinator::is_running(const state::TransactionId& id) const {
-  return id.node == groups_.self() && id.run == run_ && running_.contains(id.number);
+  return id.node == groups_.self() && id.run == run_ &&
+         (running_.contains(id.number) || settlements_.is_open(id));
 }
 
 uint64_t Coordinator::catalog() const {
@@ -69,31 +88,44 @@ void Coordinator::send_catalog(GroupId group, Done done) {
   send_operation(groups_, group, state::SetCatalog{group, key.second, contents}, answer_all);
 }
 
-void Coordinator::forget_later(GroupId home, const state::TransactionId& id) {
-  to_forget_[home].push_back(id);
-  forget_at_ = std::min(forget_at_, groups_.now().monotonic + forget_interval);
+uint64_t Coordinator::next_rank() {
+  constexpr uint64_t ranks_of_ms = 4'096;
+  const auto now_ms = static_cast<uint64_t>(std::max<int64_t>(groups_.now().wall.ms, 0));
+  return rank_ = std::max(rank_ + 1, now_ms * ranks_of_ms);
+}
+
+// A home that this node leads saves two hops. The control group has the lowest number, and is the last
+// choice, because the rest of the cluster waits for it.
+GroupId Coordinator::choose_home(const std::map<GroupId, state::Lock>& locks) const {
+  for (auto at = locks.rbegin(); at != locks.rend(); ++at) {
+    if (at->first != state::control_group && groups_.leader(at->first) == groups_.self())
+      return at->first;
+  }
+  return locks.rbegin()->first;
+}
+
+void Coordinator::await_earlier_writes(std::span<const GroupId> groups, Instant deadline,
+                                       Done done) {
+  for (const GroupId group : groups) flush(group);
+  earlier_writes_.await(groups, deadline, std::move(done));
 }
 
 void Coordinator::turn(Instant now) {
-  if (now < forget_at_) return;
-  forget_at_ = Instant::never();
-  for (auto& [home, ids] : std::exchange(to_forget_, {}))
-    send_operation(groups_, home, state::Forget{std::move(ids)}, ignore_reply);
+  settlements_.turn(now);
+  earlier_writes_.turn(now);
 }
 
 Attempt::Attempt(Coordinator& coordinator, GroupId home, Duration patience)
     : coordinator_(coordinator),
       groups_(coordinator.groups_),
-      id_{groups_.self(), coordinator.run_, ++coordinator.last_number_},
+      id_(coordinator.begin()),
       home_(home),
       home_epoch_(coordinator.epochs_[home]),
-      patience_(patience) {
-  coordinator_.running_.insert(id_.number);
-}
+      patience_(patience) {}
 
 Attempt::~Attempt() {
   *alive_ = false;
-  coordinator_.running_.erase(id_.number);
+  coordinator_.end(id_);
   if (!may_be_committed_ && !coordinator_.closed_) release_all();
 }
 
@@ -131,6 +163,9 @@ void Attempt::ask(GroupId group) {
   lock.patience_ms = static_cast<uint32_t>(patience_.ns / 1'000'000);
   lock.catalog = coordinator_.catalog();
   asked_.insert(group);
+  locks_slots_ |= lock.all || !lock.slots.empty();
+  has_waited_ |= waits_;
+  coordinator_.settlements_.send(group);
   send_operation(groups_, group, lock, [this, alive = alive_, group](const Reply& reply) {
     if (*alive) on_locked(group, GroupReply<state::Locked>(reply));
   });
@@ -200,30 +235,22 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
     release_all();
     return end_commit(Fate::aborted, decision ? Reply() : reply.bytes);
   }
-  for (const state::Part& part : others_) {
-    // Nobody can tell when a group that has only been read is unlocked.
-    const bool writes = !part.steps.empty();
-    if (writes) asked_.insert(part.group);
-    send_operation(groups_, part.group, state::Finish{id_, part},
-                   [this, alive = alive_, writes, group = part.group](const Reply& finished) {
-                     if (*alive && writes) on_finished(group, finished);
-                   });
+  // Nobody can tell when a group that has only been read is unlocked.
+  const auto is_hidden = [&](const state::Part& part) {
+    return part.steps.empty() || (answers_early_ && !locks_slots_ && is_hidden_by_locks(part));
+  };
+  Settlements& settlements = coordinator_.settlements_;
+  if (std::ranges::all_of(others_, is_hidden)) {
+    settlements.finish(id_, home_, std::move(others_), has_waited_ || locks_slots_);
+    return end_commit(Fate::committed, {});
   }
-  if (COTERIE_MUTANT("shard-forgets-too-early"))
-    send_operation(groups_, home_, state::Forget{{id_}}, ignore_reply);
-  if (asked_.empty()) end_commit(Fate::committed, {});
-}
-
-void Attempt::on_finished(GroupId group, const Reply& reply) {
-  asked_.erase(group);
-  all_applied_ = all_applied_ && !is_error(reply);
-  if (!asked_.empty()) return;
-  if (all_applied_) coordinator_.forget_later(home_, id_);
-  end_commit(Fate::committed, {});
+  settlements.finish(id_, home_, std::move(others_), true, [this, alive = alive_] {
+    if (*alive) end_commit(Fate::committed, {});
+  });
 }
 
 void Attempt::end_commit(Fate fate, Reply error) {
-  coordinator_.running_.erase(id_.number);
+  coordinator_.end(id_);
   std::exchange(committed_, nullptr)(fate, std::move(error));
 }
 

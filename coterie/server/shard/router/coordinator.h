@@ -3,6 +3,7 @@
 // commands. If its node dies at any step, the resolvers finish the job (resolver.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -12,7 +13,9 @@
 #include <vector>
 
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/router/earlier_writes.h"
 #include "coterie/server/shard/router/group_reply.h"
+#include "coterie/server/shard/router/settlements.h"
 #include "coterie/server/state/sharding/operations.h"
 
 namespace coterie::shard {
@@ -26,25 +29,42 @@ CallId catch_up_with(Groups& groups, GroupId group, Done done);
 // What the attempts of one node share.
 class Coordinator {
  public:
-  // `run`: a random number of this process. `groups` outlives it.
-  Coordinator(Groups& groups, uint64_t run) : groups_(groups), run_(run) {}
+  // `run` and `linger`: as in RouterOptions. `groups` outlives it.
+  Coordinator(Groups& groups, uint64_t run, Duration linger = {})
+      : groups_(groups), run_(run), settlements_(groups, linger), earlier_writes_(groups) {}
 
+  // An attempt is running between these two, and while its settlement is open.
+  state::TransactionId begin();
+  void end(const state::TransactionId& id) { running_.erase(id.number); }
   bool is_running(const state::TransactionId& id) const;
   // The version of the catalog that this node knows, which requests carry.
   uint64_t catalog() const;
   uint64_t time_resets() const;  // how many that catalog asks for
   // Sends it to a group that has refused a request as `behind`. `done` gets the group's reply.
   void send_catalog(GroupId group, Done done);
-  // Tells the homes what they may forget, if that is due.
+  uint64_t epoch_of(GroupId group) { return epochs_[group]; }
+  void learn_epoch(GroupId group, uint64_t epoch) { epochs_[group] = epoch; }
+  // For state::Stage. Ranks follow the wall clock, so a transaction usually may wait for those before it.
+  uint64_t next_rank();
+  void learn_rank(uint64_t rank) { rank_ = std::max(rank_, rank); }
+  // One of these groups. REQUIRES: there is one
+  GroupId choose_home(const std::map<GroupId, state::Lock>& locks) const;
+
+  Settlements& settlements() { return settlements_; }
+  // Due before a request goes to the group, which could otherwise meet a lock that lingers.
+  void flush(GroupId group) { settlements_.flush(group); }
+  // As EarlierWrites::await.
+  void await_earlier_writes(std::span<const GroupId> groups, Instant deadline, Done done);
   void turn(Instant now);
-  Instant next_deadline() const { return forget_at_; }
+  Instant next_deadline() const {
+    return std::min(settlements_.next_deadline(), earlier_writes_.next_deadline());
+  }
   // The node is ending: attempts that are destroyed from now on do not call the groups.
   void close() { closed_ = true; }
   bool is_closed() const { return closed_; }
 
  private:
   friend class Attempt;
-  void forget_later(GroupId home, const state::TransactionId& id);
 
   Groups& groups_;
   const uint64_t run_;
@@ -52,8 +72,9 @@ class Coordinator {
   bool closed_ = false;
   std::set<uint64_t> running_;
   std::map<GroupId, uint64_t> epochs_;
-  std::map<GroupId, std::vector<state::TransactionId>> to_forget_;
-  Instant forget_at_ = Instant::never();
+  uint64_t rank_ = 0;
+  Settlements settlements_;
+  EarlierWrites earlier_writes_;
   // Those who wait for a catalog on its way, by group and version.
   std::map<std::pair<GroupId, uint64_t>, std::vector<Done>> catalogs_;
 };
@@ -89,6 +110,9 @@ class Attempt {
   // REQUIRES: the groups of the parts have granted locks
   void commit(std::map<GroupId, std::vector<state::Step>> parts,
               std::function<void(Fate, Reply error)> done);
+  // Has commit() call `done` as soon as the home has decided, if locks hide all that the other groups have
+  // yet to apply. Readers must then know of earlier_writes.h, as all do from feature level 13 on.
+  void answer_early() { answers_early_ = true; }
 
   const state::TransactionId& id() const { return id_; }
   bool holds_locks_in(GroupId group) const { return locks_in(group) > 0; }
@@ -102,7 +126,6 @@ class Attempt {
   void ask(GroupId group);
   void on_locked(GroupId group, GroupReply<state::Locked> reply);
   void on_decision(const GroupReply<state::Decision>& reply);
-  void on_finished(GroupId group, const Reply& reply);
   void end_commit(Fate fate, Reply error);
   void release_all();
 
@@ -125,7 +148,7 @@ class Attempt {
   uint64_t feed_clock_ = 0;
   Payload feed_rules_;  // of the group whose slots are locked, for the one that adopts them
   bool may_be_committed_ = false;
-  bool all_applied_ = true;
+  bool answers_early_ = false, locks_slots_ = false, has_waited_ = false;
   std::vector<state::Part> others_;
   std::function<void(Fate, Reply)> committed_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

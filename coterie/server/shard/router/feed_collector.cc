@@ -15,8 +15,13 @@ constexpr Duration busy_feed_interval = milliseconds(10), idle_feed_interval = m
 }  // namespace
 
 void FeedCollector::collect(Done done) {
-  next_.push_back(std::move(done));
-  if (asked_.empty()) ask_groups();
+  const Instant deadline = routing_.groups.now().monotonic + routing_.options.request_timeout;
+  routing_.coordinator.await_earlier_writes(routing_.founded_groups(), deadline,
+                                            [this, then = std::move(done)](const Reply& reply) {
+                                              if (is_error(reply)) return then(reply);
+                                              next_.push_back(then);
+                                              if (asked_.empty()) ask_groups();
+                                            });
 }
 
 bool FeedCollector::is_on_duty() const {

@@ -191,8 +191,10 @@ void Lane::begin_round(Instant now) {
   if (first.has_scripts && !first.scripts_known && !prepare_scripts(first)) return;
   if (const size_t count = requests_for_one_run(); count > 0) return begin_run(count);
   gather_batches();
-  for (size_t i = 0; i < batches_.size(); ++i)
+  for (size_t i = 0; i < batches_.size(); ++i) {
+    routing_.coordinator.flush(batches_[i].group);
     batches_[i].requests[0]->past_log ? send_reads(i) : send_through_log(i);
+  }
 }
 
 // A script that one group has run must be known to EVALSHA in all. So the control group learns of it first.
@@ -244,27 +246,46 @@ void Lane::read_view(Request& request) {
       }));
 }
 
+// Without a round of prepare_scripts().
+bool Lane::knows_scripts(Request& request) const {
+  if (!request.has_scripts || request.scripts_known) return true;
+  const ScriptSources sources =
+      script_sources(request, routing_.groups.local_state(state::control_group));
+  return request.scripts_known = sources.new_ones.empty() && !sources.some_unknown;
+}
+
+bool Lane::may_share_run(Request& request) const {
+  return request.is_plain ||
+         (request.may_be_staged && !request.needs_rehearsal && !request.sends_scripts &&
+          routing_.has(Feature::staged_commits) && knows_scripts(request));
+}
+
 // 0: the next round goes to single groups.
 size_t Lane::requests_for_one_run() {
-  const Request& first = queue_.front();
+  Request& first = queue_.front();
   if (first.is_seal && routing_.has(Feature::names_in_slots)) {
     size_t seals = 1;
     while (seals < std::min(queue_.size(), shared_requests_max) && queue_[seals].is_seal) ++seals;
     return seals;
   }
   GroupId previous = first.group(routing_);
-  if (!first.is_plain || (previous && !ordered_)) return previous ? 0 : 1;
+  if (queue_.size() == 1 || (previous && !ordered_) || !may_share_run(first))
+    return previous ? 0 : 1;
   const size_t alone = previous ? 0 : 1;
   size_t count = 1, bytes = first.bytes.size(), rounds = previous ? 1 : write_rounds_max;
-  bool only_reads = first.past_log;
+  bool only_reads = first.past_log, only_writes = first.command->kind != state::CommandClass::read;
   for (; count < std::min(queue_.size(), shared_requests_max); ++count) {
-    const Request& request = queue_[count];
-    if (!request.is_plain || (bytes += request.bytes.size()) > round_bytes_max) break;
+    Request& request = queue_[count];
+    if (!may_share_run(request) || (bytes += request.bytes.size()) > round_bytes_max) break;
     const GroupId group = request.group(routing_);
     rounds += !group ? write_rounds_max : group != previous ? 1 : 0;
     previous = group;
+    only_writes = only_writes && request.command->kind != state::CommandClass::read;
     only_reads = only_reads && request.past_log;
   }
+  // One commit beats two, but a few reads are better off without locks.
+  if (only_writes && rounds > 1 && routing_.has(Feature::staged_commits) && !first.needs_rehearsal)
+    return count;
   return rounds > (only_reads && alone == 0 ? read_rounds_max : write_rounds_max) ? count : alone;
 }
 
@@ -283,12 +304,7 @@ void Lane::gather_batches() {
         return;
       if (group != batches_[0].group && ordered_ && !COTERIE_MUTANT("shard-pipeline-overtakes"))
         return;
-      if (request.has_scripts && !request.scripts_known) {
-        const ScriptSources sources =
-            script_sources(request, routing_.groups.local_state(state::control_group));
-        if (!sources.new_ones.empty() || sources.some_unknown) return;
-        request.scripts_known = true;
-      }
+      if (!knows_scripts(request)) return;
     }
     auto batch = std::ranges::find(batches_, group, &Batch::group);
     if (batch == batches_.end()) batch = batches_.insert(batch, Batch{group});
@@ -477,7 +493,7 @@ void Lane::on_run(size_t count, Run::Outcome outcome) {
     if (outcome.needs_rehearsal) {
       queue_[i].needs_rehearsal = true;
     } else if (outcome.too_much && count > 1) {
-      queue_[i].is_plain = false;  // they were together only to save time
+      queue_[i].is_plain = queue_[i].may_be_staged = false;  // they were together only to save time
     } else if (outcome.replies.empty() || i < outcome.replies.size()) {
       replies.emplace_back(&queue_[i],
                            outcome.replies.empty() ? outcome.error : outcome.replies[i]);

@@ -69,6 +69,8 @@ class Lane {
   bool prepare_scripts(Request& request);
   void await_feeds(Request& request);
   void read_view(Request& request);
+  bool knows_scripts(Request& request) const;
+  bool may_share_run(Request& request) const;
   size_t requests_for_one_run();
   void gather_batches();
   void send_through_log(size_t batch);

@@ -33,6 +33,10 @@ void Request::locate(const state::Scope& scope) {
   has_scripts = !scope.sources.empty() || !scope.digests.empty();
   is_plain = command->reach == state::Reach::keys && !needs_transaction && !blocking && !stale &&
              !awaits_feeds && command->kind != state::CommandClass::internal;
+  may_be_staged =
+      slot && !scope.cursor_slot && !control && !needs_transaction && !blocking && !stale &&
+      !awaits_feeds &&
+      (command->kind != state::CommandClass::internal || command->number == state::number::exec);
 }
 
 GroupId Request::group(Routing& routing) const {

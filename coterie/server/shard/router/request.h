@@ -32,6 +32,7 @@ struct Request {
   bool is_seal = false;          // seal_run.h
   bool needs_rehearsal = false;  // see Run::Outcome
   bool is_plain = false;  // it only names keys, so it can share a transaction with its neighbours
+  bool may_be_staged = false;       // with its neighbours too, as far as a StagePlan finds a way
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =
       false;  // it names the stream of a feed, which is to be brought up to date first

@@ -21,36 +21,60 @@ struct TransactionNews {
   std::vector<state::TransactionId> ended = {};
 };
 
+constexpr int64_t questions_within_patience = 5;
+// After a link has closed, that node's last locks may still be on their way, or their group be electing.
+constexpr Duration alert_interval = milliseconds(10);
+
 }  // namespace
 
 Resolver::Resolver(Groups& groups, const Coordinator& coordinator, Duration patience)
-    : groups_(groups), coordinator_(coordinator), interval_{patience.ns / 5} {
+    : groups_(groups), coordinator_(coordinator), patience_(patience) {
   groups_.listen(Topic::transactions,
                  [this](NodeId from, const Payload& message) { on_message(from, message); });
 }
 
 void Resolver::turn(Instant now) {
+  if (const uint64_t lost = groups_.links_lost(); std::exchange(links_lost_, lost) != lost) {
+    look_at_ = now;
+    alert_until_ = now + patience_;
+  }
   if (now < look_at_) return;
-  look_at_ = now + interval_;
-  std::map<Key, Watched> still;
+  const bool asks = now >= ask_at_;
+  if (asks) ask_at_ = now + patience_ / questions_within_patience;
+  look_at_ = now < alert_until_ ? std::min(ask_at_, now + alert_interval) : ask_at_;
+  look(now, asks);
+}
+
+bool Resolver::is_abandoned(const Watched& watched, const state::GroupTransaction& transaction,
+                            Instant now) const {
+  const NodeId node = transaction.id.node;
+  if (groups_.has_lost(node) && !COTERIE_MUTANT("shard-resolver-ignores-closed-link")) return true;
+  const Duration excused = groups_.busy_time(node) - watched.busy_before;
+  return watched.disowned ||
+         now - watched.heard_at > milliseconds(transaction.patience_ms) + excused;
+}
+
+void Resolver::look(Instant now, bool asks) {
+  const std::map<Key, Watched> before = std::exchange(watched_, {});
   std::map<NodeId, TransactionNews> questions;
   for (const GroupId group : groups_.led_here()) {
     const state::State* state = groups_.local_state(group);
     if (state == nullptr || state->data().shard == nullptr) continue;
     for (const auto& [id, transaction] : state->data().shard->locks.all()) {
       const Key key(group, id);
-      const auto known = watched_.find(key);
-      Watched& watched = still[key] = known != watched_.end() ? known->second : Watched{now};
-      if (known == watched_.end() || watched.resolving) continue;
-      if (watched.disowned || now - watched.heard_at > milliseconds(transaction.patience_ms)) {
+      const auto known = before.find(key);
+      Watched& watched = watched_[key] =
+          known != before.end() ? known->second : Watched{now, groups_.busy_time(id.node)};
+      if (watched.resolving) continue;
+      if (is_abandoned(watched, transaction, now)) {
         watched.resolving = true;
-        resolve(key, transaction);
-      } else {
+        ++resolved_;
+        transaction.is_staged() ? poll_votes(key, transaction) : ask_home(key, transaction);
+      } else if (asks && known != before.end()) {
         questions[id.node].asked.push_back(id);
       }
     }
   }
-  watched_ = std::move(still);
   for (const auto& [node, question] : questions)
     groups_.send(node, Topic::transactions, to_wire(question));
 }
@@ -64,8 +88,10 @@ void Resolver::on_message(NodeId from, const Payload& message) {
   if (!news->asked.empty()) return groups_.send(from, Topic::transactions, to_wire(answer));
   for (const GroupId group : groups_.led_here()) {
     for (const state::TransactionId& id : news->running) {
-      if (const auto found = watched_.find({group, id}); found != watched_.end())
-        found->second.heard_at = groups_.now().monotonic;
+      const auto found = watched_.find({group, id});
+      if (found == watched_.end()) continue;
+      found->second.heard_at = groups_.now().monotonic;
+      found->second.busy_before = groups_.busy_time(id.node);
     }
     for (const state::TransactionId& id : news->ended) {
       if (const auto found = watched_.find({group, id}); found != watched_.end())
@@ -74,14 +100,16 @@ void Resolver::on_message(NodeId from, const Payload& message) {
   }
 }
 
-void Resolver::resolve(const Key& key, const state::GroupTransaction& transaction) {
-  ++resolved_;
-  const GroupId home = transaction.home;
-  // A group leaves the map only when it keeps no decision, so the transaction was not committed.
+// A group leaves the map only when it keeps no lock, vote or decision.
+bool Resolver::has_left(GroupId group) const {
   const state::ShardMap* map = groups_.map();
-  if ((map != nullptr && home <= map->last_group && map->find(home) == nullptr) ||
-      COTERIE_MUTANT("shard-lock-released-by-timeout"))
-    return carry_out(key, home, {});
+  return map != nullptr && group <= map->last_group && map->find(group) == nullptr;
+}
+
+void Resolver::ask_home(const Key& key, const state::GroupTransaction& transaction) {
+  const GroupId home = transaction.home;
+  if (has_left(home) || COTERIE_MUTANT("shard-lock-released-by-timeout"))
+    return carry_out(key, home, state::Decision());
   send_operation(groups_, home, state::Abort{key.second, transaction.home_epoch},
                  [this, key, home](const Reply& reply) {
                    const auto decision = GroupReply<state::Decision>(reply).answer;
@@ -93,26 +121,73 @@ void Resolver::carry_out(const Key& key, GroupId home, const state::Decision& de
   std::vector<state::Part> parts = decision.parts;
   if (key.first != home && std::ranges::count(parts, key.first, &state::Part::group) == 0)
     parts.push_back({key.first});
-  // One that has left the map has no locks, so it has applied its part.
-  if (const state::ShardMap* map = groups_.map()) {
-    std::erase_if(parts, [&](const state::Part& part) {
-      return part.group <= map->last_group && map->find(part.group) == nullptr;
-    });
-  }
-  const auto missing = std::make_shared<size_t>(parts.size() + 1);
-  const auto count_one = [this, key, home, missing, committed = decision.committed] {
-    if (--*missing > 0) return;
-    if (!committed) return try_again(key);
-    send_operation(groups_, home, state::Forget{{key.second}},
-                   [this, key](const Reply& /*reply*/) { try_again(key); });
+  std::erase_if(parts, [&](const state::Part& part) { return has_left(part.group); });
+  const Done done = after_all(key, parts.size(), [this, key, home, committed = decision.committed] {
+    committed ? forget(key, {home}) : try_again(key);
+  });
+  for (const state::Part& part : parts)
+    send_operation(groups_, part.group, state::Finish{key.second, part}, done);
+}
+
+// A group may be without a vote because it has forgotten the transaction. But then all have applied it, and
+// the verdict that aborts it does nothing.
+void Resolver::poll_votes(const Key& key, const state::GroupTransaction& transaction) {
+  struct Ballot {
+    std::vector<GroupId> groups;
+    std::vector<state::Terms> votes;
+    size_t answers = 0;
+    bool is_decided = false;
   };
-  for (const state::Part& part : parts) {
-    send_operation(groups_, part.group, state::Finish{key.second, part},
-                   [this, key, count_one](const Reply& reply) {
-                     is_error(reply) ? try_again(key) : count_one();
-                   });
+  const state::StagedPart staged = state::decode_staged_part(transaction.parts);
+  const auto ballot = std::make_shared<Ballot>();
+  for (const state::Participant& one : staged.participants) {
+    if (!has_left(one.group)) ballot->groups.push_back(one.group);
   }
-  count_one();
+  if (transaction.stage == state::GroupTransaction::Stage::committed)
+    return carry_out(key, ballot->groups, {key.second, true, staged.terms});
+  if (ballot->groups.size() < staged.participants.size() ||
+      COTERIE_MUTANT("shard-lock-released-by-timeout"))
+    return carry_out(key, ballot->groups, {key.second});
+  const auto count = [this, key, ballot](const Reply& reply) {
+    using Outcome = state::Vote::Outcome;
+    if (ballot->is_decided) return;
+    const std::optional<state::Vote> vote = state::decode_vote(reply);
+    if (vote && vote->outcome != Outcome::staged) {
+      ballot->is_decided = true;
+      return carry_out(key, ballot->groups,
+                       {key.second, vote->outcome == Outcome::applied, vote->terms});
+    }
+    if (vote) ballot->votes.push_back(vote->terms);
+    if (++ballot->answers < ballot->groups.size()) return;
+    if (ballot->votes.size() < ballot->groups.size()) return try_again(key);
+    carry_out(key, ballot->groups, state::verdict_of(key.second, ballot->votes));
+  };
+  for (const state::Participant& one : staged.participants)
+    send_staging(groups_, one.group, state::Poll{key.second, one.epoch}, count);
+}
+
+void Resolver::carry_out(const Key& key, const std::vector<GroupId>& participants,
+                         const state::Verdict& verdict) {
+  const Done done = after_all(key, participants.size(), [this, key, participants, verdict] {
+    verdict.commits ? forget(key, participants) : try_again(key);
+  });
+  for (const GroupId group : participants)
+    send_staging(groups_, group, state::Settle{.verdicts = {verdict}}, done);
+}
+
+void Resolver::forget(const Key& key, const std::vector<GroupId>& keepers) {
+  const Done done = after_all(key, keepers.size(), [this, key] { try_again(key); });
+  for (const GroupId group : keepers)
+    send_operation(groups_, group, state::Forget{{key.second}}, done);
+}
+
+Done Resolver::after_all(const Key& key, size_t count, std::function<void()> next) {
+  if (count == 0) next();
+  return [this, key, missing = std::make_shared<size_t>(count),
+          then = std::move(next)](const Reply& reply) {
+    if (is_error(reply)) return try_again(key);
+    if (--*missing == 0) then();
+  };
 }
 
 // If the transaction is still there at the next look.

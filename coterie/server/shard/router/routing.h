@@ -22,6 +22,8 @@ struct RouterOptions {
   Duration request_timeout = seconds(10);
   // For how long a coordinator may be silent before others abort its transactions.
   Duration patience = seconds(1);
+  // For how long the end of a transaction may wait for the node's next request to a group.
+  Duration linger = {};
   node::ClientSink* clients = nullptr;  // is told what transactions execute; outlives the router
   // Requests of this node's clients have gone straight to the control group, and are not answered yet.
   bool follows_direct_requests = false;
@@ -32,7 +34,9 @@ using node::RouterCounters;
 class Routing {
  public:
   Routing(Groups& all_groups, const RouterOptions& router_options)
-      : groups(all_groups), options(router_options), coordinator(all_groups, router_options.run) {}
+      : groups(all_groups),
+        options(router_options),
+        coordinator(all_groups, router_options.run, router_options.linger) {}
 
   // Whether the control group has the feature, and so every node knows it. A data group raises its own
   // level a moment later.

@@ -184,6 +184,9 @@ void TransactionRun::commit(Rehearsed rehearsed) {
   }
   stage_ = Stage::committing;
   auto steps = std::move(rehearsed.steps);
+  // A client must hear that its cached keys have changed before it can read them again.
+  if (routing_.has(Feature::staged_commits) && routing_.tracking() == nullptr)
+    attempt_->answer_early();
   attempt_->commit(std::move(steps),
                    [this, result = std::move(rehearsed)](Attempt::Fate fate, const Reply& error) {
                      if (fate == Attempt::Fate::unknown) return fail(error);

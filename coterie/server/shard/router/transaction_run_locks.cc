@@ -98,8 +98,8 @@ void TransactionRun::lock(const std::set<std::string>& keys, bool first) {
   if (first) {
     // The control group has the most voters, and the rest of the cluster waits for it.
     // The entries of a collection pass through one log only if the home is where they go.
-    const GroupId home =
-        plan_.collects ? routing_.owner_of(state::key_slot(feed_->name)) : locks.rbegin()->first;
+    const GroupId home = plan_.collects ? routing_.owner_of(state::key_slot(feed_->name))
+                                        : routing_.coordinator.choose_home(locks);
     const Duration patience = routing_.options.patience * (int64_t{1} << std::min(suspicions_, 4u));
     attempt_ = std::make_unique<Attempt>(routing_.coordinator, home, patience);
     if (routing_.has(Feature::channels_in_slots)) known_.publisher = home;

@@ -30,6 +30,7 @@ Undo::Saved* Undo::find(uint8_t db, const KeyPlace& place) {
 }
 
 void Undo::save(uint8_t db, const KeyPlace& place) {
+  if (outer_ != nullptr) outer_->save(db, place);
   if (all_ != nullptr || find(db, place) != nullptr) return;
   if (saved_.size() == records_max) return save_all();
   saved_.reserve(8);
@@ -46,6 +47,7 @@ void Undo::save(uint8_t db, const KeyPlace& place) {
 
 void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_t count) {
   constexpr size_t long_bytes_least = 1'024;
+  if (outer_ != nullptr) outer_->save_bytes(db, place, first, count);
   if (all_ != nullptr || find(db, place) != nullptr) return;
   const Record* record = state_.keyspace.find(db, place, state_.now_ms);
   if (record == nullptr || !record->value.is(ValueType::string) ||
@@ -62,6 +64,7 @@ void Undo::save_bytes(uint8_t db, const KeyPlace& place, uint64_t first, uint64_
 }
 
 void Undo::save_member(uint8_t db, const KeyPlace& place, std::string_view member) {
+  if (outer_ != nullptr) outer_->save_member(db, place, member);
   if (all_ != nullptr || find(db, place) != nullptr) return;
   constexpr size_t members_max = 64, name_bytes_max = 1'024;
   const Record* record = state_.keyspace.find(db, place, state_.now_ms);
@@ -76,12 +79,14 @@ void Undo::save_member(uint8_t db, const KeyPlace& place, std::string_view membe
 }
 
 void Undo::save_all() {
+  if (outer_ != nullptr) outer_->save_all();
   if (all_ != nullptr) return;
   all_ = std::make_unique<All>(All{state_.keyspace, state_.creations});
   note_creations();
 }
 
 void Undo::note_creation(uint8_t db, const KeyPlace& place, Revision revision) {
+  if (outer_ != nullptr) return;
   if (all_ != nullptr) return state_.creations.note(db, place, revision);
   find(db, place)->created = revision;
 }
@@ -138,6 +143,7 @@ void Undo::restore_members() {
 }
 
 void Undo::roll_back() {
+  if (outer_ != nullptr) outer_->save_all();  // its pieces fit the keys only as they are now
   if (all_ != nullptr) {
     state_.keyspace = std::move(all_->keyspace);
     state_.creations = std::move(all_->creations);

@@ -42,6 +42,9 @@ class Undo {
   // Instead of Creations::note, after the key was saved.
   void note_creation(uint8_t db, const KeyPlace& place, Revision revision);
 
+  // Lets `outer` take back the same changes, if it is not null. REQUIRES: `outer` will be rolled back
+  void stand_within(Undo* outer) { outer_ = outer; }
+
   void roll_back();  // no other call may follow
   size_t steps_count() const { return steps_count_; }
 
@@ -79,6 +82,7 @@ class Undo {
   void restore_members();
 
   StateData& state_;
+  Undo* outer_ = nullptr;
   ApplyEffects& effects_;
   Pushed& pushed_;
   ChangeJournal& journal_;

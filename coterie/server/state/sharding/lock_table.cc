@@ -107,6 +107,28 @@ bool LockTable::is_free(const TransactionId& id, const LockSet& wanted, bool sha
   return true;
 }
 
+// The home applies its part with the decision, and whoever locks slots is answered at the very end.
+uint64_t LockTable::oldest_acknowledged() const {
+  uint64_t oldest = 0;
+  for (const auto& [id, one] : transactions_) {
+    if (one.stage == GroupTransaction::Stage::holding && !one.is_home && one.locks.slots.empty())
+      oldest = oldest == 0 ? one.clock : std::min(oldest, one.clock);
+  }
+  return oldest;
+}
+
+std::vector<const GroupTransaction*> LockTable::rivals(const LockSet& wanted) const {
+  std::vector<const GroupTransaction*> found;
+  for (const LockName name : wanted.names) {
+    if (const GroupTransaction* holder = holder_of(name)) found.push_back(holder);
+  }
+  for (const auto& [arrival, id] : waiting_) {
+    if (const GroupTransaction* other = find(id); other->locks.overlaps(wanted))
+      found.push_back(other);
+  }
+  return found;
+}
+
 std::vector<TransactionId> LockTable::waiting() const {
   std::vector<TransactionId> ids;
   ids.reserve(waiting_.size());
@@ -127,6 +149,12 @@ int64_t LockTable::expiry_horizon_ms() const {
 void LockTable::add(GroupTransaction transaction) {
   transaction.stage = GroupTransaction::Stage::waiting;
   transaction.arrival = waiting_.empty() ? 1 : waiting_.rbegin()->first + 1;
+  restore(std::move(transaction));
+}
+
+void LockTable::hold(GroupTransaction transaction) {
+  transaction.stage = GroupTransaction::Stage::holding;
+  transaction.granted = 1;
   restore(std::move(transaction));
 }
 

@@ -54,6 +54,11 @@ struct GroupTransaction {
   Payload parts = {};    // of a committed one: those of the other groups (encode_parts)
   uint64_t clock = 0;    // the group's clock for feeds at its last Lock
   bool shared = false;   // as in Lock
+  // Of a staged one (staging.h). It has no home, and its `parts` are a StagedPart.
+  uint64_t rank = 0;
+  bool counted = false;  // by a resolver
+
+  bool is_staged() const { return rank != 0; }
 
   static constexpr size_t wire_fields_min = 12;
 };
@@ -69,6 +74,10 @@ class LockTable {
   const GroupTransaction* writer_of(LockName name) const;  // likewise, without readers
   // Whether `id` can have these locks now: no other holds one, and none that came earlier waits for one.
   bool is_free(const TransactionId& id, const LockSet& wanted, bool shared = false) const;
+  // The lowest clock of a holder whose client may have its reply already. 0: there is none.
+  uint64_t oldest_acknowledged() const;
+  // Those that hold one of these names, or wait for one. A transaction may come more than once.
+  std::vector<const GroupTransaction*> rivals(const LockSet& wanted) const;
   // In their order of arrival.
   std::vector<TransactionId> waiting() const;
   // Keys that expire after this time must not be removed, because a holder may still see them.
@@ -76,10 +85,13 @@ class LockTable {
 
   // A new transaction, which waits for its locks until grant(). Sets `stage` and `arrival`.
   void add(GroupTransaction transaction);
+  // A new transaction, which gets its locks at once. Sets `stage` and `granted`.
+  void hold(GroupTransaction transaction);
   // REQUIRES of the following: the transaction is there
   void grant(const TransactionId& id, const LockSet& locks, int64_t now_ms, uint64_t clock = 0);
   void commit(const TransactionId& id, Payload parts);  // releases its locks
   void remove(const TransactionId& id);
+  void count(const TransactionId& id) { transactions_.at(id).counted = true; }
 
   // For a snapshot. False: it contradicts those restored before.
   bool restore(GroupTransaction transaction);

@@ -442,6 +442,9 @@ struct Rehearsed {
   std::vector<Payload> replies = {};  // one for each step
   std::vector<WaitingEntries> outboxes = {};
   std::vector<TrialGrowth> growth = {};  // one for each reply, if there is a budget
+  // With the outboxes: the group's clock for feeds, and LockTable::oldest_acknowledged().
+  uint64_t clock = 0;
+  uint64_t oldest_lock = 0;
 };
 
 // Waits until one of the guarded keys has changed by a push, or has moved: for a blocking command whose

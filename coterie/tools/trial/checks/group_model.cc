@@ -61,6 +61,17 @@ void GroupModel::follow(const state::Operation& operation) {
   if (known->is_home) follow_part(commit->own);
 }
 
+void GroupModel::follow(const state::Settle& settle) {
+  if (state_.data().shard == nullptr) return;
+  for (const state::Verdict& verdict : settle.verdicts) {
+    transaction_ = verdict.id;
+    const state::GroupTransaction* known = state_.data().shard->locks.find(transaction_);
+    if (known == nullptr || known->stage != state::GroupTransaction::Stage::holding) continue;
+    if (const auto wrong = others_.staged.judge(verdict)) judge_.fail(*wrong);
+    if (verdict.commits) follow_part(part_of(state::decode_staged_part(known->parts), verdict));
+  }
+}
+
 std::vector<Payload> GroupModel::replies_to(std::vector<state::Step> steps) const {
   const Payload request = state::encode(
       state::Rehearse{.id = transaction_, .steps = std::move(steps), .budget = UINT64_MAX / 2});

@@ -15,6 +15,7 @@
 
 #include "coterie/server/state/sharding/operations.h"
 #include "coterie/server/state/state.h"
+#include "coterie/tools/trial/checks/staged_transactions.h"
 #include "coterie/tools/workload/model.h"
 
 namespace coterie::trial {
@@ -33,6 +34,7 @@ struct ModelsOfGroups {
   std::vector<const GroupModel*> all;
   std::map<state::TransactionId, Slots> given_up;
   std::vector<Follower> followers;
+  StagedTransactions staged;
 };
 
 class GroupModel {
@@ -53,6 +55,7 @@ class GroupModel {
   void set_time(int64_t now_ms);
   // The state is about to execute this operation.
   void follow(const state::Operation& operation);
+  void follow(const state::Settle& settle);
   // While a step is judged: what a read would get just after it. Otherwise none.
   std::optional<Reply> read_after_step(size_t db, const workload::model::Words& words) const;
   // A transaction holds the key, or another group has it.

@@ -188,7 +188,7 @@ void JudgedState::note_requests(const Entry& entry) {
       if (is_new && seen.insert(request).second &&
           command.command() == state::number::cancel_request)
         cancellations_.insert(request);
-      coming_.push_back({request, {}});
+      coming_.push_back({request, {}, state::staging_operation_of(command)});
       if (command.command() == state::number::shard_operation)
         coming_.back().operation =
             state::decode_request<state::Operation>(Payload::copy_of(command.arg(0)));
@@ -207,6 +207,8 @@ void JudgedState::follow_operation(uint64_t number) {
     // It may serve waiters before it has its own reply.
     if (is_sharded()) last_request_ = next.request;
     if (next.operation) group_.follow(*next.operation);
+    if (const auto* settle = next.staging ? std::get_if<state::Settle>(&*next.staging) : nullptr)
+      group_.follow(*settle);
     return;
   }
 }
@@ -241,8 +243,19 @@ void JudgedState::follow_eviction(const Entry& entry) {
     fail("keys are evicted although the data have not exceeded maxmemory");
 }
 
+void JudgedState::begin_trial() {
+  clear_origin();
+  catch_up();
+  trial_ = Frame{.command = {}, .before = model_.data(), .guard_changes = guard_undo_.size()};
+}
+
+void JudgedState::end_trial() {
+  undo(*trial_);
+  trial_.reset();
+}
+
 void JudgedState::begin(state::ObservedCall& call) {
-  if (frames_.empty()) catch_up();
+  if (frames_.empty() && !trial_) catch_up();
   if (frames_.empty() || (frames_.size() == 1 && frames_[0].command.name == "transaction"))
     fail(wrongly_admitted(state_, call.command, !frames_.empty()));
   Frame frame{model_command(call.command, call.db, call.args)};
@@ -278,10 +291,12 @@ void JudgedState::end(state::ObservedCall& call, std::string_view reply) {
   } else {
     frame.before ? judge_script(frame, value) : judge_quotas(call.command, frame, value);
     judge(frame.command, value);
-    for (const Follower& follower : followers_) follower(frame.command, value, state_.now_ms());
+    if (!trial_) {
+      for (const Follower& follower : followers_) follower(frame.command, value, state_.now_ms());
+    }
   }
   if (!frames_.empty()) return frames_.back().inner.push_back(value);
-  guard_undo_.clear();
+  if (!trial_) guard_undo_.clear();
 }
 
 void JudgedState::count(const Command& command, const resp::Value& reply, bool judged) {

@@ -96,6 +96,7 @@ class JudgedState final : private state::Observer {
   struct Coming {
     Request request;
     std::optional<state::Operation> operation;
+    std::optional<state::StagingOperation> staging = {};
   };
   struct Waiter {
     Request request;
@@ -108,6 +109,8 @@ class JudgedState final : private state::Observer {
 
   void begin(state::ObservedCall& call) override;
   void end(state::ObservedCall& call, std::string_view reply) override;
+  void begin_trial() override;
+  void end_trial() override;
   void suspend(state::ObservedCall&) override {}
   void resume(state::ObservedCall&) override {}
   void refused(const state::CommandDefinition&, std::string_view) override {}
@@ -149,6 +152,7 @@ class JudgedState final : private state::Observer {
   Guards guards_;
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
+  std::optional<Frame> trial_;  // of a Stage. Its commands are judged, and so are its steps later
   std::map<Request, uint32_t> users_;               // of this entry
   std::deque<Coming> coming_;                       // likewise
   std::set<Request> cancellations_;                 // likewise

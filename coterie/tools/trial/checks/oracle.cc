@@ -60,6 +60,21 @@ std::vector<std::string> names_in(std::string_view commands) {
   return names;
 }
 
+// With the channels of PUBLISH.
+std::vector<std::string> keys_in(std::string_view commands) {
+  std::vector<std::string> keys;
+  std::vector<std::string_view> args;
+  state::Scope scope;
+  while (!commands.empty()) {
+    const state::CommandView command = state::CommandView::trusted(commands);
+    command.args(args);
+    scope.assign(state::command_table(), *state::command_by_number(command.command()), args);
+    keys.insert(keys.end(), scope.keys.begin(), scope.keys.end());
+    commands.remove_prefix(command.size_bytes());
+  }
+  return keys;
+}
+
 }  // namespace
 
 Oracle::Oracle(Shared& shared)
@@ -143,7 +158,12 @@ void Oracle::name_requests(const Entry& entry) {
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& request) {
       Unanswered& noted = unanswered_[{block.header().session, number}];
-      if (request.command() == state::number::shard_operation) {
+      if (request.command() == state::number::staging) {
+        noted.staging = state::staging_operation_of(request);
+        if (request.argc() < 2) return;
+        noted.names = names_in(request.arg(1));
+        noted.keys = keys_in(request.arg(1));
+      } else if (request.command() == state::number::shard_operation) {
         noted.operation = state::decode_request<state::Operation>(Payload::copy_of(request.arg(0)));
       } else {
         noted.names =
@@ -158,8 +178,12 @@ void Oracle::note_reply(const JudgedState::Request& request, std::string_view re
   const Position now = (shared_.position_ += 2) - 1;
   const auto noted = unanswered_.extract(request);
   if (noted.empty()) return;
-  const auto& [names, operation] = noted.mapped();
+  const auto& [names, operation, staging, keys] = noted.mapped();
   std::vector<Payload> replies{Payload::copy_of(reply)};
+  if (staging) {
+    if (const auto vote = state::decode_vote(replies[0])) note_vote(noted.mapped(), *vote, now);
+    return;
+  }
   if (operation) return note_operation(*operation, replies[0]);
   if (auto routed = state::decode_answer<state::RoutedOutcome>(replies[0]))
     replies = std::move(routed->replies);
@@ -196,9 +220,37 @@ void Oracle::note_operation(const state::Operation& operation, const Reply& repl
     for (const state::Part& part : commit->others)
       transaction->steps.insert(transaction->steps.end(), part.steps.begin(), part.steps.end());
     for (const TransactionFollower& follower : shared_.followers_) follower(*transaction);
-    for (const auto& replay : shared_.replays_) {
-      if (const auto held = replay.lock()) held->committed(commit->id.node, transaction);
-    }
+    tell_replays(commit->id.node, transaction);
+  }
+}
+
+// A staged transaction takes effect with its last vote.
+void Oracle::note_vote(const Unanswered& request, const state::Vote& vote, Position now) {
+  using Voted = state::Vote::Outcome;
+  StagedTransactions& staged = shared_.models_.staged;
+  if (vote.outcome == Voted::withdrawn) {
+    const state::TransactionId id = std::get<state::Withdraw>(*request.staging).id;
+    for (const auto& [name, reply] : staged.withdrawn(id).replies)
+      std::erase_if(shared_.outcomes_[name], [&](const Outcome& one) { return one.staged == id; });
+    return;
+  }
+  const auto* stage = std::get_if<state::Stage>(&*request.staging);
+  if (stage == nullptr || (vote.outcome != Voted::staged && vote.outcome != Voted::guard_failed))
+    return;
+  const auto* followed = staged.voted(*stage, vote, {request.names, request.keys}, state().data(),
+                                      shared_.oracles_[0]->state().data());
+  if (followed == nullptr) return;
+  for (const auto& [name, reply] : followed->replies)
+    shared_.outcomes_[name].push_back({request_begun_, now, reply, stage->id});
+  if (followed->whole == nullptr) return;
+  followed->whole->position = now;
+  tell_replays(stage->id.node, followed->whole);
+}
+
+void Oracle::tell_replays(NodeId coordinator,
+                          const std::shared_ptr<LoggedTransaction>& transaction) {
+  for (const auto& replay : shared_.replays_) {
+    if (const auto held = replay.lock()) held->committed(coordinator, transaction);
   }
 }
 

@@ -34,6 +34,7 @@ class Oracle {
   struct Outcome {
     Position from = 0, to = 0;
     std::string reply;
+    state::TransactionId staged = {};  // it counts only while no vote for this is withdrawn
   };
   // A read that is under way. It is executed before every request and after every entry, for as long
   // as somebody holds it, by the group that has its keys unlocked.
@@ -124,6 +125,8 @@ class Oracle {
   struct Unanswered {
     std::vector<std::string> names;  // a routed request holds several commands
     std::optional<state::Operation> operation;
+    std::optional<state::StagingOperation> staging;
+    std::vector<std::string> keys;  // of a Stage
   };
 
   void apply(const Entry& entry);
@@ -131,6 +134,8 @@ class Oracle {
   void note_reply(const JudgedState::Request& request, std::string_view reply);
   void note_change(const workload::model::Change& change);
   void note_operation(const state::Operation& operation, const Reply& reply);
+  void note_vote(const Unanswered& request, const state::Vote& vote, Position now);
+  void tell_replays(NodeId coordinator, const std::shared_ptr<LoggedTransaction>& transaction);
   bool can_answer(const Read& read) const;
   void execute(Read& read);
   void execute_reads();

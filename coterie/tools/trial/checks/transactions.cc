@@ -82,6 +82,8 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
 }
 
 bool LoggedTransaction::holds(const state::Scope& scope) const {
+  if (is_void) return false;
+  if (held.empty()) return !guards_hold;  // a group has refused to stage it
   const auto has_key = [&](std::string_view key) {
     return std::ranges::any_of(
         held, [&](const auto& group) { return group.second.keys.contains(std::string(key)); });

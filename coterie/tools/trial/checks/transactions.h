@@ -36,6 +36,7 @@ struct LoggedTransaction {
   std::map<GroupId, Held> held;
   std::set<std::string> names;
   bool holds_all = false, guards_hold = true;
+  bool is_void = false;  // it was staged, and a vote has been withdrawn
   state::StateData without_keys;
   // After each grant. The coordinator has rehearsed at one of these times.
   std::vector<int64_t> times_ms;

@@ -5,9 +5,11 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "coterie/server/shard/groups/call_trace.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/shard/router/lanes.h"
 #include "coterie/server/state/access.h"
@@ -44,6 +46,11 @@ class MemoryCluster {
       return std::ranges::any_of(numbers_, [&](const auto& one) { return one.second == call; }) &&
              (end_wait(call), true);
     }
+    void divert_traces(CallId call, TraceTaker&& taker) override {
+      takers_[call] = std::move(taker);
+    }
+    bool has_lost(NodeId node) const override { return cluster_.closed_links.contains(node); }
+    uint64_t links_lost() const override { return cluster_.closed_links.size(); }
     const state::ShardMap* map() const override {
       return state::shard_map(cluster_.state(state::control_group).data());
     }
@@ -100,6 +107,7 @@ class MemoryCluster {
     CallId last_call_ = 0;
     std::map<CallId, std::pair<GroupId, Done>> calls_;
     std::map<CallId, GroupId> groups_of_;
+    std::map<CallId, TraceTaker> takers_;
     std::map<GroupId, std::deque<Call>> queues_;
     std::map<GroupId, SessionId> sessions_;
     std::map<std::pair<GroupId, uint64_t>, CallId> numbers_;  // of requests without a reply
@@ -141,6 +149,7 @@ class MemoryCluster {
       0;              // as entries() counts. It is executed, but its sender hears UNKNOWN
   Duration busy_for;  // Groups::busy_time()
   std::vector<std::string> published;
+  std::set<NodeId> closed_links;
 
   Node& node(uint64_t id = 1) { return *nodes_.at(NodeId(id)); }
   const state::State& state(GroupId group) const { return groups_.at(group).state; }
@@ -272,7 +281,12 @@ class MemoryCluster {
       command = state::encoded({"#3", std::to_string(waiting->first.second)});
     }
     node.numbers_[{group, log.last(session) + 1}] = call.id;
-    log.run_encoded(session, command);
+    const auto taker = node.takers_.extract(call.id);
+    if (taker && log.state.observer() == nullptr && log.state.data().activity == nullptr) {
+      run_traced(log, session, command, taker.mapped());
+    } else {
+      log.run_encoded(session, command);
+    }
     if (++entries_ == unanswered_entry) node.answer(call.id, reply_error("UNKNOWN no answer"));
     take_effects(group);
   }
@@ -287,6 +301,22 @@ class MemoryCluster {
     const auto refusal =
         state::refuse_misrouted_read(state.data(), state::command_table(), command, view, args);
     return refusal ? *refusal : state.read(command, view.db(), args);
+  }
+
+  static void run_traced(state::LogDriver& log, SessionId session, const std::string& command,
+                         const Groups::TraceTaker& taker) {
+    state::Activity activity;
+    CallTracer tracer([] { return Instant{0}; }, activity);
+    tracer.trace_log(true);
+    log.state.report_to(&activity);
+    log.state.observe_by(&tracer);
+    log.run_encoded(session, command);
+    log.state.report_to(nullptr);
+    log.state.observe_by(nullptr);
+    for (CallTrace& trace : tracer.take()) {
+      const size_t position = trace.number >> state::routed_position_shift;
+      taker(position, std::move(trace));
+    }
   }
 
   void take_effects(GroupId group) {

@@ -1,0 +1,112 @@
+// See settlements.h.
+#include "coterie/server/shard/router/settlements.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/state/all_commands.h"
+
+namespace coterie::shard {
+
+namespace {
+constexpr Duration forget_interval = milliseconds(100);
+}  // namespace
+
+CallId send_staging(Groups& groups, GroupId group, const state::StagingOperation& operation,
+                    Done done) {
+  const Payload bytes = state::encode(operation);
+  const std::string_view argument = bytes.view();
+  return groups.write(group, *state::command_by_number(state::number::staging), {&argument, 1},
+                      std::move(done));
+}
+
+Settlements::Pending& Settlements::pending_for(GroupId group, Instant due) {
+  Pending& pending = pending_[group];
+  pending.due = std::min(pending.due, due);
+  return pending;
+}
+
+void Settlements::settle(const state::Verdict& verdict, std::vector<GroupId> participants,
+                         bool is_urgent, Applied applied) {
+  const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
+  for (const GroupId group : participants) {
+    state::Settle& pending = pending_for(group, due).settle;
+    pending.verdicts.push_back(verdict);
+    if (COTERIE_MUTANT("shard-forgets-too-early")) pending.forgets.push_back(verdict.id);
+  }
+  const size_t count = participants.size();
+  if (verdict.commits)
+    open_[verdict.id.number] = {std::move(participants), count, std::move(applied)};
+}
+
+void Settlements::finish(const state::TransactionId& id, GroupId home,
+                         std::vector<state::Part> others, bool is_urgent, Applied applied) {
+  const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
+  size_t writers = 0;
+  for (state::Part& part : others) {
+    writers += part.steps.empty() ? 0 : 1;
+    Pending& pending = pending_for(part.group, due);
+    pending.finishes.push_back({id, std::move(part)});
+  }
+  if (writers > 0) open_[id.number] = {{home}, writers, std::move(applied)};
+  if (COTERIE_MUTANT("shard-forgets-too-early"))
+    pending_for(home, due).settle.forgets.push_back(id);
+}
+
+void Settlements::flush(GroupId group) {
+  const auto found = pending_.find(group);
+  if (found == pending_.end()) return;
+  if (!found->second.settle.verdicts.empty() || !found->second.finishes.empty()) send(group);
+}
+
+void Settlements::send(GroupId group) {
+  const auto entry = pending_.extract(group);
+  if (entry.empty()) return;
+  for (state::Finish& part : entry.mapped().finishes) {
+    // The home keeps nothing for a group that has only been read.
+    Done done = [this, id = part.id, writes = !part.part.steps.empty()](const Reply& reply) {
+      if (writes) on_applied(id, reply, groups_.now().monotonic);
+    };
+    send_operation(groups_, group, std::move(part), std::move(done));
+  }
+  state::Settle& batch = entry.mapped().settle;
+  if (!batch.verdicts.empty()) {
+    Done done = [this, verdicts = batch.verdicts](const Reply& reply) {
+      const Instant now = groups_.now().monotonic;
+      for (const state::Verdict& verdict : verdicts) {
+        if (verdict.commits) on_applied(verdict.id, reply, now);
+      }
+    };
+    send_staging(groups_, group, std::move(batch), std::move(done));
+  } else if (!batch.forgets.empty()) {
+    send_operation(groups_, group, state::Forget{std::move(batch.forgets)},
+                   [](const Reply& /*reply*/) {});
+  }
+}
+
+void Settlements::on_applied(const state::TransactionId& id, const Reply& reply, Instant now) {
+  const auto found = open_.find(id.number);
+  if (is_error(reply)) found->second.keepers.clear();
+  if (--found->second.missing > 0) return;
+  const auto entry = open_.extract(found);
+  for (const GroupId group : entry.mapped().keepers)
+    pending_for(group, now + forget_interval).settle.forgets.push_back(id);
+  if (entry.mapped().applied) entry.mapped().applied();
+}
+
+void Settlements::turn(Instant now) {
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    const auto& [group, pending] = *at++;
+    if (pending.due <= now) send(group);
+  }
+}
+
+Instant Settlements::next_deadline() const {
+  Instant next = Instant::never();
+  for (const auto& [group, pending] : pending_) next = std::min(next, pending.due);
+  return next;
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,218 @@
+// See group_executor.h: the operations of transactions that take one commit (sharding/staging.h).
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/group_executor.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/stage_trial.h"
+#include "coterie/server/state/time_reset.h"
+
+namespace coterie::state {
+
+namespace {
+
+using StageOutcome = Vote::Outcome;
+
+Reply short_vote(const StateData& state, StageOutcome outcome, uint64_t rank = 0) {
+  return encode_vote({.outcome = outcome, .epoch = state.shard->epoch, .rank = rank});
+}
+
+// nullptr: there is no staged transaction of this name.
+const GroupTransaction* find_staged(const StateData& state, const TransactionId& id) {
+  const GroupTransaction* known = state.shard->locks.find(id);
+  return known != nullptr && known->is_staged() ? known : nullptr;
+}
+
+// REQUIRES: it does not wait
+Reply vote_given(const StateData& state, const GroupTransaction& transaction) {
+  const bool holds = transaction.stage == GroupTransaction::Stage::holding;
+  return encode_vote({.outcome = holds ? StageOutcome::staged : StageOutcome::applied,
+                      .terms = decode_staged_part(transaction.parts).terms,
+                      .epoch = state.shard->epoch});
+}
+
+// `staged`: nothing but locks can be in their way.
+StageOutcome read_stage(const StateData& state, const Executor& executor, const Stage& stage,
+                        std::string_view rest, StageCommands& commands) {
+  const ShardState& shard = *state.shard;
+  if (shard.catalog_version < stage.catalog) return StageOutcome::behind;
+  // The coordinator has checked the permission for a divided command by its own catalog.
+  if (shard.retired || shard.map != nullptr || time_reset_bars_lock(state, stage.catalog) ||
+      (stage.indivisible && shard.catalog_version > stage.catalog))
+    return StageOutcome::needs_rehearsal;
+  LockSet asked;
+  if (!stage.guards.empty()) {
+    auto guards = decode_guards(stage.guards.view());
+    if (!guards) return StageOutcome::needs_rehearsal;
+    commands.guards = *std::move(guards);
+  }
+  for (const Guard& guard : commands.guards) {
+    const KeyPlace place(guard.key);
+    if (!shard.owned[state.keyspace.slot_of(place)]) return StageOutcome::needs_rehearsal;
+    asked.names.push_back(lock_of_key(state.keyspace, place));
+  }
+  Scope scope;
+  std::vector<std::string_view> args;
+  while (!rest.empty()) {
+    const auto view = CommandView::check(rest);
+    const CommandDefinition* command = view ? executor.known(view->command()) : nullptr;
+    if (command == nullptr || command->number >= number::routed)
+      return StageOutcome::needs_separating;
+    rest.remove_prefix(view->size_bytes());
+    commands.views.push_back(*view);
+    if (is_publication(*command) && shard.keeps_names) continue;
+    view->args(args);
+    scope.assign(command_table(), *command, args, shard.keeps_names);
+    const Refusal refusal = obstacle_to(state, scope, false).refusal;
+    if (refusal != Refusal::none && refusal != Refusal::locked)
+      return StageOutcome::needs_rehearsal;
+    for (const std::string_view key : scope.keys)
+      asked.names.push_back(lock_of_key(state.keyspace, KeyPlace(key)));
+    for (const std::string& name : scope.names) asked.names.push_back(lock_of_name(name));
+    commands.has_names |= !scope.names.empty();
+  }
+  commands.locks.add(asked);
+  return StageOutcome::staged;
+}
+
+GroupTransaction record_of(const Stage& stage) {
+  return {.id = stage.id, .patience_ms = stage.patience_ms, .rank = stage.rank};
+}
+
+}  // namespace
+
+Reply GroupExecutor::run_staging(const Origin& origin) {
+  const std::optional<StagingOperation> operation = staging_operation_of(origin.request);
+  if (!operation) return reply_error("ERR malformed shard operation");
+  if (state_.shard == nullptr) state_.shard = std::make_shared<ShardState>();
+  if (const auto* one = std::get_if<Stage>(&*operation)) return begin_stage(origin, *one);
+  if (const auto* one = std::get_if<Settle>(&*operation)) return settle(*one);
+  if (const auto* one = std::get_if<Poll>(&*operation)) return poll(*one);
+  return withdraw(std::get<Withdraw>(*operation));
+}
+
+Reply GroupExecutor::begin_stage(const Origin& origin, const Stage& stage) {
+  StageCommands commands;
+  const StageOutcome outcome =
+      read_stage(state_, executor_, stage, origin.request.arg(1), commands);
+  if (outcome != StageOutcome::staged) return short_vote(state_, outcome);
+  const ShardState& shard = *state_.shard;
+  const auto own = std::ranges::find(stage.participants, shard.group, &Participant::group);
+  if (own == stage.participants.end() || shard.locks.find(stage.id) != nullptr)
+    return short_vote(state_, StageOutcome::needs_rehearsal);
+  if (own->epoch != shard.epoch && !COTERIE_MUTANT("shard-late-stage-votes"))
+    return short_vote(state_, StageOutcome::stale_epoch);
+  if (shard.locks.is_free(stage.id, commands.locks)) return vote(origin, stage, commands, false);
+  bool may_wait = true;
+  uint64_t highest = 0;
+  for (const GroupTransaction* other : shard.locks.rivals(commands.locks)) {
+    // One that a resolver has counted may wait for a group that is down.
+    may_wait = may_wait && other->is_staged() && !other->counted && other->rank < stage.rank;
+    highest = std::max(highest, other->rank);
+  }
+  if (!may_wait && !COTERIE_MUTANT("shard-stage-waits-for-any-rank"))
+    return short_vote(state_, StageOutcome::busy, highest);
+  GroupTransaction waiting = record_of(stage);
+  waiting.locks = std::move(commands.locks);
+  waiting.parts = encode_staged_part({stage.participants});
+  shard_for_write(state_).locks.add(std::move(waiting));
+  wait(origin, {line_of("lock", stage.id)}, no_deadline);
+  return {};
+}
+
+// Its request may have been cancelled, and anything may have changed while it waited.
+void GroupExecutor::resume_stage(const TransactionId& id) {
+  shard_for_write(state_).locks.remove(id);
+  const Waiter* next = state_.waiters.next(0, line_of("lock", id), 0);
+  if (next == nullptr) return;
+  const Waiter waiter = *next;
+  const Origin origin{waiter.session, waiter.number, CommandView::trusted(waiter.command.view())};
+  const std::optional<StagingOperation> operation = staging_operation_of(origin.request);
+  const Stage* stage = operation ? std::get_if<Stage>(&*operation) : nullptr;
+  if (stage == nullptr) return;  // a client has named a key like the line
+  StageCommands commands;
+  const StageOutcome outcome =
+      read_stage(state_, executor_, *stage, origin.request.arg(1), commands);
+  executor_.answer(waiter, outcome == StageOutcome::staged ? vote(origin, *stage, commands, true)
+                                                           : short_vote(state_, outcome));
+}
+
+Reply GroupExecutor::vote(const Origin& origin, const Stage& stage, StageCommands& commands,
+                          bool has_waited) {
+  TriedStage tried = try_stage(state_, executor_, stage, commands, {origin.session, origin.number});
+  Vote& given = tried.vote;
+  if (given.outcome != StageOutcome::staged) return short_vote(state_, given.outcome);
+  if (!tried.undeclared.names.empty()) {
+    std::ranges::sort(tried.undeclared.names);
+    for (const GroupTransaction* other : state_.shard->locks.rivals(tried.undeclared)) {
+      if (other->rank <= stage.rank) return short_vote(state_, StageOutcome::busy);
+    }
+    commands.locks.add(tried.undeclared);
+  }
+  GroupTransaction holder = record_of(stage);
+  holder.since_ms = state_.now_ms;
+  holder.clock = tick_feed_clock(state_);
+  holder.locks = std::move(commands.locks);
+  given.terms.clock = holder.clock + 1;
+  given.epoch = state_.shard->epoch;
+  given.is_urgent |= has_waited;
+  std::vector<Part> own(1);
+  own[0].steps = std::move(tried.steps);
+  holder.parts =
+      encode_staged_part({stage.participants, given.terms, stage.indivisible, encode_parts(own)});
+  shard_for_write(state_).locks.hold(std::move(holder));
+  reserve_room(state_, stage.id, tried.growth);
+  return encode_vote(given);
+}
+
+Reply GroupExecutor::poll(const Poll& poll) {
+  const GroupTransaction* known = find_staged(state_, poll.id);
+  if (known == nullptr) {
+    if (poll.epoch >= state_.shard->epoch) shard_for_write(state_).epoch = poll.epoch + 1;
+  } else if (known->stage == GroupTransaction::Stage::waiting) {
+    end_transaction(poll.id, {});
+  } else {
+    Reply given = vote_given(state_, *known);
+    shard_for_write(state_).locks.count(poll.id);
+    return given;
+  }
+  return short_vote(state_, StageOutcome::absent);
+}
+
+Reply GroupExecutor::withdraw(const Withdraw& withdraw) {
+  const GroupTransaction* known = find_staged(state_, withdraw.id);
+  if (known == nullptr) return short_vote(state_, StageOutcome::absent);
+  if (known->stage == GroupTransaction::Stage::committed ||
+      (known->counted && !COTERIE_MUTANT("shard-counted-vote-withdrawn")))
+    return vote_given(state_, *known);
+  end_transaction(withdraw.id, {});
+  return short_vote(state_, StageOutcome::withdrawn);
+}
+
+// Those who wait are served last, so that none of them meets a lock that this request releases.
+Reply GroupExecutor::settle(const Settle& settle) {
+  // The vote has invalidated the cached keys, and nobody has read them since.
+  const bool lists =
+      state_.activity != nullptr && std::exchange(state_.activity->lists_accesses, false);
+  std::vector<TransactionId> ended;
+  ended.reserve(settle.verdicts.size());
+  for (const Verdict& verdict : settle.verdicts) {
+    const GroupTransaction* known = find_staged(state_, verdict.id);
+    if (known == nullptr || known->stage == GroupTransaction::Stage::committed) continue;
+    Payload kept;
+    if (verdict.commits && known->stage == GroupTransaction::Stage::holding) {
+      StagedPart staged = decode_staged_part(known->parts);
+      apply_part(verdict.id, part_of(staged, verdict));
+      if (!COTERIE_MUTANT("shard-applied-vote-not-kept"))
+        kept = encode_staged_part({std::move(staged.participants), verdict.terms});
+    }
+    release(verdict.id, std::move(kept));
+    ended.push_back(verdict.id);
+  }
+  if (lists) state_.activity->lists_accesses = true;
+  serve_after(ended);
+  return forget({settle.forgets});
+}
+
+}  // namespace coterie::state

@@ -1,0 +1,309 @@
+// See stage_trial.h.
+#include "coterie/server/state/stage_trial.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "coterie/base/digest.h"
+#include "coterie/base/mutant.h"
+#include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/room_check.h"
+#include "coterie/server/state/execution/observer.h"
+#include "coterie/server/state/sharding/admission.h"
+#include "coterie/server/state/sharding/rehearsal.h"
+#include "coterie/server/state/text/keywords.h"
+#include "coterie/server/state/text/numbers.h"
+
+namespace coterie::state {
+
+namespace {
+
+// These numbers are format. The first limits the replies and steps of one Stage together.
+constexpr uint64_t stage_bytes_max = 8u << 20, bytes_of_any_staged_step = 64;
+constexpr uint64_t blind_growth_bytes_max = 32u << 10, bytes_of_any_blind_word = 64;
+
+bool is_usual_lifetime(std::string_view text) {
+  const std::optional<int64_t> units = parse_integer(text);
+  return units && *units > 0 && *units <= INT32_MAX;
+}
+
+// It answers OK and takes one revision, whatever its keys hold.
+bool is_blind_write(const CommandView& view) {
+  if (view.command() == number::set) {
+    return view.argc() == 2 || COTERIE_MUTANT("shard-any-set-is-blind") ||
+           (view.argc() == 4 && (same_word(view.arg(2), "ex") || same_word(view.arg(2), "px")) &&
+            is_usual_lifetime(view.arg(3)));
+  }
+  const CommandDefinition& command = *command_by_number(view.command());
+  if (command.split == Split::pairs) return view.argc() % 2 == 0;
+  return (command.name == "setex" || command.name == "psetex") && view.argc() == 3 &&
+         is_usual_lifetime(view.arg(1));
+}
+
+// Takes back all that commands do during its lifetime, except to the revision and the tracking of keys.
+class TrialScope {
+ public:
+  TrialScope(StateData& state, Executor& executor, Rehearsal& rehearsal, bool with_names)
+      : state_(state), executor_(executor) {
+    if (with_names) names_.emplace(state.once, state.fences);
+    if (const Activity* activity = state.activity) {
+      origin_ = activity->origin;
+      counters_ = activity->counters;
+      accesses_ = activity->accesses.size();
+    }
+    executor.begin_undo(undo_);
+    executor.try_with(&rehearsal, &*undo_);
+    if (state.observer != nullptr) state.observer->begin_trial();
+  }
+  ~TrialScope() {
+    executor_.try_with(nullptr, nullptr);
+    const Revision revision = state_.revision;
+    Activity* activity = std::exchange(state_.activity, nullptr);  // so that its list stays
+    executor_.roll_back(*undo_);
+    state_.activity = activity;
+    if (!COTERIE_MUTANT("shard-staged-token-used-again")) state_.revision = revision;
+    state_.keyspace.take_removed_streams();
+    if (names_) {
+      state_.once = std::move(names_->first);
+      state_.fences = std::move(names_->second);
+    }
+    if (activity != nullptr) {
+      activity->origin = origin_;
+      activity->counters = counters_;
+      if (!keeps_accesses) activity->accesses.resize(accesses_);
+    }
+    if (state_.observer == nullptr) return;
+    state_.observer->clear_origin();
+    state_.observer->end_trial();
+  }
+  TrialScope(const TrialScope&) = delete;
+  TrialScope& operator=(const TrialScope&) = delete;
+
+  Undo* undo() { return &*undo_; }
+  bool keeps_accesses = false;
+
+ private:
+  StateData& state_;
+  Executor& executor_;
+  std::optional<Undo> undo_;
+  std::optional<std::pair<OnceTable, FenceTable>> names_;
+  Origin origin_;
+  Activity::Counters counters_;
+  size_t accesses_ = 0;
+};
+
+class StageTrial final : public Rehearsal {
+ public:
+  StageTrial(StateData& state, Executor& executor, const Stage& stage,
+             const StageCommands& commands)
+      : state_(state), executor_(executor), stage_(stage), commands_(commands) {}
+
+  TriedStage run(Origin origin);
+
+  void execute(Execution& x) override;
+  void note_control_command(const CommandDefinition& /*command*/,
+                            std::span<const std::string_view> /*args*/) override {}
+  void note_control_step(Step step) override { tried_.steps.push_back(std::move(step)); }
+  void need_control() override {}
+  size_t steps() const override { return tried_.steps.size(); }
+  void keep_steps(size_t count) override { tried_.steps.resize(count); }
+  bool must_stop() const override { return refused_ || bytes_ > bytes_max_; }
+
+ private:
+  Vote::Outcome run_commands(Origin origin);
+  size_t find_blind_writes();
+  void attribute_to(Origin origin, uint64_t position, uint32_t user);
+  void write_blindly(Execution& x);
+  void look_at_keys(const Execution& x);
+  void note_deadline(uint8_t db, std::string_view key);
+  bool passes_over_waiter();
+  void note_step(const Execution& x, Revision before, uint64_t reply_hash);
+
+  StateData& state_;
+  Executor& executor_;
+  const Stage& stage_;
+  const StageCommands& commands_;
+  const uint64_t bytes_max_ = std::min(
+      stage_bytes_max, working_bytes(state_) / std::max<size_t>(stage_.participants.size(), 4));
+  TriedStage tried_;
+  Undo* undo_ = nullptr;
+  std::vector<std::string_view> keys_;
+  // Changed keys that clients wait for: by the present command, and filled by an earlier one.
+  std::set<std::pair<uint8_t, std::string>> awaited_, filled_;
+  uint64_t bytes_ = 0, blind_bytes_ = 0;
+  bool is_blind_ = false, in_script_ = false, refused_ = false;
+};
+
+TriedStage StageTrial::run(Origin origin) {
+  Vote& vote = tried_.vote;
+  for (const Guard& guard : commands_.guards) {
+    if (!unchanged_in_group(state_, guard) && !COTERIE_MUTANT("shard-stage-ignores-guards")) {
+      vote.outcome = Vote::Outcome::guard_failed;
+      return std::move(tried_);
+    }
+    note_deadline(guard.db, guard.key);
+  }
+  vote.replies.reserve(commands_.views.size());
+  tried_.steps.reserve(commands_.views.size());
+  TrialScope scope(state_, executor_, *this, commands_.has_names);
+  undo_ = scope.undo();
+  vote.outcome = run_commands(origin);
+  scope.keeps_accesses = vote.outcome == Vote::Outcome::staged;
+  vote.terms.time_ms = state_.now_ms;
+  vote.terms.revision = state_.revision;
+  return std::move(tried_);
+}
+
+// Returns the position of the first. Quotas and feeds can refuse any write, and so can a limit that is near.
+size_t StageTrial::find_blind_writes() {
+  size_t first = commands_.views.size();
+  if (state_.quotas != nullptr || state_.feeds != nullptr) return first;
+  const uint64_t limit = data_limit_bytes(state_);
+  if (limit > 0 && counted_bytes(state_) + blind_growth_bytes_max > limit) return first;
+  for (; first > 0 && is_blind_write(commands_.views[first - 1]); --first) {
+    const CommandView& view = commands_.views[first - 1];
+    const uint64_t most = view.size_bytes() * 5 / 4 + view.argc() * bytes_of_any_blind_word;
+    if (blind_bytes_ + most > blind_growth_bytes_max) break;
+    blind_bytes_ += most;
+  }
+  return first;
+}
+
+Vote::Outcome StageTrial::run_commands(Origin origin) {
+  using enum Vote::Outcome;
+  const RoomUse before = room_use(state_);
+  RoomCheck room(state_, {.on_copy = true});
+  std::vector<std::string_view> args;
+  const size_t first_blind = find_blind_writes();
+  for (size_t i = 0; i < commands_.views.size(); ++i) {
+    const CommandView& view = commands_.views[i];
+    is_blind_ = i >= first_blind;
+    if (!is_blind_) view.args(args);
+    if (!room.admits(is_blind_ || may_add_data(*command_by_number(view.command()), args),
+                     view.size_bytes()))
+      return needs_rehearsal;
+    attribute_to(origin, i, view.caller().user);
+    const Reply& reply =
+        tried_.vote.replies.emplace_back(executor_.execute(origin.session, origin.number, view));
+    bytes_ += reply.size();
+    if (must_stop() || executor_.script_left_group() || room.in_doubt()) return needs_rehearsal;
+    if (passes_over_waiter()) return needs_separating;
+    if (stage_.indivisible && is_error(reply) && !COTERIE_MUTANT("shard-staged-part-fails-alone"))
+      return needs_rehearsal;
+  }
+  tried_.growth = growth_since(before, state_).gains();
+  tried_.growth.bytes += static_cast<int64_t>(blind_bytes_);
+  return staged;
+}
+
+void StageTrial::attribute_to(Origin origin, uint64_t position, uint32_t user) {
+  origin.number |= position << routed_position_shift;
+  if (state_.activity != nullptr) state_.activity->origin = origin;
+  if (Observer* observer = state_.observer) {
+    observer->set_origin({state_.sessions.find(origin.session)->node, origin.number,
+                          origin.session == observer->own_session, user});
+  }
+}
+
+void StageTrial::execute(Execution& x) {
+  if (is_blind_) return write_blindly(x);
+  const CommandDefinition& command = x.command();
+  if (command.reach == Reach::script) {
+    in_script_ = true;
+    run_handler(x);
+    in_script_ = false;
+    return;
+  }
+  const Revision before = state_.revision;
+  if (is_publication(command)) {
+    refused_ |= !stage_.may_publish;
+    tried_.vote.publishes = true;
+    note_step(x, before, 0);  // it may have other receivers by then
+    return run_handler(x);
+  }
+  Execution::Context& context = x.context();
+  if (context.undo == nullptr && context.writable != nullptr) context.undo = undo_;
+  const size_t reply_begin = x.reply().size();
+  look_at_keys(x);
+  run_handler(x);
+  refused_ |= x.reply().too_large();
+  // At a later time, a command that has changed nothing may change a deadline.
+  const bool writes = state_.revision != before || (stage_.indivisible && command.has(flag_write));
+  if (!writes || refused_) return;
+  note_step(x, before, hash_of(x.reply().view().substr(reply_begin)));
+  for (const std::string_view key : keys_) {
+    note_deadline(x.db(), key);
+    if (state_.waiters.next(x.db(), key, 0) != nullptr) awaited_.emplace(x.db(), key);
+  }
+}
+
+void StageTrial::write_blindly(Execution& x) {
+  static const uint64_t hash_of_ok = hash_of(reply_ok().view());
+  x.reply().simple("OK");
+  note_step(x, state_.revision, hash_of_ok);
+  state_.revision = state_.revision.next();
+  Activity* activity = state_.activity;
+  if (activity == nullptr || !activity->lists_accesses) return;
+  keys_.clear();
+  add_named_keys(x.command(), x.args(), keys_);
+  for (const std::string_view key : keys_) activity->list(KeyAccess::Kind::changed, key);
+}
+
+void StageTrial::look_at_keys(const Execution& x) {
+  keys_.clear();
+  if (in_script_ || stage_.indivisible || !state_.waiters.empty())
+    add_named_keys(x.command(), x.args(), keys_);
+  for (const std::string_view key : keys_) {
+    note_deadline(x.db(), key);
+    if (!in_script_ || COTERIE_MUTANT("shard-staged-script-keys-unlocked")) continue;
+    const LockName name = lock_of_key(state_.keyspace, KeyPlace(key));
+    if (commands_.locks.covers(name)) continue;
+    tried_.undeclared.names.push_back(name);
+    bytes_ += sizeof name;
+  }
+}
+
+void StageTrial::note_deadline(uint8_t db, std::string_view key) {
+  if (!stage_.indivisible) return;
+  const Record* record = state_.keyspace.find(db, KeyPlace(key), state_.now_ms);
+  if (record == nullptr) return;
+  int64_t& before_ms = tried_.vote.terms.before_ms;
+  before_ms = std::min(before_ms, record->deadline_ms());
+  if (record->has_field_deadlines())
+    before_ms = std::min(before_ms, record->value.hash().first_deadline_ms());
+}
+
+// Waiters are served only after the verdict. One server would serve them between two commands of a pipeline,
+// so a later command must not take away what an earlier one has brought.
+bool StageTrial::passes_over_waiter() {
+  for (const auto& one : std::exchange(awaited_, {})) {
+    tried_.vote.is_urgent = true;
+    if (state_.keyspace.find(one.first, KeyPlace(one.second), state_.now_ms) != nullptr) {
+      filled_.insert(one);
+    } else if (filled_.contains(one) && !COTERIE_MUTANT("shard-pipeline-passes-over-waiter")) {
+      return true;
+    }
+  }
+  return false;
+}
+
+void StageTrial::note_step(const Execution& x, Revision before, uint64_t reply_hash) {
+  PayloadBuilder bytes;
+  encode_command(bytes, x.command().number, x.db(), x.args());
+  bytes_ += bytes.size() + bytes_of_any_staged_step;
+  tried_.steps.emplace_back(
+      CommandStep{bytes.take(), state_.now_ms, before, x.chance().value_or(0), reply_hash});
+}
+
+}  // namespace
+
+TriedStage try_stage(StateData& state, Executor& executor, const Stage& stage,
+                     const StageCommands& commands, Origin origin) {
+  return StageTrial(state, executor, stage, commands).run(origin);
+}
+
+}  // namespace coterie::state
