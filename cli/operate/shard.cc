@@ -389,7 +389,7 @@ int manage_shards(Arguments arguments) {
   flags.on("--total", order.total,
            "add: only as many as are missing from COUNT; for deployment tools");
   flags.on("--end-backup", order.end_backup,
-           "add: shard the cluster although that ends a running continuous backup");
+           "add: below feature level 13, shard although that ends a continuous backup");
   flags.on("--accept-loss", order.accept_loss,
            "remove: the group has no copy left; its keys are lost, and its slots begin empty");
   flags.text("--rate", "BYTES", order.rate,

@@ -83,6 +83,23 @@ void warn_of_slow_clock(WallTime now, int64_t end_ms, Progress& progress) {
   }
 }
 
+void warn_of_moment(const backup::Replayed& replayed, const RestoreWishes& wishes,
+                    Restored& restored) {
+  if (!replayed.snapshot.left_out.empty())
+    restored.warnings.push_back("this backup was taken " + left_out_text(replayed.snapshot));
+  if (wishes.moment.time_ms > replayed.until_ms + restore_clock_tolerance_ms) {
+    restored.warnings.push_back(
+        "a sharded cluster is restored to the last round of its backup before --at. Any writes "
+        "after " +
+        backup::time_text(replayed.until_ms) + " are left out");
+  }
+  if (wishes.moment.time_ms == restored.point.position.stamp_ms) {
+    restored.warnings.emplace_back(
+        "--at includes the writes of that very millisecond. To leave out a command that `coterie "
+        "backup list --find` shows, give the index:N with which its line begins");
+  }
+}
+
 // What can be refused without reading the data is refused before the directory is touched.
 Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) {
   COTERIE_CHECK(backup::NewDirectory::check(wishes.data));
@@ -140,13 +157,7 @@ Result<Restored> run_restore(const RestoreWishes& wishes, StoredBackup& stored) 
   if (groups) restored.tokens_above = groups->control().revision().value;
   if (!chains.empty() && wishes.is_of_the_end())
     restored.warnings = warnings_about_chains(stored, *chains.front());
-  if (!replayed.snapshot.left_out.empty())
-    restored.warnings.push_back("this backup was taken " + left_out_text(replayed.snapshot));
-  if (wishes.moment.time_ms == restored.point.position.stamp_ms) {
-    restored.warnings.emplace_back(
-        "--at includes the writes of that very millisecond. To leave out a command that `coterie "
-        "backup list --find` shows, give the index:N with which its line begins");
-  }
+  warn_of_moment(replayed, wishes, restored);
   return restored;
 }
 

@@ -280,8 +280,8 @@ class Backups(ClusterTest):
         self.assertIn("WRONGPASS", backup.log.read_text())
         self.assertEqual(self.verify("--key-file", key)["chains"][-1]["keys"], 21)
 
-    def test_sharding_does_not_end_a_continuous_backup_unasked(self):
-        self.begin(3)
+    def test_sharding_does_not_end_a_continuous_backup_unasked_at_level_12(self):
+        self.begin(3, ["--feature-level-max", "12"])
         wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
         backup = self.continuous()
         for node in self.node, self.old[2]:
@@ -301,8 +301,8 @@ class Backups(ClusterTest):
         self.assertEqual(self.old.shard("add", "--end-backup", at=self.old[2]).returncode, 0)
         self.assertEqual(backup.wait(PATIENCE_S), 1)
 
-    def test_sharding_does_not_end_a_continuous_backup_that_has_lost_its_node(self):
-        self.begin(5)
+    def test_sharding_does_not_end_a_continuous_backup_that_has_lost_its_node_at_level_12(self):
+        self.begin(5, ["--feature-level-max", "12"])
         wait_until(lambda: self.old.shard("add", "--dry-run").returncode == 0, "the feature level of shards")
         self.old.make_leader(self.old[2])
         self.continuous().send_signal(signal.SIGSTOP)

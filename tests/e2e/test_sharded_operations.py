@@ -52,11 +52,8 @@ class ShardedOperations(ClusterTest):
             client.execute_command("COTERIE SHARD ADD 1")
             self.coterie(*backup)
             report = json.loads(self.coterie(*backup, "--verify", "--retain", "1ms", "--json"))
-        self.assertEqual([report[name] for name in ("snapshots", "entries", "verified", "encrypted", "recorded")], [1, 0, True, True, True])
+        self.assertEqual([report[name] for name in ("snapshots", "verified", "encrypted", "recorded")], [1, True, True, True])
         self.assertEqual([chain.name for chain in place.iterdir()], [report["chain"]])
-        self.assertIn("no continuous backup", self.coterie(*backup, "--continuous", code=1))
-        export = subprocess.run(["redis-cli", "-p", str(old[1].resp_port), "--rdb", old.directory / "dump.rdb"], capture_output=True, text=True, check=False)
-        self.assertIn("makes no RDB file", export.stdout + export.stderr)
 
         new = self.cluster(3, ["--fsync", "never"], start=False)
         restored = json.loads(self.coterie("restore", "--from", place, "--key-file", key, "--data", new[1].data, "--json"))

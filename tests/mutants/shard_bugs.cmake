@@ -92,7 +92,14 @@ shard_bug(repair-believes-the-map AfterALoss.ASlotStaysWithTheOnlyCopyOfItsKeys)
 shard_bug(restart-waits-for-control ControlVoters.ANodeIsReadyWithoutTheirMajorityEvenAfterARestart)
 shard_bug(wait-asks-only-control ShardedWait.CountsTheCopiesOfTheWeakestGroupAndSyncsThem)
 
-# Backups
+# Backups and imports
+shard_bug(backup-misses-new-group ShardedChain.EachGroupIsRestoredOnOneNode)
+shard_bug(import-loses-expired-keys ShardedImport.StepsSeeExpiredKeysAlsoAfterTheirSlotsHaveMoved)
+shard_bug(import-misses-other-writers ShardedImport.NoticesTheWritesOfOthers)
+shard_bug(import-step-without-lock ShardedImport.ANewOwnerIsToldOfEveryStepThatCounts)
+shard_bug(point-locks-during-outage ShardedBackupFails.ToTakeAPointWithoutAGroupButLocksNoOther)
+shard_bug(point-without-locks ShardedChain.EachPointIsOneMomentWhileGroupsAndLeadersChange)
+shard_bug(restore-keeps-locks ShardedChain.EachGroupIsRestoredOnOneNode)
 shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(backup-ignores-pressure ShardedBackupUnderPressure.BeginsAgain)
 shard_bug(backup-without-locks ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)

@@ -19,14 +19,12 @@ class Backup(Feature):
     def __init__(self, stage):
         super().__init__(stage)
         self.place, self.log = self.folder / "place", self.folder / "log"
-        self.continuous = True
         self.process = None
         self.test.addCleanup(self._kill)
 
     def set_up(self):
         """starts a continuous backup"""
-        if self.continuous:
-            self._start()
+        self._start()
 
     def exercise(self):
         """kills the node that it reads from"""
@@ -38,11 +36,7 @@ class Backup(Feature):
 
     def check(self):
         """the backup passes `verify`, and a node that is restored from it has all acknowledged writes"""
-        if self.continuous:
-            self._finish()
-        else:
-            self.test.assertRaisesRegex(Refused, "no continuous backup", self._start)
-            self.stage.coterie("backup", "--to", self.place, *self.stage.access())
+        self._finish()
         self.stage.coterie("backup", "verify", "--from", self.place, *self.stage.access())
         copy, _ = restored_cluster(self.stage, 1, self.place)
         copy.flags = ["--peer-listen", copy[1].peer_address()]  # or it would refuse certificates for peers
@@ -50,18 +44,6 @@ class Backup(Feature):
         self.stage.check_acknowledged(self.stage.app(copy[1]))
         copy.close()
         self.set_up()
-
-    def give_way(self):
-        if self.process.poll() is None:
-            self._finish()
-        self.continuous = False
-
-    def await_connection(self):
-        """A cluster only knows of a backup that is connected, and an earlier step may have stopped its node."""
-        if self.process.poll() is None and self.started_with == self._settings():
-            heads = self._heads()
-            self.stage.write()
-            wait_until(lambda: self._heads() != heads, "the next round of the backup")
 
     def _settings(self):
         return self.stage.cluster, self.stage.command_line("backup", *self.stage.cluster.login_flags)
@@ -98,7 +80,6 @@ class Restore(Feature):
 
     def set_up(self):
         """takes a first backup"""
-        self.to_any_time = True
         self.token = 0
         self._back_up()
 
@@ -125,18 +106,15 @@ class Restore(Feature):
         earlier, self.token = self.token, self._set_with_token("shop:lock")
         self.test.assertGreater(self.token, earlier)
 
-    def give_way(self):
-        self.to_any_time = False
-
     def _back_up(self):
         return json.loads(self.stage.coterie("backup", "--to", self.folder, "--json", *self.stage.access()))
 
     def _choose_moment(self):
         """Returns the flags with which a restore comes back to the present."""
-        chain = self._back_up()["chain"]
-        if not self.to_any_time:
-            return "--chain", chain
+        self._back_up()
         self.stage.write()
+        if self.stage.app().info("sharding"):  # only the moments of its backups can be restored
+            return "--at", f"index:{self._back_up()['index']}"
         moment = self._log_time_ms() + 1
         wait_until(lambda: self._log_time_ms() > moment, "the moment to pass")
         return "--at", moment

@@ -23,9 +23,6 @@ REFUSALS = [
     *(Gap(Upgrade, feature, "run this version|unknown command number",
           "The feature is refused while a node is too old. The test then upgrades to the last level but one.")
       for feature in FEATURES if feature.level > RELEASE_LEVEL),
-    Gap(Backup, Shards, "continuous backup", "Shards and a continuous backup refuse each other. The test goes on with single backups."),
-    Gap(Restore, Shards, "in a gap between two chains of the backup. It has",
-        "A sharded cluster cannot be restored to a moment between two backups. The test restores the earlier one."),
 ]
 
 # The check of `feature` fails with this message. The test fails if that check passes.

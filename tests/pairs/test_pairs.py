@@ -14,8 +14,7 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(SOURCE / "tests/e2e"), str(SOURCE / "tests/engines")]
 
 import matrix  # noqa: E402
-from backup_features import Backup  # noqa: E402
-from cluster_features import Shards, Upgrade  # noqa: E402
+from cluster_features import Upgrade  # noqa: E402
 from feature import Refused  # noqa: E402
 from harness import Background, ClusterTest  # noqa: E402
 from stage import Stage  # noqa: E402
@@ -29,8 +28,6 @@ class Scenario(ClusterTest):
         stage.start_all()
         for kind in sorted(kinds, key=lambda kind: kind is not Upgrade):  # the old version has few of the others
             stage.write()
-            if kind is Shards and self.features.get(Backup) in stage.features:
-                self.features[Backup].await_connection()
             stage.features.append(self.features[kind])
             self.attempt(self.features[kind].set_up)
         for feature in self.features.values():

@@ -4,11 +4,15 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/codec.h"
+#include "coterie/operate/backup/find.h"
 #include "coterie/operate/backup/memory_store_for_test.h"
 #include "coterie/operate/backup/merged_groups.h"
+#include "coterie/operate/backup/points.h"
 #include "coterie/operate/backup/replay.h"
+#include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/sharded_source_for_test.h"
 #include "coterie/server/state/data/state_data.h"
+#include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::backup::testing {
 namespace {
@@ -20,6 +24,7 @@ constexpr uint64_t bank_accounts = 12, coins_each = 10;
 std::string account_name(uint64_t number) { return fmt::format("account:{}", number); }
 
 Result<Replayed> back_up_and_load(ShardedSource& source, MemoryStore& store) {
+  store.objects.clear();
   COTERIE_CHECK(Shipper(source, store, {.fast = true}).round());
   const std::vector<Chain> chains = *read_chains(store);
   return replay(store, *chains_for(chains, {}), {}, {});
@@ -174,10 +179,11 @@ TEST_F(ShardedBackupFails, ToLoadIfAPieceIsMissingOrChanged) {
   for (auto piece = reader->snapshot(); !piece->data.empty(); piece = reader->next())
     pieces.push_back(piece->data);
   const auto loads = [](const std::vector<std::string>& all) {
-    MergedGroups groups(true);
+    MergedGroups merged(Reading{});
+    GroupSnapshots groups(merged);
     return std::ranges::all_of(all,
                                [&](const auto& one) { return groups.feed(one).has_value(); }) &&
-           groups.finish({}).has_value();
+           groups.finish().has_value() && merged.finish().has_value();
   };
   EXPECT_TRUE(loads(pieces));
   for (size_t i = 0; i < pieces.size(); ++i) {
@@ -198,26 +204,173 @@ TEST_F(ShardedBackupFails, ToLoadIfAPieceIsMissingOrChanged) {
   EXPECT_FALSE(loads(pieces)) << "the control group alone";
 }
 
-// The control group's log would show the keys leaving, and nothing of what happens to them then.
-TEST(ShardedBackup, AContinuousBackupEndsWithASnapshotWhenTheClusterIsSharded) {
-  ShardedSource source(3, 3);
-  MemoryStore store;
-  source.stop_at = source.now() + seconds(120);
-  source.after_wait = [&] {
-    source.after_wait = nullptr;
-    source.change({.count = 2});
-    EXPECT_TRUE(source.settles());
-    source.run({"set", "later", "value"});
+TEST_F(ShardedBackupFails, ToTakeAPointWithoutAGroupButLocksNoOther) {
+  Shipper shipper(source, store, {.fast = true});
+  ASSERT_TRUE(shipper.round());
+  source.simulation.crash(NodeId(3));
+  bool was_locked = false;
+  std::function<void()> look = [&] {
+    was_locked |= source.at(1).node->control().local_state()->data().shard->locks.holds_any();
+    source.simulation.after(milliseconds(5), look);
   };
-  const Result<void> ended = Shipper(source, store, {.fast = true}).run();
-  ASSERT_FALSE(ended);
-  EXPECT_THAT(ended.error().message, HasSubstr("no continuous backup"));
+  source.wait(seconds(2));
+  look();
+  EXPECT_EQ(source.run({"set", "b", "in group 2"}), "+OK\r\n");
+  EXPECT_FALSE(shipper.round());
+  EXPECT_FALSE(shipper.round());
+  EXPECT_FALSE(was_locked);
+  EXPECT_TRUE(read_chains(store)->back().group_segments.contains(GroupId(2))) << "shipped ahead";
+  source.simulation.start(NodeId(3));
+  source.wait(seconds(2));
+  ASSERT_TRUE(shipper.round());
+  EXPECT_EQ(shipper.report().snapshots, 1u);
+  EXPECT_EQ(verify(store, read_chains(store)->back(), {})->keys, 62u);
+}
+
+// The tag {a} is in the lost group, so a transaction that has locked {b} stays in doubt.
+TEST_F(ShardedBackupFails, ButCanLeaveOutALostGroup) {
+  ASSERT_TRUE(Shipper(source, store, {.fast = true}).round());
+  source.run({"set", "{b}", "kept"});
+  source.simulation.poke(NodeId(3), [&] {
+    source.at(3).write(5, {"rename", "{b}", "{a}"}, [](const auto&) {});
+  });
+  ASSERT_TRUE(source.until([&] {
+    return source.at(1).node->groups().local_state(GroupId(2))->data().shard->locks.holds_any();
+  }));
+  source.simulation.crash(NodeId(3));
+  source.wait(seconds(2));
+  const Result<void> done =
+      Shipper(source, store, {.fast = true, .retain = milliseconds(1), .left_out = {GroupId(4)}})
+          .round();
+  ASSERT_TRUE(done) << done.error().message;
   const std::vector<Chain> chains = *read_chains(store);
-  ASSERT_EQ(chains.size(), 2u);
-  EXPECT_EQ(replay(store, {&chains[0]}, {}, {})->state.keys(), 1u);
-  EXPECT_EQ(replay(store, *chains_for(chains, {}), {}, {})->state.keys(), 2u);
-  EXPECT_EQ(Shipper(source, store, {}).run().error().fault, Fault::refused);
-  EXPECT_EQ(read_chains(store)->size(), 2u);
+  ASSERT_EQ(chains.size(), 2u) << "it replaces no whole backup";
+  const Result<Replayed> restored = replay(store, *chains_for(chains, {}), {}, {});
+  ASSERT_TRUE(restored) << restored.error().message;
+  EXPECT_EQ(number_in(restored->state, "strlen", "{b}"), 4u);
+  EXPECT_LT(restored->keys(), 55u);
+}
+
+// One chain, from before the cluster is sharded.
+class ShardedChain : public ::testing::Test {
+ protected:
+  void rounds(int count) {
+    for (int i = 0; i < count; ++i) {
+      source.wait(milliseconds(23));
+      const uint64_t counted = bank.counted;
+      // Every third round is that of a second backup into the same place.
+      Shipper other(source, store, {.fast = true, .segment_bytes = 4'000});
+      Shipper& one = i % 3 == 2 ? other : shipper;
+      if (one.round()) acknowledged[one.report().head.position.index] = counted;
+    }
+  }
+  void shard_under_load() {
+    bank.open();
+    rounds(2);
+    source.change({.count = 2});
+    while (!source.health() || !source.health()->settled()) rounds(3);
+  }
+  Result<Replayed> restore(const Moment& moment, const Reading& reading = {}) {
+    const std::vector<Chain> chains = *read_chains(store);
+    COTERIE_TRY(chosen, chains_for(chains, moment));
+    return replay(store, chosen, moment, reading);
+  }
+  static Moment at_index(Index index) { return *read_moment(fmt::format("index:{}", index)); }
+  static uint64_t coins_in(const state::State& state) {
+    uint64_t coins = 0;
+    for (uint64_t i = 0; i < bank_accounts; ++i) coins += number_in(state, "llen", account_name(i));
+    return coins;
+  }
+
+  ShardedSource source{4, 5};
+  Bank bank{source};
+  MemoryStore store;
+  Shipper shipper{source, store, {.fast = true}};
+  std::map<Index, uint64_t> acknowledged;  // how far the bank had counted before each point
+};
+
+TEST_F(ShardedChain, EachPointIsOneMomentWhileGroupsAndLeadersChange) {
+  shard_under_load();
+  source.change({.count = 1});
+  rounds(3);
+  source.simulation.crash(NodeId(3));
+  rounds(3);
+  source.simulation.start(NodeId(3));
+  ASSERT_TRUE(source.settles());
+  source.change({.kind = node::ShardChange::Kind::remove, .group = GroupId(2)});
+  rounds(6);
+  ASSERT_TRUE(source.settles());
+  rounds(2);
+  const std::vector<Chain> chains = *read_chains(store);
+  ASSERT_EQ(chains.size(), 1u);
+  EXPECT_EQ(chains[0].group_segments.size(), 3u);
+  EXPECT_THAT(verify(store, chains[0], {})->problems, ::testing::IsEmpty());
+  EXPECT_GT(acknowledged.size(), 15u);
+  for (const auto& [index, counted] : acknowledged) {
+    const Result<Replayed> restored = restore(at_index(index));
+    ASSERT_TRUE(restored) << index.value << ": " << restored.error().message;
+    ASSERT_EQ(coins_in(restored->state), bank_accounts * coins_each) << index.value;
+    EXPECT_GE(number_in(restored->state, "llen", "count"), counted);
+  }
+}
+
+TEST_F(ShardedChain, FindsAMistakeAndNamesDamage) {
+  source.change({.count = 2});
+  ASSERT_TRUE(source.settles());
+  rounds(2);
+  const size_t objects = store.objects.size();
+  rounds(2);
+  EXPECT_EQ(store.objects.size(), objects) << "an idle cluster adds nothing";
+  source.run({"set", "{a}", "1"});
+  rounds(1);
+  const Index before = shipper.report().head.position.index;
+  source.wait(milliseconds(100));
+  source.run({"del", "{a}", account_name(0), "{b}"});
+  rounds(1);
+  const Result<Findings> findings = find_command(store, *read_chains(store), {"del", "{a}"}, {});
+  ASSERT_EQ(findings->count, 1u);
+  const LogPosition mistake = findings->newest[0].position;
+  Moment earlier;
+  earlier.time_ms = mistake.stamp_ms - 1;
+  for (const Moment& moment : {at_index(mistake.index.previous()), earlier})
+    EXPECT_EQ(restore(moment)->keys(), bank_accounts + 2);
+  EXPECT_EQ(restore({})->keys(), bank_accounts);
+
+  const Chain chain = read_chains(store)->back();
+  for (const Segment& last : {chain.segments.back(), chain.group_segments.at(GroupId(3)).back()}) {
+    const std::string whole = store.objects.at(last.name);
+    for (const size_t bytes : {whole.size() - 30, size_t{20}, size_t{0}}) {
+      store.objects[last.name] = whole.substr(0, bytes);
+      if (bytes == 0) store.objects.erase(last.name);
+      const Result<Verdict> verdict = verify(store, read_chains(store)->back(), {});
+      EXPECT_EQ(verdict->problems.size(), 1u) << last.name << " " << bytes;
+      EXPECT_EQ(verdict->restorable->index, before);
+      EXPECT_FALSE(restore({}));
+      EXPECT_TRUE(restore(at_index(before)));
+    }
+    store.objects[last.name] = whole;
+  }
+}
+
+TEST_F(ShardedChain, EachGroupIsRestoredOnOneNode) {
+  shard_under_load();
+  std::map<GroupId, ClusterId> written;
+  uint64_t coins = 0;
+  const auto write = [&](const state::GroupRecord& group, const state::State& state) {
+    EXPECT_TRUE(written.emplace(group.id, group.identity).second);
+    EXPECT_FALSE(state.data().shard->locks.holds_any());
+    coins += coins_in(state);
+    return Result<void>();
+  };
+  const std::set<NodeId> nodes{NodeId(7), NodeId(8)};
+  for (const NodeId node : nodes) {
+    RestoredGroups groups(nodes, node, WallTime{1'800'000'000'000}, write);
+    ASSERT_TRUE(restore({}, {.needs_keys = false, .each_group = &groups}));
+    EXPECT_EQ(written.size(), node.value - 6);
+    for (const auto& [group, identity] : written)
+      EXPECT_EQ(groups.map().find(group)->identity, identity);
+  }
+  EXPECT_EQ(coins, bank_accounts * coins_each);
 }
 
 TEST(ShardedBackupUnderPressure, BeginsAgain) {

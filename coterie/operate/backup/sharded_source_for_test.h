@@ -57,6 +57,16 @@ class ShardedSource final : public shard::testing::ShardedProcesses, public Sour
       parser.feed(source_.await([&](node::Node& node) {
         if (words[0] == "LOG")
           return node.read_backup(reader_, {log, Index(std::stoull(words[1]))});
+        if (words[0] == "POINT")
+          return node.read_backup(reader_, {.kind = point, .is_new = words.size() > 1});
+        if (words[0] == "GROUPLOG") {
+          return node.read_backup(
+              reader_, {group_log, Index(std::stoull(words[2])), Index(std::stoull(words[3])),
+                        GroupId(std::stoull(words[1]))});
+        }
+        if (words[0] == "SNAPSHOT" && words.size() == 3)
+          return node.read_backup(reader_,
+                                  {.kind = snapshot, .left_out = {GroupId(std::stoull(words[2]))}});
         if (words[0] != "RECORD")
           return node.read_backup(reader_, {words[0] == "NEXT" ? next : snapshot});
         const std::string_view args[] = {words[1], words[2]};

@@ -33,6 +33,7 @@ enum class ShardClientKind : uint8_t {
   creations,
   crossings,
   chains,
+  points,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

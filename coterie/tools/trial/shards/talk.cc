@@ -17,8 +17,8 @@ constexpr Duration talk_patience = seconds(12);  // above the node's own request
 constexpr uint32_t second_connections = 200;     // have the number of their client plus this
 
 bool is_expected_error(std::string_view error) {
-  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM", "WRONGPASS", "ERR no such key",
-                                         "ERR Function not found"};
+  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM",          "WRONGPASS",
+                                         "NOLOG",      "ERR no such key", "ERR Function not found"};
   return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
 }
 

@@ -29,6 +29,8 @@ std::unique_ptr<Workload> chains_workload();
 std::unique_ptr<Workload> creations_workload();
 // crossings_workload.cc
 std::unique_ptr<Workload> crossings_workload();
+// points_workload.cc
+std::unique_ptr<Workload> points_workload();
 // feed_workload.cc
 std::unique_ptr<Workload> feeds_workload();
 
