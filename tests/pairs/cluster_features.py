@@ -31,7 +31,8 @@ class Upgrade(Feature):
             wait_until(lambda: node.status()["feature_level"] == level, f"node {node.number} to be at level {level}")
 
     def give_way(self):
-        self._hold_at(self.newest - 1)  # so that the other feature still sees the level rise
+        least = 13 if {"backup", "shards"} <= {kind.name() for kind in self.test.features} else 0  # for a continuous backup of shards
+        self._hold_at(max(least, self.newest - 1))  # so that the other feature still sees the level rise
 
     def node_flags(self, node):
         return ["--feature-level-max", self.held_at] if self.held_at else []

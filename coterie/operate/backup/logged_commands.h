@@ -8,7 +8,8 @@
 
 namespace coterie::backup {
 
-// In their order. For a transaction and for writes of EVENTUAL, it visits the commands within.
+// In their order. For a transaction, a routed request and writes of EVENTUAL, it visits
+// the commands within.
 void each_logged_command(const Entry& entry,
                          const std::function<void(const state::CommandView&)>& visit);
 

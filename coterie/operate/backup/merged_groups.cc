@@ -8,6 +8,8 @@
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/feeds.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/sharding/name_operations.h"
+#include "coterie/server/state/sharding/name_sender.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/server/state/values/stream.h"
 
@@ -88,6 +90,7 @@ void MergedGroups::merge(const state::StateData& data) {
     state::grant_memory_credit(all);
   all.feature_level = std::max(all.feature_level, data.feature_level);
   all.last_feed_epoch = std::max(all.last_feed_epoch, data.last_feed_epoch);
+  if (keeps_keys_) state::merge_all_names(all, data);
   merged_.emplace(std::move(all));
 }
 
@@ -106,6 +109,8 @@ Result<Replayed> MergedGroups::finish() {
   overtake_feed_readers(all);
   // A snapshot without a point is known by an index that the control group has reached a little later.
   all.applied = std::max(all.applied, snapshot_.position.index);
+  state::install_voided_numbers(all, all.shard->voided_numbers);
+  all.room = nullptr;
   whole.shards = std::exchange(all.shard, nullptr)->map;
   whole.keys_of_shards = keys_;
   whole.state = state::State(std::move(all));

@@ -11,6 +11,7 @@
 #include "coterie/operate/backup/merged_groups.h"
 #include "coterie/operate/backup/new_cluster.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::backup {
@@ -27,6 +28,10 @@ state::StateData group_without_keys(const state::GroupRecord& record,
   data.creations.begin(data.revision);
   data.settings = control.settings;
   data.shard = std::make_shared<state::ShardState>();
+  data.keyspace.set_prefix_rules(control.keyspace.prefix_rules());
+  data.once = control.once;
+  data.fences = control.fences;
+  data.shard->keeps_names = control.shard->keeps_names;
   data.shard->group = record.id;
   data.shard->owned = state::slot_set_of(record.slots);
   state::install_feed_rules(data, state::encode_feed_rules(control, control.shard->feeds_version));
@@ -119,6 +124,9 @@ Result<state::State> RestoredGroups::renewed(state::StateData data) const {
   if (!COTERIE_MUTANT("shard-restore-keeps-locks")) shard.locks = {};
   shard.imports = nullptr;
   shard.view_shares.clear();
+  shard.reservations.clear();
+  shard.messages_heard = shard.messages_followed = {};
+  if (data.room != nullptr) data.room = std::make_shared<state::GroupRoom>();
   if (lacks_feed_entries_) {
     shard.outboxes.clear();
     overtake_feed_readers(data);

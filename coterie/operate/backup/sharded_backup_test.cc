@@ -11,6 +11,7 @@
 #include "coterie/operate/backup/replay.h"
 #include "coterie/operate/backup/restored_groups.h"
 #include "coterie/operate/backup/sharded_source_for_test.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/sharding/shard_state.h"
 

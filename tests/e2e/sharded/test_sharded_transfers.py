@@ -52,7 +52,7 @@ class ShardedTransfers(ImportTest):
         old[2].kill()
         token = wait_until(lambda: run(client, "SET lock holder TOKEN")[0], "new leaders")
         run(client, "ACL SETUSER clerk on >secret ~* +@all", ("FUNCTION", "LOAD", LIBRARY), "CONFIG SET maxmemory-policy volatile-lru",
-            "COTERIE QUOTA SET shop 100000 PREFIX shop:", "FEED CREATE changes PREFIX shop:", f"SET shop:offer 1 PXAT {FAR_MS}",
+            "COTERIE SETQUOTA shop 100000 PREFIX shop:", "FEED CREATE changes PREFIX shop:", f"SET shop:offer 1 PXAT {FAR_MS}",
             "ONCE teller 1 INCR visits", f"FENCE printer {token} INCR pages")
         self.assertEqual(self.coterie("backup", "--url", old[1].url(), "--to", *place)["snapshots"], 0)
         client.flushall()

@@ -83,9 +83,9 @@ class PointsWorkload final : public Workload {
     const Talk::Words request{"COTERIE",
                               "BACKUP",
                               "GROUPLOG",
-                              fmt::to_string(round->end[place].group),
-                              fmt::to_string(first),
-                              fmt::to_string(last)};
+                              std::to_string(round->end[place].group.value),
+                              std::to_string(first.value),
+                              std::to_string(last.value)};
     talk.ask({request}, {.same_connection = true}, [&talk, round, place](const Told& told) {
       if (!backup_piece_in(told) || told.value.elements[1].text.empty()) return;
       round->logs += told.value.elements[1].text;

@@ -17,8 +17,8 @@ constexpr Duration talk_patience = seconds(12);  // above the node's own request
 constexpr uint32_t second_connections = 200;     // have the number of their client plus this
 
 bool is_expected_error(std::string_view error) {
-  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM",          "WRONGPASS",
-                                         "NOLOG",      "ERR no such key", "ERR Function not found"};
+  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM", "WRONGPASS", "ERR no such key",
+                                         "ERR Function not found"};
   return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
 }
 
@@ -121,6 +121,9 @@ Told Talk::told(const Words& words, const workload::Answer& answer, Instant call
     result.outcome = checker::Outcome::unknown;
   } else if (!result.value.is_error() || is_expected_error(text)) {
     if (words[0] != "EXEC" || !result.value.is_null()) result.outcome = checker::Outcome::ok;
+  } else if (words[0] == "COTERIE" && words[1] == "BACKUP" &&
+             (text.starts_with("TRYAGAIN") || text.starts_with("NOLOG"))) {
+    return result;  // a group is down, or has compacted its log
   } else if (!workload::says_not_executed(text) && !text.starts_with("EXECABORT") &&
              setting_.seen.surprise.empty()) {
     setting_.seen.surprise =
