@@ -259,7 +259,6 @@ const char* plan_flags_error(const SimFlags& given) {
     return "--feeds does not go with --recipes, --eventual, --restricted or --sites";
   if (given.shard_first && given.shards == 0) return "--shard-first needs --shards";
   if (given.shards > 16) return "--shards takes 0 to 16";
-  if (given.shards > 0 && given.eventual > 0) return "--shards does not go with --eventual";
   if (!given.workload.empty() &&
       (given.everything || given.feeds > 0 || given.quotas || given.documents))
     return "--workload does not go with --everything, --feeds, --quotas or --documents";

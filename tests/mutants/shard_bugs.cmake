@@ -104,3 +104,7 @@ shard_bug(backup-misses-once ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(backup-ignores-pressure ShardedBackupUnderPressure.BeginsAgain)
 shard_bug(backup-without-locks ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
 shard_bug(restore-revision-of-control ShardedBackup.IsOneMomentWhileCoinsAndSlotsMove)
+
+# Backlogs of EVENTUAL
+shard_bug(eventual-not-marked ShardedBacklog.IsAppliedOnceAndInOrder)
+shard_bug(eventual-without-lock ShardedBacklog.IsAppliedOnceIfTwoNodesDeliverIt)

@@ -1,8 +1,8 @@
 // See logged_commands.h.
 #include "coterie/operate/backup/logged_commands.h"
 
-#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::backup {

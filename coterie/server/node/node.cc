@@ -12,6 +12,7 @@
 namespace coterie::node {
 
 namespace {
+constexpr uint64_t lane_of_backlog = uint64_t{1} << 62;     // no connection has this number
 constexpr Duration usual_drain_time = milliseconds(1'500);  // for the commands under way at a stop
 }  // namespace
 
@@ -51,6 +52,10 @@ void Node::start_sharding(bool was_running) {
   if (sharding_ || groups_->map() == nullptr) return;
   sharding_ = std::make_unique<shard::Sharding>(world_, *groups_, clients_, was_running);
   copies_ = std::make_unique<shard::ClusterCopies>(*groups_, control_, held_);
+  control_.eventual_writes().route_by([this](Ticket ticket, const state::CommandDefinition& command,
+                                             std::span<const std::string_view> args) {
+    sharding_->lanes.write(ticket, {lane_of_backlog}, command, 0, args, {});
+  });
   router_.use(sharding_->lanes, *copies_);
   router_.relay_subscribers_by(sharding_->subscribers);
 }
@@ -191,6 +196,7 @@ void Node::end_turn_of_control() {
 
 void Node::answer_clients() {
   if (sharding_) sharding_->take_answers(answers_);
+  if (control_.eventual_writes().has_work()) control_.eventual_writes().take_own_reply(answers_);
   if (copies_) copies_->take_answers(answers_);
   for (auto& answer : placement_->take_answers()) answers_.push_back(std::move(answer));
   clients_.on_key_accesses();

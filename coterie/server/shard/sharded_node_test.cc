@@ -295,26 +295,37 @@ TEST_F(WholeNodes, HandTheirGroupsOverWhenTheyStop) {
   EXPECT_LT(simulation_.now() - asked_at, options_.replica.raft.election_timeout_min / 2);
 }
 
+node::Ticket await_backlog(node::Node& node) { return node.control().await_eventual({}); }
+
 node::Ticket set_eventually(node::Node& node) {
   const std::string_view args[] = {"key", "other"};
   return node.control().write_eventually(*state::find_command("set"), 0, args, {}, "default");
 }
 
-TEST_F(WholeNodes, RefuseEventualWritesWhenTheClusterIsSharded) {
+TEST_F(WholeNodes, ApplyEventualWritesWhileSlotsMove) {
   begin_to_shard();
-  EXPECT_TRUE(ask(1, set_eventually).starts_with("-ERR EVENTUAL is not available"));
+  ASSERT_FALSE(ask(1, set_eventually).starts_with('-'));
+  EXPECT_EQ(ask(1, await_backlog), "*2\r\n:0\r\n:0\r\n");
+  EXPECT_EQ(ask(2, get("key")), "$5\r\nother\r\n");
 }
 
-TEST_F(WholeNodes, AreNotShardedWhileOneIsKnownToHaveEventualWrites) {
-  ASSERT_EQ(ask(4, write("set", {"key", "value"})), "+OK\r\n");
-  const auto fill_memory = [](node::Node& node) {
-    const std::string_view args[] = {"maxmemory", "1"};
-    return node.control().write(*state::command_by_number(state::number::configure), 0, args);
+TEST_F(WholeNodes, KeepEventualWritesUntilThereIsRoom) {
+  shard();
+  const auto limit_memory = [](std::string_view bytes) {
+    return [bytes](node::Node& node) {
+      const std::string_view args[] = {"maxmemory", bytes};
+      return node.router().write({1}, *state::command_by_number(state::number::configure), 0, args,
+                                 {});
+    };
   };
-  ASSERT_EQ(ask(4, fill_memory), "+OK\r\n");
+  ASSERT_EQ(ask(4, write("set", {"key", "value"})), "+OK\r\n");
+  ASSERT_EQ(ask(4, limit_memory("1")), "+OK\r\n");
   ASSERT_FALSE(ask(4, set_eventually).starts_with('-'));
-  const std::string reply = ask(4, [](node::Node& node) { return node.shards()->change({}); });
-  EXPECT_TRUE(reply.starts_with("-ERR node 4 has writes of EVENTUAL")) << reply;
+  ASSERT_TRUE(simulation_.run_until(
+      [&] { return at(4).node->status().eventual.waits_for.starts_with("OOM"); }, seconds(10)));
+  ASSERT_EQ(ask(4, limit_memory("0")), "+OK\r\n");
+  EXPECT_EQ(ask(4, await_backlog), "*2\r\n:0\r\n:0\r\n");
+  EXPECT_EQ(ask(2, get("key")), "$5\r\nother\r\n");
 }
 
 TEST_F(WholeNodes, HearWhichSlotsAreLarge) {

@@ -24,10 +24,10 @@
 #include "coterie/server/state/data/import_record.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/transaction.h"
-#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/quota_checks.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/offers.h"
 #include "coterie/server/state/sharding/prefix_changes.h"
 #include "coterie/server/state/sharding/rehearsal.h"
@@ -305,7 +305,9 @@ void Executor::run(const CommandDefinition& command, uint8_t db,
       if (change_users(state_, args, reply)) users_changed_ = effects_.users_changed = true;
       return;
     case apply_eventual_number:
-      return run_eventual(args, reply);
+    case deliver_eventual_number:
+    case mark_eventual_number:
+      return run_eventual(command, args, reply);
     case import_record_number:
       return run_import_record(args, reply);
     case import_number:

@@ -124,7 +124,8 @@ class Executor {
   // EXEC, ONCE and FENCE then take back what they have done, and pass the script's refusal on.
   bool has_left_group() const { return script_left_group_ && state_.shard != nullptr; }
   bool guards_hold(std::string_view encoded, ReplyBuilder& reply) const;
-  void run_eventual(std::span<const std::string_view> args, ReplyBuilder& reply);
+  void run_eventual(const CommandDefinition& request, std::span<const std::string_view> args,
+                    ReplyBuilder& reply);
   std::optional<uint64_t> next_chance();
   // From here on in executor_waiters.cc.
   void accept_offer(SessionId session, std::span<const std::string_view> args, ReplyBuilder& reply);

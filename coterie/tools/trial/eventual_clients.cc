@@ -9,6 +9,7 @@
 
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/judged_state.h"
+#include "coterie/tools/trial/cluster/group_replicas.h"
 #include "coterie/tools/trial/cluster/stall.h"
 
 namespace coterie::trial {
@@ -16,6 +17,7 @@ namespace coterie::trial {
 namespace {
 constexpr uint32_t first_eventual_client = 700;
 constexpr const char* eventual_list = "eventual-list";
+constexpr const char* eventual_twin = "eventual-twin";  // in a sharded run, often in another group
 }  // namespace
 
 void EventualClients::start() {
@@ -47,11 +49,21 @@ void EventualClients::go_on(Writer& writer) {
 }
 
 void EventualClients::write(Writer& writer, bool last_of_pipeline) {
-  const std::string text = fmt::format("write-{}", writes_.size());
+  const bool has_twin = plan_.shards > 0 && writer.random.chance(0.2);
+  const std::string text = fmt::format("{}-{}", has_twin ? "twin" : "write", writes_.size());
   const NodeId node = writer.connection.at();
   Write& record = writes_[text] = {node, simulation_.now(), members_.removals_behind(node)};
   workload::Step step;
   step.words = {"EVENTUAL", "RPUSH", eventual_list, text};
+  if (has_twin) {
+    step.words = {"EVENTUAL",
+                  "EVAL",
+                  "redis.call('RPUSH', KEYS[1], ARGV[2]) redis.call('RPUSH', ARGV[1], ARGV[2])",
+                  "1",
+                  eventual_list,
+                  eventual_twin,
+                  text};
+  }
   step.patience = seconds(1);
   // This one fails when it is applied, so that snapshots hold failures too.
   const bool fails = writer.random.chance(0.05);
@@ -82,10 +94,18 @@ std::optional<std::string> EventualClients::unfinished() const {
   return std::nullopt;
 }
 
-std::optional<std::string> EventualClients::check(const state::State& state) const {
+std::optional<std::string> EventualClients::check(const GroupReplicas& groups) const {
   if (writers_.empty()) return std::nullopt;
-  const std::vector<resp::Value> list =
-      as_received(read_from(state, 0, {"LRANGE", eventual_list, "0", "-1"}).view()).elements;
+  const auto elements_of = [&](const char* key) {
+    return as_received(read_from(groups.state_with(key), 0, {"LRANGE", key, "0", "-1"}).view())
+        .elements;
+  };
+  const std::vector<resp::Value> list = elements_of(eventual_list);
+  std::vector<resp::Value> twinned = list;
+  std::erase_if(twinned, [](const resp::Value& one) { return !one.text.starts_with("twin"); });
+  if (!std::ranges::equal(twinned, elements_of(eventual_twin), {}, &resp::Value::text,
+                          &resp::Value::text))
+    return "a script of EVENTUAL has pushed to only one of its lists";
   std::set<std::string> applied;
   for (const resp::Value& element : list) {
     if (!applied.insert(element.text).second)

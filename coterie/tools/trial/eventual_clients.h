@@ -21,6 +21,8 @@
 
 namespace coterie::trial {
 
+class GroupReplicas;
+
 // Does nothing in a run without such clients.
 class EventualClients {
  public:
@@ -33,7 +35,7 @@ class EventualClients {
   // Names a member that still has a backlog, or a client that still waits.
   std::optional<std::string> unfinished() const;
   // What is wrong with the list. REQUIRES: !unfinished()
-  std::optional<std::string> check(const state::State& state) const;
+  std::optional<std::string> check(const GroupReplicas& groups) const;
   bool vacuous() const { return plan_.eventual > 0 && acknowledged_ == 0; }
 
  private:

@@ -314,8 +314,7 @@ class Reader {
     }
     if (plan.shards == 0 && !plan.shard_changes.empty())
       return bad("changes of shards need a sharded cluster: add a line `shards 3`");
-    if (plan.shards != 0 && (plan.eventual > 0 || plan.early))
-      return bad("`shards` does not go with `eventual` or `early`");
+    if (plan.shards != 0 && plan.early) return bad("`shards` does not go with `early`");
     return {};
   }
 

@@ -499,7 +499,7 @@ class Trial {
     if (shards_) check_shards_at_rest();
     if (!report_.passed()) return;
     access_.check_data(groups_);
-    auto reason = eventual_.check(state_of(nodes_[0]));
+    auto reason = eventual_.check(groups_);
     if (!reason && recipes_) reason = recipes_->check(groups_);
     if (reason) broken(Failure::judged, *reason);
   }

@@ -6,7 +6,7 @@
 #include "coterie/server/connection/services/services.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
-#include "coterie/server/state/eventual/eventual_write.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 

@@ -81,9 +81,6 @@ NodeStatus ControlGroup::status() const {
 Ticket ControlGroup::write_eventually(const state::CommandDefinition& definition, uint8_t db,
                                       std::span<const std::string_view> args, state::Caller caller,
                                       std::string_view user) {
-  if (is_sharded_)
-    return refuse(
-        "ERR EVENTUAL is not available in a sharded cluster: send the command without it");
   if (const Ticket refused = refuse_unless_serving()) return refused;
   io_.want_turn();
   if (const Ticket refused = refuse_in_doubt("not stored")) return refused;

@@ -34,7 +34,7 @@ class ControlGroup final : public Group, public EventualGateway {
                           std::span<const std::string_view> args, state::Caller caller,
                           std::string_view user) override;
   Ticket await_eventual(std::optional<Duration> timeout) override;
-  void note_sharding() { is_sharded_ = true; }  // EVENTUAL is refused from now on
+  EventualWrites& eventual_writes() { return eventual_; }
 
   // As in the interfaces of messages/interfaces.h.
   bool unblock(Ticket ticket);
@@ -90,7 +90,6 @@ class ControlGroup final : public Group, public EventualGateway {
   RemovalNotices notices_;
   Questions questions_;
   Zones zones_;
-  bool is_sharded_ = false;
   bool leaving_ = false;
   Instant successor_heard_at_{INT64_MIN / 2};
   Instant follow_successor_at_ = Instant::never();

@@ -9,7 +9,7 @@
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
 #include "coterie/server/log/disk_steps.h"
-#include "coterie/server/state/eventual/eventual_write.h"
+#include "coterie/server/state/format/eventual_write.h"
 
 namespace coterie::node {
 

@@ -11,7 +11,8 @@
 #include "coterie/server/node/replica/replica.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
-#include "coterie/server/state/eventual/eventual_write.h"
+#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/text/replies.h"
 
 namespace coterie::node {
 
@@ -24,10 +25,10 @@ constexpr Duration eventual_save_interval = seconds(10);
 
 // A node that starts while it is cut off applies nothing of its log. But an entry of a level, even
 // one that is not committed, shows that all members have agreed to that level.
-bool has_level_of_eventual(const Replica& replica) {
+bool has_agreed_to(const Replica& replica, Feature feature) {
   const Entry* last = replica.raft().entry_at(replica.raft().last_index());
-  return replica.state().has(Feature::eventual) ||
-         (last != nullptr && level_has(last->feature_level, Feature::eventual));
+  return replica.state().has(feature) ||
+         (last != nullptr && level_has(last->feature_level, feature));
 }
 }  // namespace
 
@@ -44,7 +45,7 @@ Ticket EventualWrites::accept(const Replica* replica, const state::CommandDefini
   if (world_.now().monotonic < paused_until_)
     return refuse("TRYAGAIN not stored: this node is about to be removed. Use another node");
   if (replica == nullptr) return refuse("LOADING not stored: this node is not in a cluster yet");
-  if (!has_level_of_eventual(*replica)) {
+  if (!has_agreed_to(*replica, route_ ? Feature::sharded_eventual : Feature::eventual)) {
     return refuse(
         "TRYAGAIN not stored: 'eventual' can be used when all nodes run this version, none has "
         "feature-level-max, and this one has caught up");
@@ -105,16 +106,27 @@ void EventualWrites::end_turn(Replica* replica, bool awake) {
 void EventualWrites::send(Replica& replica, const Backlog::File& file) {
   const std::string node = std::to_string(file.header.node.value);
   const std::string stream = std::to_string(file.header.stream);
-  const size_t most = std::min(file.writes.size(), eventual_request_writes_max);
+  const size_t most = std::min({file.writes.size(), eventual_request_writes_max, writes_max_});
+  const bool is_routed = route_ && replica.state().has(Feature::sharded_eventual);
+  const std::pair first(file.header.stream,
+                        state::EventualWrite::check(file.writes[0].view())->number);
+  const bool fails = std::exchange(first_sent_, first) == first && is_too_large_;
   std::vector<std::string_view> args{node, stream};
-  args.reserve(2 + most);
-  for (size_t i = 0, bytes = 0; i < most && bytes < eventual_request_bytes_max; ++i) {
-    args.push_back(file.writes[i].view());
+  args.reserve(state::words_before_delivered_writes + most);
+  if (is_routed) args.push_back(fails ? last_error_ : std::string_view());
+  writes_sent_ = 0;
+  for (size_t bytes = 0; writes_sent_ < most && bytes < eventual_request_bytes_max;
+       ++writes_sent_) {
+    args.push_back(file.writes[writes_sent_].view());
     bytes += args.back().size();
   }
   request_ = next_ticket_++;
-  replica.write(request_, *state::command_by_number(state::apply_eventual_number), 0, args,
-                world_.now());
+  if (is_routed) {
+    route_(request_, *state::command_by_number(state::deliver_eventual_number), args);
+  } else {
+    replica.write(request_, *state::command_by_number(state::apply_eventual_number), 0, args,
+                  world_.now());
+  }
   world_.want_turn();
   if (COTERIE_MUTANT("eventual-dropped-when-sent"))
     backlog_.drop_up_to(state::EventualWrite::check(args.back())->number);
@@ -130,14 +142,22 @@ void EventualWrites::save_users(Replica& replica, Instant now) {
   replica.cancel(ticket);
 }
 
-void EventualWrites::take_own_reply(Backlog::Answers& of_replica) {
-  const auto own = std::ranges::find(of_replica, request_, &Backlog::Answers::value_type::first);
-  if (request_ == 0 || own == of_replica.end()) return;
+void EventualWrites::take_own_reply(Backlog::Answers& replies) {
+  const auto own = std::ranges::find(replies, request_, &Backlog::Answers::value_type::first);
+  if (request_ == 0 || own == replies.end()) return;
   const std::string_view reply = own->second.view();
   last_error_ = is_error(own->second) ? reply.substr(1, reply.size() - 3) : std::string_view();
-  if (!last_error_.empty()) send_from_ = world_.now().monotonic + eventual_retry;
+  // A transaction can be refused as a whole, although its writes would pass one by one.
+  const state::Failure failure = state::failure_of(reply);
+  const bool is_too_much =
+      route_ && (failure == state::Failure::rejected || failure == state::Failure::out_of_memory);
+  is_too_large_ = writes_sent_ == 1 && last_error_.starts_with(state::too_large_across_groups);
+  if (is_too_much) writes_max_ = std::max<size_t>(writes_sent_ / 2, 1);
+  if (last_error_.empty()) writes_max_ = 2 * std::min(writes_max_, eventual_request_writes_max);
+  if (!last_error_.empty() && !(is_too_much && writes_sent_ > 1))
+    send_from_ = world_.now().monotonic + eventual_retry;
   request_ = 0;
-  of_replica.erase(own);
+  replies.erase(own);
   world_.want_turn();
 }
 

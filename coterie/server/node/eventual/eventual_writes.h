@@ -1,6 +1,7 @@
 // EVENTUAL, as far as the node is concerned (docs/develop/eventual.md). A write is answered once it is in the
 // backlog on this node's disk. Whenever there is a leader, the oldest writes go through the node's
-// session as one request, and the next request follows when that one is answered.
+// session as one request, and the next request follows when that one is answered. In a sharded cluster
+// that request is a transaction across groups.
 //
 // The reply to such a request decides nothing. A write leaves the backlog only when this node's own
 // state has a mark at or above its number (server/state/eventual/eventual_marks.h), and whatever is sent
@@ -8,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,6 +37,11 @@ class EventualWrites {
   Backlog& backlog() { return backlog_; }
   const Backlog& backlog() const { return backlog_; }
 
+  // Passes a request on to the groups of a sharded cluster. Its reply is for take_own_reply().
+  using Route = std::function<void(Ticket, const state::CommandDefinition&,
+                                   std::span<const std::string_view>)>;
+  void route_by(Route route) { route_ = std::move(route); }
+
   // See EventualGateway.
   Ticket accept(const Replica* replica, const state::CommandDefinition& definition, uint8_t db,
                 std::span<const std::string_view> args, state::Caller caller, std::string_view user,
@@ -53,8 +60,8 @@ class EventualWrites {
   }
   // After the replica's turn. `awake`: it may be used for requests.
   void end_turn(Replica* replica, bool awake);
-  // Takes the reply to its own request out of those of the replica.
-  void take_own_reply(Backlog::Answers& of_replica);
+  // Takes the reply to its own request out of these.
+  void take_own_reply(Backlog::Answers& replies);
   Backlog::Answers take_answers() { return std::exchange(answers_, {}); }
   Instant next_deadline() const;
 
@@ -77,6 +84,11 @@ class EventualWrites {
   std::map<Ticket, Wait> waits_;
   std::set<std::pair<Instant, Ticket>> deadlines_;  // of the waits
   Ticket request_ = 0;                              // 0: none is under way
+  Route route_;                                     // empty: the cluster is not sharded
+  size_t writes_sent_ = 0;                          // in the last request
+  size_t writes_max_ = SIZE_MAX;                    // lower after a transaction was too large
+  std::pair<uint64_t, uint64_t> first_sent_;        // its stream and number
+  bool is_too_large_ = false;                       // that write by itself
   Instant paused_until_{INT64_MIN};
   Instant send_from_{0};
   Instant save_from_{0};

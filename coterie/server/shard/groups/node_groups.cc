@@ -88,7 +88,6 @@ void NodeGroups::adopt_map(std::shared_ptr<const state::ShardMap> map) {
     if (has_left(group)) withdraw_unsent_calls(*link);
   }
   replicas_.follow(*map_);
-  control_.note_sharding();
   control_.divert_messages([this](const state::Published& one) { on_control_message(one); });
   for (GroupId group(2); group <= map_->last_group; group = group.next()) {
     if (has_left(group) && find_link(group) == nullptr) messages_.forget(group);

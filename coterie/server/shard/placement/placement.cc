@@ -220,7 +220,10 @@ void Placement::plan(node::Ticket ticket, Request& request) {
   using enum node::ShardChange::Kind;
   if (request.change.kind == add_prefix || request.change.kind == drop_prefix)
     return change_prefix(ticket, request);
-  if (const NodeId node = map() == nullptr ? node_with_backlog(control_.status()) : NodeId()) {
+  const state::State* control = control_.local_state();
+  const bool ends_eventual =
+      map() == nullptr && (control == nullptr || !control->has(Feature::sharded_eventual));
+  if (const NodeId node = ends_eventual ? node_with_backlog(control_.status()) : NodeId()) {
     return answer(ticket, reply_error(fmt::format(
                               "ERR node {} has writes of EVENTUAL that are not applied yet: shard "
                               "the cluster when its backlog is empty (COTERIE BACKLOG)",

@@ -71,6 +71,7 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
 void Rehearser::adopt_control(const state::StateData& control) {
   if (!known_.has_control || std::exchange(has_control_, true)) return;
   scratch_.subscribers = control.subscribers;
+  scratch_.eventual = control.eventual;
   if (!known_.names.empty()) return;
   scratch_.once = control.once;
   scratch_.fences = control.fences;

@@ -20,9 +20,9 @@ constexpr Duration time_lead_max = milliseconds(250), rehearsal_time_max = secon
 
 Reply too_large_error(std::string_view verb, uint64_t bytes_max) {
   return reply_error(
-      fmt::format("ERR not executed: the keys are in different groups, and more than {} MiB would "
+      fmt::format("{}, and more than {} MiB would "
                   "be {} between them. Give the keys the same hash tag, or do less at a time",
-                  bytes_max >> 20, verb));
+                  state::too_large_across_groups, bytes_max >> 20, verb));
 }
 
 }  // namespace
@@ -65,8 +65,9 @@ void TransactionRun::continue_rehearsal() {
     if (rehearsal_->is_suspended()) {
       if (routing_.groups.now().monotonic - locked_since_ > rehearsal_time_max) {
         return fail(
-            reply_error("ERR not executed: the keys are in different groups, and the work "
-                        "took more than two minutes. Do less at a time"));
+            reply_error(fmt::format("{}, and the work "
+                                    "took more than two minutes. Do less at a time",
+                                    state::too_large_across_groups)));
       }
       if (known_.tried_bytes > tried_bytes_max && rehearsal_->has_waited()) {
         known_.forget_trials();

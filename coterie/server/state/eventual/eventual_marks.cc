@@ -6,8 +6,9 @@
 
 #include "coterie/base/mutant.h"
 #include "coterie/server/state/data/state_data.h"
-#include "coterie/server/state/eventual/eventual_write.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/snapshot_format.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::state {
 
@@ -31,6 +32,49 @@ void EventualMarks::add_failure(EventualFailure failure) {
     *text = text->substr(0, EventualFailure::text_bytes_max);
   if (failures.size() >= failures_max) failures.erase(failures.begin());
   failures.push_back(std::make_shared<const EventualFailure>(std::move(failure)));
+}
+
+void EventualProgress::store(StateData& state) const {
+  EventualMarks table = state.eventual != nullptr ? *state.eventual : EventualMarks();
+  EventualMark& mark = table.use(node, stream);
+  mark.applied = applied;
+  mark.failed += failures.size();
+  for (EventualFailure failure : failures) {
+    failure.node = node;
+    failure.stream = stream;
+    failure.applied_ms = state.now_ms;
+    table.add_failure(std::move(failure));
+  }
+  state.eventual = std::make_shared<const EventualMarks>(std::move(table));
+}
+
+std::vector<std::string> EventualProgress::arguments() const {
+  std::vector<std::string> args{std::to_string(node.value), std::to_string(stream),
+                                std::to_string(applied)};
+  for (const EventualFailure& failure : failures) {
+    args.insert(args.end(), {std::to_string(failure.number), std::to_string(failure.accepted_ms),
+                             std::to_string(failure.db)});
+    for (const std::string* text : {&failure.user, &failure.command, &failure.key, &failure.error})
+      args.push_back(text->substr(0, EventualFailure::text_bytes_max));
+  }
+  return args;
+}
+
+bool EventualProgress::read(std::span<const std::string_view> args) {
+  constexpr size_t words_of_a_failure = 7;
+  if (args.size() % words_of_a_failure != 1 || !parse_unsigned(args[0], applied)) return false;
+  for (args = args.subspan(1); !args.empty(); args = args.subspan(words_of_a_failure)) {
+    EventualFailure& failure = failures.emplace_back();
+    const auto accepted_ms = parse_integer(args[1]), db = parse_integer(args[2]);
+    if (!parse_unsigned(args[0], failure.number) || !accepted_ms || !db) return false;
+    failure.accepted_ms = *accepted_ms;
+    failure.db = static_cast<uint8_t>(*db);
+    failure.user = args[3];
+    failure.command = args[4];
+    failure.key = args[5];
+    failure.error = args[6];
+  }
+  return true;
 }
 
 uint64_t eventual_applied(const StateData& state, NodeId node, uint64_t stream) {

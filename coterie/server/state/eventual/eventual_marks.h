@@ -10,7 +10,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "coterie/base/digest.h"
@@ -57,6 +59,19 @@ class EventualMarks {
 
   std::vector<EventualMark> marks;                               // by their last use
   std::vector<std::shared_ptr<const EventualFailure>> failures;  // the oldest first
+};
+
+// What one request has done with the writes of a stream.
+struct EventualProgress {
+  NodeId node = {};
+  uint64_t stream = 0;
+  uint64_t applied = 0;
+  std::vector<EventualFailure> failures = {};
+
+  void store(StateData& state) const;
+  std::vector<std::string> arguments() const;  // of `mark-eventual` (eventual_write.h)
+  // From those arguments that follow the stream. False: they are malformed.
+  bool read(std::span<const std::string_view> args);
 };
 
 uint64_t eventual_applied(const StateData& state, NodeId node, uint64_t stream);  // 0: no mark

@@ -11,12 +11,13 @@
 #include "coterie/server/state/acl/users.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/eventual/eventual_marks.h"
-#include "coterie/server/state/eventual/eventual_write.h"
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/observer.h"
 #include "coterie/server/state/execution/request_keys.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/format/eventual_write.h"
+#include "coterie/server/state/sharding/rehearsal.h"
 #include "coterie/server/state/text/numbers.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -42,7 +43,7 @@ std::string eventual_refusal(const StateData& state, const CommandDefinition* co
   if (command == nullptr)
     return fmt::format("ERR unknown command number {}", write.command.command());
   // Its keys may be in any group.
-  if (state.shard != nullptr)
+  if (state.shard != nullptr && !state.has(Feature::sharded_eventual))
     return "ERR not applied: the cluster was sharded while this write waited in a backlog";
   // After a restore, the id may have been given to another user.
   const Users& users = state.users != nullptr ? *state.users : Users::initial();
@@ -71,6 +72,19 @@ EventualFailure describe_failure(const CommandDefinition* command, const Eventua
   return failure;
 }
 
+// Returns the write's error, if it has one.
+std::string execute_eventual(Executor& executor, const StateData& state,
+                             const EventualWrite& write) {
+  if (Observer* observer = state.observer) {
+    RequestOrigin origin = observer->origin();
+    origin.user = write.command.caller().user;
+    observer->set_origin(origin);
+  }
+  const Reply answer = executor.execute(SessionId(), 0, write.command);
+  executor.serve_waiters();
+  return is_error(answer) ? std::string(error_text(answer.view())) : std::string();
+}
+
 constexpr CommandDefinition eventual_definitions[] = {
     {.number = apply_eventual_number,
      .name = "apply-eventual",
@@ -81,54 +95,84 @@ constexpr CommandDefinition eventual_definitions[] = {
      .group = "internal",
      .summary = "Applies those writes from the backlog of a node that were not applied before.",
      .arguments = "node stream write [write ...]"},
+    {.number = deliver_eventual_number,
+     .name = "deliver-eventual",
+     .arity = -5,
+     .flags = flag_write | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::sharded_eventual),
+     .reach = Reach::wrapper,
+     .group = "internal",
+     .summary = "Applies writes from the backlog of a node in a transaction across groups.",
+     .arguments = "node stream error write [write ...]"},
+    {.number = mark_eventual_number,
+     .name = "mark-eventual",
+     .arity = -4,
+     .flags = flag_write | flag_refused_in_multi,
+     .kind = CommandClass::internal,
+     .feature_level = first_level_of(Feature::sharded_eventual),
+     .group = "internal",
+     .summary = "Records how far a transaction has applied the backlog of a node.",
+     .arguments = "node stream mark [number accepted db user command key error ...]"},
 };
 
 }  // namespace
 
 // If it is answered with an error, the node sends the remaining writes again.
-void Executor::run_eventual(std::span<const std::string_view> args, ReplyBuilder& reply) {
-  NodeId node;
-  uint64_t stream = 0;
+void Executor::run_eventual(const CommandDefinition& request,
+                            std::span<const std::string_view> args, ReplyBuilder& reply) {
+  constexpr std::string_view malformed = "ERR malformed writes of EVENTUAL";
+  EventualProgress progress;
+  if (!parse_unsigned(args[0], progress.node.value) || !parse_unsigned(args[1], progress.stream))
+    return reply.error(malformed);
+  if (request.number == mark_eventual_number) {
+    if (!progress.read(args.subspan(2))) return reply.error(malformed);
+    if (!COTERIE_MUTANT("shard-eventual-not-marked")) progress.store(state_);
+    return reply.simple("OK");
+  }
+  if (state_.shard != nullptr && rehearsal_ == nullptr && state_.has(Feature::sharded_eventual))
+    return reply.error("TRYAGAIN the cluster has just been sharded");
+  const bool is_delivery = request.number == deliver_eventual_number;
+  const std::string given_error(is_delivery ? args[2] : "");
   std::vector<EventualWrite> writes;  // execute() overwrites `args`
   writes.reserve(args.size());
-  for (const std::string_view bytes : args.subspan(2)) {
-    if (const auto write = EventualWrite::check(bytes)) writes.push_back(*write);
+  for (const std::string_view bytes :
+       args.subspan(is_delivery ? words_before_delivered_writes : 2)) {
+    const auto write = EventualWrite::check(bytes);
+    if (!write) return reply.error(malformed);
+    writes.push_back(*write);
   }
-  if (!parse_unsigned(args[0], node.value) || !parse_unsigned(args[1], stream) ||
-      writes.size() != args.size() - 2)
-    return reply.error("ERR malformed writes of EVENTUAL");
-  EventualMarks table = state_.eventual != nullptr ? *state_.eventual : EventualMarks();
-  EventualMark& mark = table.use(node, stream);
+  const uint64_t applied_before = eventual_applied(state_, progress.node, progress.stream);
+  progress.applied = applied_before;
   for (const EventualWrite& write : writes) {
-    if (write.number <= mark.applied && !COTERIE_MUTANT("eventual-applied-again")) continue;
+    if (write.number <= progress.applied && !COTERIE_MUTANT("eventual-applied-again")) continue;
     const CommandDefinition* command = known(write.command.command());
     if (const std::string reason = reason_to_wait(state_, script_budget_, command, write);
         !reason.empty()) {
       reply.error(reason);
       break;
     }
-    mark.applied = write.number;
-    std::string error = eventual_refusal(state_, command, write);
-    if (error.empty()) {
-      if (Observer* observer = state_.observer) {
-        RequestOrigin origin = observer->origin();
-        origin.user = write.command.caller().user;
-        observer->set_origin(origin);
-      }
-      const Reply answer = execute(SessionId(), 0, write.command);
-      if (is_error(answer)) error = error_text(answer.view());
-      serve_waiters();
+    std::string error =
+        given_error.empty() ? eventual_refusal(state_, command, write) : given_error;
+    const size_t steps_before = rehearsal_ != nullptr ? rehearsal_->steps() : 0;
+    if (error.empty()) error = execute_eventual(*this, state_, write);
+    // The writes of a transaction share the room of one request. This one gets its own in the next.
+    if (rehearsal_ != nullptr && progress.applied != applied_before &&
+        error.find(out_of_memory_error(state_)) != std::string::npos) {
+      rehearsal_->keep_steps(steps_before);
+      break;
     }
-    if (error.empty()) continue;
-    ++mark.failed;
-    EventualFailure failure = describe_failure(command, write);
-    failure.node = node;
-    failure.stream = stream;
-    failure.applied_ms = state_.now_ms;
-    failure.error = std::move(error);
-    table.add_failure(std::move(failure));
+    progress.applied = write.number;
+    if (!error.empty())
+      progress.failures.emplace_back(describe_failure(command, write)).error = std::move(error);
   }
-  state_.eventual = std::make_shared<const EventualMarks>(std::move(table));
+  if (rehearsal_ == nullptr) {
+    progress.store(state_);
+  } else if (progress.applied != applied_before) {
+    const std::vector<std::string> words = progress.arguments();
+    rehearsal_->note_control_command(*known(mark_eventual_number),
+                                     std::vector<std::string_view>(words.begin(), words.end()));
+  }
   if (reply.size() == 0) reply.simple("OK");
 }
 

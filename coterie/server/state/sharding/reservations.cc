@@ -9,6 +9,7 @@
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/room_check.h"
 #include "coterie/server/state/execution/command.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/sharding/shard_state.h"
 
 namespace coterie::state {
@@ -62,7 +63,7 @@ bool may_add_data(const CommandDefinition& command, std::span<const std::string_
   return class_of_request(command, args) != CommandClass::read &&
          (command.has(flag_denyoom) || command.reach == Reach::script ||
           command.number == number::exec || command.number == number::once ||
-          command.number == number::fence);
+          command.number == number::fence || command.number == deliver_eventual_number);
 }
 
 void reserve_room(StateData& state, const TransactionId& id, const RoomUse& growth) {

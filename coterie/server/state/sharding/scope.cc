@@ -11,6 +11,7 @@
 #include "coterie/server/state/execution/imported_commands.h"
 #include "coterie/server/state/execution/nesting.h"
 #include "coterie/server/state/execution/request_keys.h"
+#include "coterie/server/state/format/eventual_write.h"
 #include "coterie/server/state/format/limits.h"
 #include "coterie/server/state/format/slot.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
@@ -140,6 +141,7 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
     case Reach::wrapper:
       break;
   }
+  if (command.number == deliver_eventual_number) return add_backlog(table, args);
   if (command.number == import_number) return add_import(table, args);
   if (command.number == number::exec) {
     if (depth == 0) add_transaction(table, args);
@@ -181,6 +183,21 @@ void Scope::add_for_all_groups(const CommandDefinition& command,
   if (creates && !of_views) feed = args[0];
   for (size_t i = 0; of_views && i + 1 < args.size(); i += 2) {
     if (same_word(args[i], "FEED")) feed = args[i + 1];
+  }
+}
+
+void Scope::add_backlog(const CommandTable& table, std::span<const std::string_view> args) {
+  control = needs_transaction = true;
+  if (!COTERIE_MUTANT("shard-eventual-without-lock"))
+    names.push_back(fmt::format("eventual {}", args[0]));
+  if (!args[2].empty()) return;
+  std::vector<std::string_view> own_args;
+  for (const std::string_view bytes : args.subspan(words_before_delivered_writes)) {
+    const auto write = EventualWrite::check(bytes);
+    const CommandDefinition* command = write ? table.by_number(write->command.command()) : nullptr;
+    if (command == nullptr) continue;
+    write->command.args(own_args);
+    add(table, *command, own_args, 1);
   }
 }
 

@@ -70,6 +70,7 @@ struct Scope {
   void add(const CommandTable& table, const CommandDefinition& command,
            std::span<const std::string_view> args, unsigned depth);
   void add_for_all_groups(const CommandDefinition& command, std::span<const std::string_view> args);
+  void add_backlog(const CommandTable& table, std::span<const std::string_view> args);
   void add_import(const CommandTable& table, std::span<const std::string_view> args);
   void add_transaction(const CommandTable& table, std::span<const std::string_view> args);
   void add_wrapper(const CommandTable& table, bool is_once, std::span<const std::string_view> args,

@@ -22,6 +22,10 @@ enum class Failure : uint8_t {
   other,
 };
 
+// Begins the error for a request that would pass too much data from one group to another.
+inline constexpr std::string_view too_large_across_groups =
+    "ERR not executed: the keys are in different groups";
+
 inline bool has_failed(std::string_view reply) { return reply.starts_with('-'); }
 
 inline Failure failure_of(std::string_view reply) {

@@ -146,7 +146,6 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   Random random(mix_seed(plan.seed, 85));
   plan.shards = options.shards;
   plan.early = false;
-  plan.eventual = 0;
   plan.shard_first = options.shard_first;
   // The workload `feeds` has a stream that mirrors would take for data.
   if (!has_generated_clients(plan)) plan.feeds = 0;
@@ -161,7 +160,8 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
   // Generated commands would destroy the keys of the workloads.
   const bool generated = has_generated_clients(plan) && !options.workload;
   if (!generated) draw_shard_clients(random, plan);
-  const bool may_evict = !generated && !options.everything && !plan.zones && plan.recipes == 0;
+  const bool may_evict =
+      !generated && !options.everything && !plan.zones && plan.recipes + plan.eventual == 0;
   std::optional<ShardClientKind> only = options.workload;
   if (random.chance(0.03) && !only && may_evict) only = ShardClientKind::evictions;
   for (auto& [number, client] : plan.clients) {

@@ -1,5 +1,5 @@
 // See eventual_write.h.
-#include "coterie/server/state/eventual/eventual_write.h"
+#include "coterie/server/state/format/eventual_write.h"
 
 #include <fmt/format.h>
 
