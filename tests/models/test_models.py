@@ -100,5 +100,16 @@ class Read(ModelTest, unittest.TestCase):
     anomalies = dict.fromkeys(["ignores-locks", "mark-under-a-lock", "misses-removal", "misses-what-came-and-went", "trusts-one-change"], "no_such_moment")
 
 
+class Rehash(ModelTest, unittest.TestCase):
+    model = "rehash.pml"
+    anomalies = {
+        "source-not-locked": "lost_write",
+        "step-from-old-rules": "(missed_by_scan|lost_write)",
+        "handover-from-old-rules": "(rules_differ|lost_write)",
+        "rules-stay-behind": "(rules_differ|lost_write)",
+        "scan-without-stamp": "missed_by_scan",
+    }
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -31,10 +31,12 @@ Node::Node(world::World& world, std::unique_ptr<ControlGroup> control, ClientSin
     if (!sharding_) return nullptr;
     return std::make_shared<const ShardHealth>(sharding_->watch.health(*placement_));
   };
+  const auto loads = [this] { return sharding_ ? sharding_->loads.loads() : SlotLoads(); };
   placement_ = std::make_unique<shard::Placement>(
       world, control_, *groups_, *groups_,
       shard::Placement::Options{control_.election_timeout(),
-                                control_.options().replica.request_timeout, move_reports, health});
+                                control_.options().replica.request_timeout, move_reports, health,
+                                loads});
 }
 
 Node::~Node() = default;

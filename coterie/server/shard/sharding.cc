@@ -17,14 +17,17 @@ RouterOptions router_options(world::World& world, const node::ReplicaOptions& re
           .follows_direct_requests = was_running};
 }
 
-Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
-  const auto log = [&world](bool is_warning, std::string_view line) {
-    world.log(is_warning ? world::LogLevel::warning : world::LogLevel::info, line);
-  };
-  const auto nodes = [&groups] {
+std::function<std::vector<NodeId>()> all_nodes_of(const NodeGroups& groups) {
+  return [&groups] {
     std::vector<NodeId> all = groups.control().peers();
     all.push_back(groups.self());
     return all;
+  };
+}
+
+Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
+  const auto log = [&world](bool is_warning, std::string_view line) {
+    world.log(is_warning ? world::LogLevel::warning : world::LogLevel::info, line);
   };
   const node::ReplicaOptions& replica = groups.control().options().replica;
   // With small entries, as the simulator has them, pieces and batches are small too.
@@ -32,7 +35,7 @@ Mover::Options mover_options(world::World& world, const NodeGroups& groups) {
   limits.piece_work =
       static_cast<size_t>(std::min<uint64_t>(limits.piece_work, replica.entry_bytes));
   limits.bytes = std::min(limits.bytes, 4 * replica.entry_bytes);
-  return {log, nodes,
+  return {log, all_nodes_of(groups),
           node::in_proportion(RouterOptions().patience, replica.raft.election_timeout_min), limits};
 }
 
@@ -61,7 +64,8 @@ Sharding::Sharding(world::World& world, NodeGroups& groups, node::ClientSink& cl
               }),
       watch(groups, lanes, mover),
       repair(groups, lanes.coordinator(), repair_options(world, groups, options.patience)),
-      subscribers(world, groups) {}
+      subscribers(world, groups),
+      loads(groups, lanes.slot_uses(), all_nodes_of(groups)) {}
 
 void Sharding::turn(Instant now) {
   subscribers.turn(now);
@@ -69,13 +73,14 @@ void Sharding::turn(Instant now) {
   backups.turn();
   watch.turn(now);
   repair.turn(now);
+  loads.turn(now);
   lanes.turn();
 }
 
 Instant Sharding::next_deadline() const {
   if (lanes.has_work()) return Instant{INT64_MIN};
   return std::min({lanes.next_deadline(), mover.next_deadline(), subscribers.next_deadline(),
-                   backups.next_deadline()});
+                   backups.next_deadline(), loads.next_deadline()});
 }
 
 void Sharding::take_answers(node::Group::Answers& answers) {

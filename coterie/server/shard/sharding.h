@@ -7,6 +7,7 @@
 #include "coterie/server/shard/health_watch.h"
 #include "coterie/server/shard/moves/mover.h"
 #include "coterie/server/shard/moves/slot_repair.h"
+#include "coterie/server/shard/placement/load_meter.h"
 #include "coterie/server/shard/router/lanes.h"
 
 namespace coterie::shard {
@@ -28,6 +29,7 @@ struct Sharding {
   HealthWatch watch;
   SlotRepair repair;
   SubscriberRelay subscribers;
+  LoadMeter loads;
 };
 
 }  // namespace coterie::shard

@@ -15,6 +15,16 @@ TEST(ShardedMirror, EndsWithTheDataOfTheCluster) {
   for (uint64_t seed = 1; seed <= 10; ++seed) EXPECT_EQ(MirrorTrial(seed).run(), "") << seed;
 }
 
+TEST(ShardedMirror, FollowsKeysThatPrefixRulesMove) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    MirrorTrial trial(seed);
+    trial.changes_rules = true;
+    ASSERT_EQ(trial.run(), "") << seed;
+    EXPECT_GT(state::version_of(trial.cluster.state(GroupId(3)).data().keyspace.prefix_rules()),
+              3u);
+  }
+}
+
 // "b" and "f" are in group 2, "c" in 3, and "a" and "d" in 4.
 class ShardedChanges : public ::testing::Test {
  protected:

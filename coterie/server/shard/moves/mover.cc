@@ -8,6 +8,7 @@
 
 #include "coterie/base/codec.h"
 #include "coterie/base/mutant.h"
+#include "coterie/base/readable.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
 
@@ -48,6 +49,14 @@ uint64_t spare_bytes_for_batch(const Groups& groups, const BatchLimits& limits) 
   return is_short ? limits.bytes / 4 : UINT64_MAX;
 }
 
+std::string contents_of_batch(const BatchPlan& plan) {
+  if (plan.work) return fmt::format("keys with the prefix '{}'", readable(plan.work->prefix));
+  if (plan.rehash) return "keys under outdated prefix rules";
+  const state::SlotRanges ranges = state::ranges_of(plan.slots);
+  return fmt::format("{} slots ({} to {})", plan.slots.count(), ranges.front().first,
+                     ranges.back().last);
+}
+
 }  // namespace
 
 Mover::Mover(Groups& groups, Coordinator& coordinator, Options options)
@@ -68,11 +77,14 @@ void Mover::turn() {
       return now() - entry.second.heard_at >= move_report_lifetime;
     });
   }
-  if (map->moves.empty() && senders_.empty()) return;
+  rules_.turn(now());
+  if (map->moves.empty() && senders_.empty() && rules_.is_idle()) return;
   std::vector<GroupId> sources = groups_.led_here();
   std::erase_if(sources, [&](GroupId group) {
+    const bool has_batch = senders_.contains(group) && senders_.at(group).batch != nullptr;
+    const bool has_moves = std::ranges::count(map->moves, group, &state::SlotMove::from) > 0;
     return stopping_ || map->awaits_repair(group) ||
-           std::ranges::find(map->moves, group, &state::SlotMove::from) == map->moves.end();
+           !(has_batch || has_moves || rules_.concerns(group));
   });
   for (const GroupId group : sources) senders_[group];
   for (auto at = senders_.begin(); at != senders_.end();) {
@@ -92,6 +104,13 @@ Instant Mover::next_deadline() const {
   return next;
 }
 
+bool Mover::is_outdated(const BatchPlan& plan) const {
+  const state::ShardMap& map = *groups_.map();
+  if (map.find(plan.to) == nullptr) return true;
+  if (plan.rehash) return plan.work && plan.work != rules_.work();
+  return (plan.slots & ~slots_to_move(map, plan.from, plan.to)).any();
+}
+
 void Mover::drive(GroupId from, Sender& sender, bool leads) {
   const state::ShardMap& map = *groups_.map();
   const bool map_changed = std::exchange(sender.map_version, map.version) != map.version;
@@ -99,17 +118,17 @@ void Mover::drive(GroupId from, Sender& sender, bool leads) {
   if (sender.batch != nullptr) {
     const BatchPlan& plan = sender.batch->plan();
     if (!leads || plan.bytes > spare_bytes_for_batch(groups_, options_.limits) ||
-        (map_changed &&
-         (map.find(plan.to) == nullptr || (plan.slots & ~slots_to_move(map, from, plan.to)).any())))
+        (map_changed && is_outdated(plan)))
       sender.batch->give_up();
     sender.batch->turn();
     if (sender.batch->ended()) end_batch(sender);
   }
   if (sender.batch == nullptr && leads && (map_changed || now() >= sender.look_at)) {
-    std::erase_if(sender.targets,
-                  [&](const auto& target) { return !has_move(map, from, target.first); });
-    std::erase_if(sender.source.names,
-                  [&](const auto& one) { return !has_move(map, from, one.first); });
+    const auto is_done = [&](const auto& target) {
+      return !has_move(map, from, target.first) && !rules_.concerns(from);
+    };
+    std::erase_if(sender.targets, is_done);
+    std::erase_if(sender.source.names, is_done);
     begin_batch(from, sender);
   }
   if (now() < sender.report_at) return;
@@ -128,6 +147,16 @@ void Mover::begin_batch(GroupId from, Sender& sender) {
   const BytePace& pace = sender.source.pace;
   sender.look_at = pace.free_at() > now() ? pace.free_at() : now() + mover_look_interval;
   if (pace.free_at() > now() || replica == nullptr || replica->data().shard == nullptr) return;
+  // The longer a batch takes, the more old versions of its keys it keeps alive.
+  BatchLimits limits = options_.limits;
+  if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
+  limits.bytes = std::min(limits.bytes, spare_bytes_for_batch(groups_, options_.limits));
+  if (rules_.concerns(from)) {
+    const auto pauses = [&](const auto& one) { return one.second.retry_at > now(); };
+    if (replica->keys_dropped() || std::ranges::any_of(sender.targets, pauses)) return;
+    if (const auto plan = rules_.plan(from, replica->data(), limits)) start(sender, *plan, limits);
+    return;
+  }
   std::vector<GroupId> targets;
   for (const state::SlotMove& move : map.moves) {
     if (move.from == from && is_ready_for_slots(map, move.to)) targets.push_back(move.to);
@@ -142,22 +171,24 @@ void Mover::begin_batch(GroupId from, Sender& sender) {
     // This node's map can be older than its replica of the source.
     const state::SlotSet slots = slots_to_move(map, from, to) & replica->data().shard->owned;
     if (slots.none()) continue;
-    // The longer a batch takes, the more old versions of its keys it keeps alive.
-    BatchLimits limits = options_.limits;
-    if (pace.rate() != 0 && pace.rate() < limits.bytes / 4) limits.bytes = pace.rate() * 4;
-    const uint64_t spare_bytes = spare_bytes_for_batch(groups_, options_.limits);
-    limits.bytes = std::min(limits.bytes, spare_bytes);
-    const BatchPlan plan = plan_batch(from, to, slots, replica->data().keyspace, limits);
-    if (plan.bytes > spare_bytes) {
-      target.report.error = "the leader of the source is short of memory, so a large slot waits";
-      continue;
-    }
-    sender.last_target = to;
-    sender.batch =
-        std::make_unique<SlotBatch>(groups_, coordinator_, sender.source, plan, limits,
-                                    options_.patience * (1 << std::min(target.failures, 3u)));
-    return;
+    if (start(sender, plan_batch(from, to, slots, replica->data().keyspace, limits), limits))
+      return;
   }
+}
+
+bool Mover::start(Sender& sender, const BatchPlan& plan, const BatchLimits& limits) {
+  Target& target = sender.targets[plan.to];
+  target.report.from = plan.from;
+  target.report.to = plan.to;
+  if (plan.bytes > spare_bytes_for_batch(groups_, options_.limits)) {
+    target.report.error = "the leader of the source is short of memory, so a large slot waits";
+    return false;
+  }
+  sender.last_target = plan.to;
+  sender.batch =
+      std::make_unique<SlotBatch>(groups_, coordinator_, sender.source, plan, limits,
+                                  options_.patience * (1 << std::min(target.failures, 3u)));
+  return true;
 }
 
 void Mover::end_batch(Sender& sender) {
@@ -168,12 +199,10 @@ void Mover::end_batch(Sender& sender) {
   const auto pause_us = static_cast<uint64_t>(batch->longest_pause().ns / 1'000);
   report.sent_bytes += batch->sent_bytes();
   report.longest_pause_us = std::max(report.longest_pause_us, pause_us);
-  const state::SlotRanges ranges = state::ranges_of(plan.slots);
-  const std::string what =
-      fmt::format("{} slots ({} to {}) from group {} to group {}", plan.slots.count(),
-                  ranges.front().first, ranges.back().last, plan.from.value, plan.to.value);
+  const std::string what = fmt::format("{} from group {} to group {}", contents_of_batch(plan),
+                                       plan.from.value, plan.to.value);
   if (batch->moved()) {
-    report.slots += plan.slots.count();
+    report.slots += plan.rehash ? 0 : plan.slots.count();
     report.keys += batch->keys();
     report.error.clear();
     target.failures = 0;
@@ -207,7 +236,8 @@ std::vector<node::MoveReport> Mover::reports() const {
   all.reserve(heard_.size());
   for (const auto& [groups, heard] : heard_) {
     all.push_back(heard.report);
-    if (groups_.map() == nullptr || !has_move(*groups_.map(), groups.first, groups.second))
+    if (groups_.map() == nullptr ||
+        !(has_move(*groups_.map(), groups.first, groups.second) || rules_.concerns(groups.first)))
       all.back().error.clear();
   }
   return all;

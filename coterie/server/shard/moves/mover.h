@@ -1,6 +1,7 @@
 // The Mover carries out ShardMap::moves for the groups that this node leads: one batch of slots at a time
 // for each of them (slot_batch.h), and for each target in turn. It keeps nothing that must last, since a
 // new leader just begins another batch. It also cancels imports into these groups that were abandoned.
+// The steps of prefix rules are batches too (rule_watch.h).
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 
 #include "coterie/server/node/messages/move_report.h"
 #include "coterie/server/shard/moves/name_inheritance.h"
+#include "coterie/server/shard/moves/rule_watch.h"
 #include "coterie/server/shard/moves/slot_batch.h"
 
 namespace coterie::shard {
@@ -63,6 +65,8 @@ class Mover {
 
   void drive(GroupId from, Sender& sender, bool leads);
   void begin_batch(GroupId from, Sender& sender);
+  bool is_outdated(const BatchPlan& plan) const;
+  bool start(Sender& sender, const BatchPlan& plan, const BatchLimits& limits);
   void end_batch(Sender& sender);
   void publish(const node::MoveReport& report);
   void hear(const Payload& message);
@@ -73,6 +77,7 @@ class Mover {
   Coordinator& coordinator_;
   const Options options_;
   NameInheritance inheritance_{groups_, options_.limits.piece_work};
+  RuleWatch rules_{groups_};
   std::map<GroupId, Sender> senders_;
   std::map<std::pair<GroupId, GroupId>, HeardReport> heard_;
   std::map<uint64_t, WatchedImport> imports_;  // into the groups that this node leads

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coterie/base/mutant.h"
+#include "coterie/server/shard/moves/handover.h"
 #include "coterie/server/state/sharding/slot_import.h"
 #include "coterie/server/state/state.h"
 
@@ -25,29 +26,6 @@ std::string reason_in_reply(const Reply& reply) {
 
 }  // namespace
 
-BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
-                     const state::Keyspace& keyspace, const BatchLimits& limits) {
-  std::vector<uint8_t> used;
-  for (uint8_t db = 0; db < state::databases; ++db) {
-    if (keyspace.records(db) > 0) used.push_back(db);
-  }
-  BatchPlan plan{from, to};
-  uint64_t keys = 0;
-  state::Footprint bytes;
-  const auto fits = [&] { return keys <= limits.keys && bytes.nominal <= limits.bytes; };
-  for (auto slot = state::next_slot_in(slots, 0); slot && fits();
-       slot = state::next_slot_in(slots, *slot + 1u)) {
-    for (const uint8_t db : used) {
-      keys += keyspace.slot_size(db, *slot);
-      bytes += keyspace.footprint(db, *slot);
-    }
-    if (!fits() && plan.slots.any()) break;
-    plan.slots[*slot] = true;
-    plan.bytes = std::min(bytes.nominal, bytes.heap);  // the target may go by either
-  }
-  return plan;
-}
-
 SlotBatch::SlotBatch(Groups& groups, Coordinator& coordinator, Source& source,
                      const BatchPlan& plan, const BatchLimits& limits, Duration patience)
     : groups_(groups),
@@ -56,13 +34,13 @@ SlotBatch::SlotBatch(Groups& groups, Coordinator& coordinator, Source& source,
       plan_(plan),
       piece_work_(limits.piece_work),
       patience_(patience),
-      sender_(plan.slots),
+      sender_(plan.rehash ? state::SlotSender(*plan.rehash) : state::SlotSender(plan.slots)),
       target_digest_(sender_.digest()),
       small_work_(limits.piece_work) {
   names_ = std::move(source.names[plan.to]);
   if (names_ == nullptr || !names_->has_same_target())
     names_ = std::make_unique<NameTransfer>(groups, plan.to, piece_work_);
-  begin_import();
+  plan.from == plan.to ? lock() : begin_import();
 }
 
 SlotBatch::~SlotBatch() {
@@ -85,7 +63,10 @@ void SlotBatch::begin_import() {
   import_ = source_.last_import =
       std::max(source_.last_import, state::imports_base(plan_.from)) + 1;
   begun_at_ = now();
-  ask_target(state::BeginImport{import_, plan_.from, state::ranges_of(plan_.slots), plan_.bytes},
+  ask_target(state::BeginImport{import_, plan_.from, state::ranges_of(plan_.slots), plan_.bytes,
+                                state::encode_prefix_rules(plan_.rehash ? plan_.rehash->rules
+                                                                        : plan_.rules),
+                                plan_.rehash.has_value()},
              &SlotBatch::on_begun);
 }
 
@@ -96,13 +77,19 @@ void SlotBatch::on_begun(const GroupReply<uint64_t>& reply) {
   }
   // Where every commit is slow, a handover would otherwise fail before it gets more time.
   patience_ = std::clamp((now() - begun_at_) * 8, patience_, patience_ * 8);
+  has_import_ = reply.is_ok();
   reply.is_ok() ? begin_round() : end(reason_in_reply(reply.bytes));
 }
 
 void SlotBatch::begin_round() {
   const state::State* replica = groups_.local_state(plan_.from);
   if (replica == nullptr || replica->keys_dropped()) return end({});
-  sender_.begin_round(replica->data().keyspace);
+  const state::Keyspace& keyspace = replica->data().keyspace;
+  // The target would find keys that are not in its slots.
+  if (import_ != 0 && state::version_of(keyspace.prefix_rules()) != state::version_of(plan_.rules))
+    return end({});
+  sender_.begin_round(keyspace);
+  if (import_ == 0) return commit();  // the keys stay in this group, and have only been counted
   names_->begin_round(replica->data());
   ++rounds_;
   stage_ = Stage::sending;
@@ -195,12 +182,8 @@ void SlotBatch::end_round() {
 void SlotBatch::lock() {
   stage_ = Stage::locking;
   progress_at_ = now();
-  std::map<GroupId, state::Lock> locks;
-  locks[state::control_group];
-  locks[plan_.from].slots = state::ranges_of(plan_.slots);
-  locks[plan_.to].import = import_;
   attempt_.emplace(coordinator_, state::control_group, patience_);
-  attempt_->lock(std::move(locks), true,
+  attempt_->lock(locks_of_handover(plan_, *groups_.map(), import_), true,
                  [this](const Attempt::LockResult& result) { on_locked(result); });
 }
 
@@ -208,6 +191,11 @@ void SlotBatch::lock() {
 void SlotBatch::on_locked(const Attempt::LockResult& result) {
   if (!result.error.empty()) return end(reason_in_reply(result.error));
   if (result.outcome != state::Locked::Outcome::granted) return end({});
+  const state::State* control = groups_.local_state(state::control_group);
+  if (plan_.rehash && (control == nullptr || !may_rehash(plan_, result.granted, control->data())))
+    return end({});
+  locked_.clear();
+  for (const auto& [group, locked] : result.granted) locked_.push_back(group);
   progress_at_ = now();
   paused_since_ = paused_since_.value_or(now());
   stage_ = Stage::catching_up;
@@ -224,12 +212,8 @@ bool SlotBatch::replica_has_lock() const {
 
 void SlotBatch::commit() {
   stage_ = Stage::committing;
-  const state::SlotRanges ranges = state::ranges_of(plan_.slots);
-  std::map<GroupId, std::vector<state::Step>> parts;
-  const uint64_t data_groups = groups_.map()->groups.size() - 1;
-  parts[plan_.from].emplace_back(state::GiveUpStep{ranges, data_groups});
-  parts[plan_.to].emplace_back(state::AdoptStep{.import = import_, .data_groups = data_groups});
-  parts[state::control_group].emplace_back(state::ReassignStep{ranges, plan_.to});
+  auto parts = plan_.rehash ? steps_of_rehash(plan_, locked_, import_, keys())
+                            : steps_of_handover(plan_, *groups_.map(), import_);
   attempt_->commit(std::move(parts), [this](Attempt::Fate fate, const Reply& error) {
     moved_ = fate == Attempt::Fate::committed;
     end(moved_ || error.empty() ? "" : reason_in_reply(error));
@@ -254,7 +238,7 @@ void SlotBatch::end(std::string error) {
   unlock();
   for (const auto& [number, call] : std::exchange(calls_, {})) groups_.cancel(call);
   // The target refuses this if the handover may still be committed.
-  if (!moved_ && rounds_ > 0)
+  if (!moved_ && has_import_)
     send_operation(groups_, plan_.to, state::CancelImport{import_}, [](const Reply&) {});
 }
 

@@ -1,4 +1,5 @@
-// A SlotBatch moves some slots from a group that this node leads to another one.
+// A SlotBatch moves some slots from a group that this node leads to another one. Or it takes a step of a prefix
+// rule, which moves some of the keys of some slots in the same way.
 //
 // It sends the keys in rounds (edits/slot_sender.h) while clients go on using them. When a round has
 // become small, a transaction locks the slots, the last round is sent, and the slots change their owner.
@@ -15,33 +16,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "coterie/base/byte_pace.h"
 #include "coterie/server/shard/groups/groups.h"
+#include "coterie/server/shard/moves/batch_plan.h"
 #include "coterie/server/shard/moves/name_transfer.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/edits/slot_sender.h"
 #include "coterie/server/state/sharding/shard_map.h"
 
 namespace coterie::shard {
-
-struct BatchLimits {
-  // A batch has no more, unless it is one slot.
-  uint64_t keys = 16'384;
-  uint64_t bytes = 16 << 20;
-  // Of one entry in the target's log, and of one turn. A round that takes no more is small.
-  size_t piece_work = 256 << 10;
-};
-
-struct BatchPlan {
-  GroupId from;
-  GroupId to;
-  state::SlotSet slots = {};
-  uint64_t bytes = 0;  // that their keys take
-};
-// The first of `slots` that keep the limits together.
-BatchPlan plan_batch(GroupId from, GroupId to, const state::SlotSet& slots,
-                     const state::Keyspace& keyspace, const BatchLimits& limits);
 
 class SlotBatch {
  public:
@@ -104,6 +89,7 @@ class SlotBatch {
   Instant begun_at_;
   Stage stage_ = Stage::beginning;
   uint64_t import_ = 0;
+  bool has_import_ = false;           // the target has begun it
   std::map<uint64_t, CallId> calls_;  // to the target
   uint64_t last_call_ = 0;
 
@@ -118,6 +104,7 @@ class SlotBatch {
   Instant progress_at_;
 
   std::optional<Attempt> attempt_;
+  std::vector<GroupId> locked_;
   std::optional<Instant> paused_since_;
   Duration longest_pause_;
   uint64_t sent_bytes_ = 0;

@@ -57,7 +57,7 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
   }
   request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
   request.awaits_feeds = names_a_feed(request);
-  request.locate(scope_);
+  request.locate(scope_, routing_);
   if (asker.direct && !scope_.all_groups && (scope_.everything || scope_.cursor_slot)) {
     request.shown.assign(asker.shown.begin(), asker.shown.end());
     // No groups would mean all. A node that shows no slots takes the group that has none.

@@ -54,6 +54,7 @@ class Lanes final : private Lane::Owner {
   uint64_t waiting() const;  // blocking commands that wait for other clients
   bool idle() const { return lanes_.size() == waiting(); }
   const RouterCounters& counters() const { return routing_.counters; }
+  std::vector<uint32_t>& slot_uses() { return routing_.slot_uses; }
   Coordinator& coordinator() { return routing_.coordinator; }
 
  private:

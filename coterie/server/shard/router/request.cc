@@ -9,16 +9,39 @@
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
 #include "coterie/server/state/state.h"
+#include "coterie/server/state/text/numbers.h"
 
 namespace coterie::shard {
 
-void Request::locate(const state::Scope& scope) {
-  slot = scope.cursor_slot;
+namespace {
+
+// `uses`: as Routing::slot_uses, or nullptr.
+void find_slots(Request& request, const state::Scope& scope, const state::PrefixRules* rules,
+                uint32_t* uses) {
+  request.rules_version = rules != nullptr ? rules->version : 0;
+  request.slot = scope.cursor_slot;
+  request.other_slots.clear();
   for (const std::string_view key : scope.keys) {
-    const uint16_t own = state::key_slot(key);
-    if (!slot) slot = own;
-    if (own != *slot) other_slots.push_back(own);
+    const uint16_t own = state::slot_under(rules, key);
+    if (uses != nullptr) ++uses[own];
+    if (!request.slot) request.slot = own;
+    if (own != *request.slot) request.other_slots.push_back(own);
   }
+}
+
+Request under_newest_rules(Request request, const Routing& routing) {
+  std::vector<std::string_view> args;
+  request.view().args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), *request.command, args);
+  find_slots(request, scope, routing.prefix_rules(), nullptr);
+  return request;
+}
+
+}  // namespace
+
+void Request::locate(const state::Scope& scope, Routing& routing) {
+  find_slots(*this, scope, routing.prefix_rules(), routing.slot_uses.data());
   control = scope.control;
   has_names = !scope.wrappers.empty();
   publishes = scope.publishes;
@@ -44,6 +67,8 @@ GroupId Request::group(Routing& routing) const {
   if ((has_names || publishes || nests_scripts) && !routing.has(Feature::names_in_slots))
     return state::is_publication(*command) ? state::control_group : GroupId();
   if (control) return state::control_group;
+  if (slot && rules_version != routing.prefix_rules_version())
+    return under_newest_rules(*this, routing).group(routing);
   const GroupId owner = routing.owner_of(slot.value_or(0));
   const auto is_there = [&](uint16_t other) { return routing.owner_of(other) == owner; };
   return std::ranges::all_of(other_slots, is_there) ? owner : GroupId();
@@ -67,9 +92,10 @@ bool Request::skip_to_shown_slot(Routing& routing) {
     ++next;
   if (next == state::slots || next == *slot) return next < state::slots;
   slot = static_cast<uint16_t>(next);
-  const std::string cursor = std::to_string(state::encode_cursor({next, 0}, state::cursor_form));
   std::vector<std::string_view> args;
   view().args(args);
+  const std::string cursor =
+      std::to_string(state::cursor_at_slot(state::parse_cursor(args[0]).value_or(0), next));
   args[0] = cursor;
   PayloadBuilder out;
   state::encode_command(out, command->number, view().db(), args, view().caller());

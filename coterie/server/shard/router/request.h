@@ -24,6 +24,7 @@ struct Request {
   // What decides where it goes.
   std::optional<uint16_t> slot = {};       // of its first key, or of its cursor
   std::vector<uint16_t> other_slots = {};  // of further keys
+  uint64_t rules_version = 0;              // of the prefix rules by which those were found
   bool control = false;
   bool needs_transaction = false;
   bool has_names = false;  // of ONCE or FENCE
@@ -51,9 +52,9 @@ struct Request {
 
   state::CommandView view() const { return state::CommandView::trusted(bytes.view()); }
 
-  // Sets what decides where it goes.
-  void locate(const state::Scope& scope);
-  // The one group that can execute it, by the newest map. 0: it needs a transaction.
+  // Sets what decides where it goes, and counts its keys for the load of their slots.
+  void locate(const state::Scope& scope, Routing& routing);
+  // The one group that can execute it, by the newest map and rules. 0: it needs a transaction.
   GroupId group(Routing& routing) const;
   // Has its keys tracked before it is sent. That is for the control group, which reports reads only under
   // the tickets of the router's own calls.

@@ -25,14 +25,14 @@ const std::vector<GroupId>& Routing::owners() {
   return owners_;
 }
 
-uint16_t Routing::slot_of(std::string_view key) const {
+const state::PrefixRules* Routing::prefix_rules() const {
   const state::State* control = groups.local_state(state::control_group);
-  return control != nullptr ? control->data().keyspace.slot_of(key) : state::key_slot(key);
+  return control != nullptr ? control->data().keyspace.prefix_rules().get() : nullptr;
 }
 
 uint64_t Routing::prefix_rules_version() const {
-  const state::State* control = groups.local_state(state::control_group);
-  return control != nullptr ? state::version_of(control->data().keyspace.prefix_rules()) : 0;
+  const state::PrefixRules* rules = prefix_rules();
+  return rules != nullptr ? rules->version : 0;
 }
 
 std::vector<GroupId> Routing::groups_with_slots() const {

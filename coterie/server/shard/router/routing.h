@@ -14,6 +14,7 @@
 #include "coterie/server/shard/rehearsal/waiting_room.h"
 #include "coterie/server/shard/room/surveyor.h"
 #include "coterie/server/shard/router/coordinator.h"
+#include "coterie/server/state/keyspace/prefix_rules.h"
 
 namespace coterie::shard {
 
@@ -45,7 +46,8 @@ class Routing {
   GroupId owner_of(uint16_t slot) { return owners()[slot]; }
   std::vector<GroupId> groups_with_slots() const;
   // By the newest prefix rules that this node knows. Like the map they are a hint, which groups check.
-  uint16_t slot_of(std::string_view key) const;
+  const state::PrefixRules* prefix_rules() const;  // valid within the turn
+  uint16_t slot_of(std::string_view key) const { return state::slot_under(prefix_rules(), key); }
   GroupId owner_of_key(std::string_view key) { return owner_of(slot_of(key)); }
   uint64_t prefix_rules_version() const;
   // Also those that have had slots, and may still have entries for feeds, and the control group.
@@ -72,6 +74,8 @@ class Routing {
   Coordinator coordinator;
   Surveyor surveyor{groups, options.patience};
   RouterCounters counters;
+  // How often requests have named a key of each slot, since the LoadMeter last looked.
+  std::vector<uint32_t> slot_uses = std::vector<uint32_t>(state::slots);
   Outages outages{options.patience};
   WaitingRoom waiting_room;
 

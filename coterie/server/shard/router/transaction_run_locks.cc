@@ -41,8 +41,7 @@ void TransactionRun::begin_attempt() {
 std::map<GroupId, state::Lock> TransactionRun::locks_for(const std::set<std::string>& keys,
                                                          bool first) {
   std::map<GroupId, state::Lock> locks;
-  for (const std::string& key : keys)
-    locks[routing_.owner_of(state::key_slot(key))].keys.push_back(key);
+  for (const std::string& key : keys) locks[routing_.owner_of_key(key)].keys.push_back(key);
   if (with_control_ && !known_.has_control) locks[state::control_group].names = names_;
   if (first)
     known_.names.ask(locks, [this](std::string_view key) { return routing_.owner_of_key(key); });
@@ -61,7 +60,7 @@ std::map<GroupId, state::Lock> TransactionRun::locks_for(const std::set<std::str
     lock.wakes = plan_.blocking;
     std::vector<state::Guard> guards;
     for (const state::Guard& guard : guards_) {
-      if (first && routing_.owner_of(state::key_slot(guard.key)) == group) guards.push_back(guard);
+      if (first && routing_.owner_of_key(guard.key) == group) guards.push_back(guard);
     }
     if (!guards.empty()) lock.guards = Payload::copy_of(state::encode_guards(guards));
   }
@@ -98,7 +97,7 @@ void TransactionRun::lock(const std::set<std::string>& keys, bool first) {
   if (first) {
     // The control group has the most voters, and the rest of the cluster waits for it.
     // The entries of a collection pass through one log only if the home is where they go.
-    const GroupId home = plan_.collects ? routing_.owner_of(state::key_slot(feed_->name))
+    const GroupId home = plan_.collects ? routing_.owner_of_key(feed_->name)
                                         : routing_.coordinator.choose_home(locks);
     const Duration patience = routing_.options.patience * (int64_t{1} << std::min(suspicions_, 4u));
     attempt_ = std::make_unique<Attempt>(routing_.coordinator, home, patience);
@@ -137,9 +136,10 @@ void TransactionRun::on_locked(const std::map<GroupId, std::vector<std::string>>
   // Nothing else makes a group refuse a lock without keys in this way.
   if (result.outcome == moved && keys.at(result.refused_by).empty())
     retired_.insert(result.refused_by);
-  uint64_t catalog = 0, feeds_version = 0;
+  uint64_t catalog = 0, feeds_version = 0, prefix_rules = 0;
   for (const auto& [group, locked] : result.granted) {
     catalog = std::max(catalog, locked.catalog);
+    prefix_rules = std::max(prefix_rules, locked.prefix_rules);
     feeds_version = std::max(feeds_version, locked.feeds_version);
     if (!locked.owned.empty() || std::ranges::count(plan_.shown, group) > 0)
       known_.whole_groups[group] = locked.owned;
@@ -154,7 +154,9 @@ void TransactionRun::on_locked(const std::map<GroupId, std::vector<std::string>>
   waits_ |= result.outcome == busy;
   suspicions_ += result.outcome == aborted ? 1 : 0;
   if (result.outcome != granted || has_missed_a_group(result)) return restart();
+  // With all slots locked, no group checks which keys it is asked for.
   if (catalog > routing_.coordinator.catalog() ||
+      (with_all_ && prefix_rules > routing_.prefix_rules_version() + 1) ||
       feeds_version >
           routing_.groups.local_state(state::control_group)->data().shard->feeds_version)
     return restart_after(state::control_group);

@@ -72,11 +72,11 @@ bool looks_keys_up(const CommandDefinition& command, std::span<const std::string
          keys_of_request(command, args).lookups != RequestKeys::Lookups::none;
 }
 
-std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args) {
+std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args, bool knows_stamps) {
   if (args.empty()) return std::nullopt;
   const std::optional<uint64_t> cursor = parse_cursor(args[0]);
   if (!cursor) return std::nullopt;
-  if (const auto stamped = decode_stamped(*cursor))
+  if (const auto stamped = decode_stamped(*cursor); stamped && knows_stamps)
     return static_cast<uint16_t>(stamped->place.slot);
   return static_cast<uint16_t>(
       std::min<uint64_t>(decode_cursor(*cursor, cursor_form).slot, slots - 1));
@@ -125,7 +125,7 @@ void Scope::add(const CommandTable& table, const CommandDefinition& command,
       }
       return;
     case Reach::cursor:
-      if (depth == 0) cursor_slot = slot_of_cursor(args);
+      if (depth == 0) cursor_slot = slot_of_cursor(args, names_in_slots_);  // of the same level
       everything |= depth > 0;
       return;
     case Reach::everything:

@@ -21,8 +21,9 @@ void add_named_keys(const CommandDefinition& command, std::span<const std::strin
                     std::vector<std::string_view>& keys);
 // SORT with BY or GET.
 bool looks_keys_up(const CommandDefinition& command, std::span<const std::string_view> args);
-// Of SCAN. None: it is malformed.
-std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args);
+// Of SCAN. None: it is malformed. Groups know stamped cursors from feature level 13 on.
+std::optional<uint16_t> slot_of_cursor(std::span<const std::string_view> args,
+                                       bool knows_stamps = true);
 
 // PUBLISH and SPUBLISH, which any group with ShardState::keeps_names can execute.
 inline bool is_publication(const CommandDefinition& command) {

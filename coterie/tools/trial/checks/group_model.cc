@@ -126,9 +126,12 @@ void GroupModel::follow_step(const state::Step& step, const Payload& reply) {
       judge_.fail(
           fmt::format("{} takes token {} after a higher one", fence->resource, fence->token));
   } else if (const auto* leaving = std::get_if<state::GiveUpStep>(&step)) {
-    give_up(*leaving);
+    give_up(in_slots(leaving->slots));
   } else if (const auto* arriving = std::get_if<state::AdoptStep>(&step)) {
-    adopt(*arriving);
+    adopt(arriving->import);
+  } else if (const auto* rehash = std::get_if<state::RehashStep>(&step)) {
+    give_up(leaving_by(*rehash));
+    if (rehash->import != 0) adopt(rehash->import, rehash);
   } else if (const auto* rules = std::get_if<state::FeedRulesStep>(&step)) {
     follow_feed(*rules);
   }
@@ -160,26 +163,40 @@ void GroupModel::follow_feed(const state::FeedRulesStep& step) {
   model_.data().keys[db].erase(name);
 }
 
+GroupModel::KeyFilter GroupModel::in_slots(const state::SlotRanges& slots) const {
+  return [this, slots](const std::string& key) {
+    return state::has_slot(slots, state_.data().keyspace.slot_of(key));
+  };
+}
+
+// By the new rules alone, and not by where the step says that its keys are.
+GroupModel::KeyFilter GroupModel::leaving_by(const state::RehashStep& step) const {
+  return [this, rules = state::decode_prefix_rules(step.rules)](const std::string& key) {
+    const state::SlotSet& owned = state_.data().shard->owned;
+    return owned[state_.data().keyspace.slot_of(key)] &&
+           !owned[state::slot_under(rules.get(), key)];
+  };
+}
+
 // As they were when they were locked: the target may have an earlier time.
-void GroupModel::copy_slots(const state::SlotSet& slots, ModelsOfGroups::Slots& into) const {
+void GroupModel::copy_keys(const KeyFilter& leaves, ModelsOfGroups::Slots& into) const {
   const model::Data& data = model_.data();
   for (size_t db = 0; db < data.keys.size(); ++db) {
     for (const auto& [key, item] : data.keys[db]) {
-      if (slots[state_.data().keyspace.slot_of(key)]) into.items[{db, key}] = item;
+      if (leaves(key)) into.items[{db, key}] = item;
     }
   }
   for (const auto& [key, old] : expired_) {
-    if (slots[state_.data().keyspace.slot_of(key.second)] && holder_of(key.second) == old.holder)
-      into.items[key] = old.item;
+    if (leaves(key.second) && holder_of(key.second) == old.holder) into.items[key] = old.item;
   }
   for (const model::Key& feed : data.feeds) {
-    if (slots[state_.data().keyspace.slot_of(feed.second)]) into.feeds.insert(feed);
+    if (leaves(feed.second)) into.feeds.insert(feed);
   }
 }
 
-void GroupModel::give_up(const state::GiveUpStep& step) {
+void GroupModel::give_up(const KeyFilter& leaves) {
   ModelsOfGroups::Slots& leaving = others_.given_up[transaction_];
-  copy_slots(state::slot_set_of(step.slots), leaving);
+  copy_keys(leaves, leaving);
   for (const auto& [key, item] : leaving.items) {
     model_.data().keys[key.first].erase(key.second);
     model_.data().feeds.erase(key);
@@ -189,14 +206,15 @@ void GroupModel::give_up(const state::GiveUpStep& step) {
 }
 
 // The source has given the slots up, or still holds them locked for this transaction.
-void GroupModel::adopt(const state::AdoptStep& step) {
-  const state::SlotRanges* slots = state::slots_of_import(state_.data(), step.import);
+void GroupModel::adopt(uint64_t import, const state::RehashStep* rehash) {
+  const state::SlotRanges* slots = state::slots_of_import(state_.data(), import);
   if (slots == nullptr) return judge_.fail("slots are adopted that were not imported");
   ModelsOfGroups::Slots arriving = std::move(others_.given_up[transaction_]);
   for (const GroupModel* other : others_.all) {
     const auto& shard = other->state_.data().shard;
     if (other != this && shard != nullptr && shard->locks.find(transaction_) != nullptr)
-      other->copy_slots(state::slot_set_of(*slots), arriving);
+      other->copy_keys(rehash != nullptr ? other->leaving_by(*rehash) : other->in_slots(*slots),
+                       arriving);
   }
   set_time(0);  // so that what has arrived expires at the end of the part
   model_.data().feeds.merge(arriving.feeds);

@@ -73,9 +73,12 @@ class GroupModel {
   void follow_step(const state::Step& step, const Payload& reply);
   void follow_command(const state::CommandStep& step, const Payload& reply);
   void follow_feed(const state::FeedRulesStep& step);
-  void copy_slots(const state::SlotSet& slots, ModelsOfGroups::Slots& into) const;
-  void give_up(const state::GiveUpStep& step);
-  void adopt(const state::AdoptStep& step);
+  using KeyFilter = std::function<bool(const std::string&)>;
+  KeyFilter in_slots(const state::SlotRanges& slots) const;
+  KeyFilter leaving_by(const state::RehashStep& step) const;
+  void copy_keys(const KeyFilter& leaves, ModelsOfGroups::Slots& into) const;
+  void give_up(const KeyFilter& leaves);
+  void adopt(uint64_t import, const state::RehashStep* rehash = nullptr);
 
   ModelsOfGroups& others_;
   const state::State& state_;

@@ -26,6 +26,11 @@ std::optional<std::string> stray_keys(const state::StateData& data) {
     for (uint16_t slot = 0; slot < state::slots; slot = data.keyspace.next_used_slot(db, slot)) {
       if (data.keyspace.slot_size(db, slot) > 0 && !data.shard->owned[slot])
         return fmt::format("holds keys of slot {}, which it does not own", slot);
+      bool in_place = true;
+      data.keyspace.visit_slot(db, slot, 0, [&](const state::Record& record) {
+        return in_place = data.keyspace.slot_of(record.key()) == slot;
+      });
+      if (!in_place) return fmt::format("holds a key in slot {} that belongs in another", slot);
     }
   }
   return {};
@@ -57,7 +62,9 @@ std::vector<GroupId> GroupReplicas::held_by(NodeId node) const {
 const state::State& GroupReplicas::state_with(std::string_view key) const {
   const state::ShardMap* known = map();
   if (known == nullptr) return replica(nodes_[0], state::control_group)->state();
-  const GroupId owner = state::slot_owners(*known)[state::key_slot(key)];
+  const state::Keyspace& control =
+      replica(nodes_[0], state::control_group)->state().data().keyspace;
+  const GroupId owner = state::slot_owners(*known)[control.slot_of(key)];
   return replica(members_of(*known->find(owner))[0], owner)->state();
 }
 
@@ -186,6 +193,7 @@ std::optional<std::string> GroupReplicas::unsettled() const {
 
 std::optional<std::string> GroupReplicas::wrong_at_rest() const {
   state::SlotSet all;
+  Payload rules;
   for (const state::GroupRecord& group : map()->groups) {
     const std::vector<NodeId>& members = members_of(group);
     const state::State& first = replica(members[0], group.id)->state();
@@ -205,6 +213,10 @@ std::optional<std::string> GroupReplicas::wrong_at_rest() const {
     }
     if ((all & owned).any()) return fmt::format("group {} shares slots with another", group.id);
     all |= owned;
+    const Payload own_rules = state::encode_prefix_rules(first.data().keyspace.prefix_rules());
+    if (group.id == state::control_group) rules = own_rules;
+    if (owned.any() && own_rules != rules)
+      return fmt::format("group {} has other prefix rules than the control group", group.id);
     if (auto reason = stray_keys(first.data()))
       return fmt::format("group {} {}", group.id, *reason);
   }

@@ -24,6 +24,8 @@ class MirrorTrial {
     for (uint64_t group = 2; group <= 4; ++group) found(GroupId(group));
   }
 
+  bool changes_rules = false;  // prefix rules come and go as well
+
   // What has gone wrong; empty: nothing.
   std::string run() {
     churns_ = true;
@@ -113,9 +115,10 @@ class MirrorTrial {
     return state::slot_set_of(cluster.node().map()->find(group)->slots);
   }
   void begin_move(const state::SlotSet& slots, GroupId from, GroupId to) {
-    batch_ =
-        std::make_unique<SlotBatch>(cluster.node(), cluster.node().lanes->coordinator(), source_,
-                                    BatchPlan{from, to, slots}, BatchLimits(), seconds(1));
+    batch_ = std::make_unique<SlotBatch>(
+        cluster.node(), cluster.node().lanes->coordinator(), source_,
+        BatchPlan{from, to, slots, 0, cluster.state(from).data().keyspace.prefix_rules()},
+        BatchLimits(), seconds(1));
   }
   // Accounts ("k:a") sum to zero, counters ("k:n") count up, and the others ("k:e") expire.
   std::string any_key(char kind) { return fmt::format("k:{}{}", kind, random_.below(4)); }
@@ -133,6 +136,26 @@ class MirrorTrial {
     cluster.submit_encoded(bytes, client, 1 + random_.below(nodes_));
   }
 
+  void change_rules() {
+    const state::StateData& control = cluster.state(state::control_group).data();
+    const std::vector<state::PrefixWork> work = state::prefix_work(control);
+    if (work.empty()) {
+      const std::string_view prefix = "k:";
+      const bool is_there = std::ranges::count(state::wanted_prefixes(control), prefix) > 0;
+      const std::string_view args[] = {is_there ? "drop" : "add", prefix};
+      cluster.node().write(state::control_group,
+                           *state::command_by_number(state::change_prefixes_number), args,
+                           [](const Reply&) {}, {});
+      return;
+    }
+    const state::ShardMap& map = *cluster.node().map();
+    const GroupId from = source_of_rehash(control.keyspace.prefix_rules(), work[0], map);
+    batch_ = std::make_unique<SlotBatch>(
+        cluster.node(), cluster.node().lanes->coordinator(), source_,
+        plan_rehash(cluster.state(from).data().keyspace, work[0], map, {}), BatchLimits(),
+        seconds(1));
+  }
+
   void disturb() {
     const GroupId group(2 + random_.below(4));
     const uint64_t what = random_.below(200);
@@ -142,12 +165,15 @@ class MirrorTrial {
     if (what == 51)
       cluster.log(group).state =
           *state::load(state::snapshot_of(cluster.state(group), random_), random_);
+    if (changes_rules && what >= 170 && what < 190 && batch_ == nullptr) change_rules();
     if (what < 190 || batch_ != nullptr) return;
     const std::string key = what == 190 ? "f" : any_key("ane"[what % 3]);
     const state::GroupRecord* target = cluster.node().map()->find(group);
     if (target != nullptr && target->identity && group != leaving_ &&
         group != cluster.owner_of(key))
-      begin_move(state::SlotSet().set(state::key_slot(key)), cluster.owner_of(key), group);
+      begin_move(
+          state::SlotSet().set(cluster.state(state::control_group).data().keyspace.slot_of(key)),
+          cluster.owner_of(key), group);
   }
 
   void churn() {

@@ -157,7 +157,8 @@ class MemoryCluster {
   void kill(uint64_t id) { nodes_.erase(NodeId(id)); }
   uint64_t entries() const { return entries_; }
   GroupId owner_of(std::string_view key) {
-    return state::slot_owners(*node().map())[state::key_slot(key)];
+    return state::slot_owners(
+        *node().map())[state(state::control_group).data().keyspace.slot_of(key)];
   }
 
   node::Ticket submit(const Words& words, uint64_t connection = 1, uint64_t at_node = 1) {
