@@ -77,6 +77,18 @@ shard_bug(waiters-stay-behind Routed.AWaiterFollowsItsSlot)
 shard_bug(watch-misses-move Routed.WatchNoticesAKeyThatCameAndWentAtItsFormerOwner)
 shard_bug(zone-rule-ignored Planner.PinnedTagsStayInTheirZonesThroughEveryChange)
 
+# ONCE and FENCE
+shard_bug(old-fence-hides-floor MergedNames.AResourceThatComesBackRefusesTheTokenThatItHadWhenItLeft)
+shard_bug(old-names-not-inherited ShardedNames.LeaveTheControlGroupAfterAnUpgrade)
+shard_bug(once-keeps-refusal NamesInGroups.AllIsUndoneWhenAScriptLeavesItsGroup)
+shard_bug(retired-number-runs MergedNames.ANumberOfARetiredClientStaysUsed)
+shard_bug(seal-hears-one-group NamesInGroups.ASealAndItsWriteAgreeWhicheverComesFirst)
+shard_bug(seal-hides-reply MergedNames.ASealGivesWayToTheRealReply)
+shard_bug(seal-ignores-locks NamesInGroups.ASealAndItsWriteAgreeWhicheverComesFirst)
+shard_bug(tokens-drift-apart ShardedNames.ATokenOfAQuietGroupIsAboveTheOlderOnesOfABusyGroup)
+shard_bug(transaction-left-half-done NamesInGroups.AllIsUndoneWhenAScriptLeavesItsGroup)
+shard_bug(voided-number-runs NamesInGroups.ASealHoldsInAGroupThatWasDown)
+
 # The control group, and recovery
 shard_bug(claim-ignores-import AfterALoss.ATargetThatMissedOnlyTheHandoverKeepsWhatHadArrived)
 shard_bug(claimed-slots-repeat-tokens AfterALoss.ClaimedSlotsRaiseTheRevisionToThePresent)

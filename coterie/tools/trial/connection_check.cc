@@ -127,16 +127,12 @@ void ConnectionCheck::follow_request(const Words& words) {
 void ConnectionCheck::arrived(Index applied) {
   const Index before = std::exchange(applied_, applied);
   settled_ = settling_;
-  if (oracle_.is_sharded()) {
-    std::erase_if(awaited_,
-                  [](const Awaited& one) { return is_keyspace_channel(one.message.end()[-2]); });
-  }
+  if (oracle_.is_sharded()) return awaited_.clear();
   if (subscriptions_changing_ > 0 || subscriptions_.empty()) return;
   awaits_ = true;
   for (const auto& [index, message] : oracle_.published_after(before)) {
     if (index > applied) break;
     if (oracle_.skipped(node_, index)) continue;
-    if (oracle_.is_sharded() && is_keyspace_channel(message.channel)) continue;
     const std::string kind = message.sharded ? "smessage" : "message";
     if (subscriptions_[kind].contains(message.channel))
       awaited_.push_back({index, {kind, message.channel, message.text}});
@@ -156,10 +152,10 @@ void ConnectionCheck::pushed(const resp::Value& value) {
     });
     return;
   }
-  if (!awaits_) return;
   Words message;
   for (const resp::Value& element : value.elements) message.push_back(element.text);
-  if (oracle_.is_sharded() && is_keyspace_channel(message.end()[-2])) return;
+  if (oracle_.is_sharded()) return find_in_groups(message);
+  if (!awaits_) return;
   // One message comes once for each subscription that it matches, in any order.
   for (auto it = awaited_.begin(); it != awaited_.end(); ++it) {
     const Words& first = awaited_.front().message;
@@ -172,6 +168,41 @@ void ConnectionCheck::pushed(const resp::Value& value) {
       "receives \"{:.100}\", but the next message in the log is \"{:.100}\"",
       fmt::format("{}", fmt::join(message, " ")),
       awaited_.empty() ? "none" : fmt::format("{}", fmt::join(awaited_.front().message, " "))));
+}
+
+// Each subscription gets the messages of each group once, in their order, and without a gap.
+void ConnectionCheck::find_in_groups(const Words& message) {
+  const std::string &kind = message[0], &channel = message.end()[-2];
+  if (is_keyspace_channel(channel)) return;
+  const auto is_wanted = [&](const workload::model::Message& one) {
+    return one.sharded == (kind == "smessage") && !is_keyspace_channel(one.channel) &&
+           (kind == "pmessage" ? workload::model::glob(message[1], one.channel)
+                               : one.channel == channel);
+  };
+  std::vector<std::pair<size_t, size_t>> places;  // the group, and the rank there
+  const std::vector<Oracle*>& groups = oracle_.of_all_groups();
+  for (size_t group = 0; group < groups.size(); ++group) {
+    const auto all = groups[group]->published_after({});
+    for (size_t rank = 0; rank < all.size(); ++rank) {
+      const workload::model::Message& one = all[rank].message;
+      if (one.text == message.back() && one.channel == channel && is_wanted(one))
+        places.emplace_back(group, rank);
+    }
+  }
+  const std::string text = fmt::format("{}", fmt::join(message, " ")).substr(0, 100);
+  if (places.empty()) return fail(fmt::format("receives \"{}\", which is in no log", text));
+  std::map<size_t, size_t>& last = received_[{kind, message[1]}];
+  if (places.size() > 1) return last.clear();  // it could be any of them
+  const auto [group, rank] = places[0];
+  const auto [known, is_first] = last.try_emplace(group, rank);
+  if (!is_first && rank <= known->second)
+    return fail(fmt::format("receives \"{}\" again, or out of its group's order", text));
+  for (size_t between = std::exchange(known->second, rank) + 1; between < rank; ++between) {
+    const Oracle::Published& missed = groups[group]->published_after({})[between];
+    // A leader that has got its state from a snapshot cannot repeat the messages before it.
+    if (is_wanted(missed.message) && !groups[group]->skipped_by_any(missed.index))
+      fail(fmt::format("receives \"{}\", but has missed \"{:.100}\"", text, missed.message.text));
+  }
 }
 
 void ConnectionCheck::answered(const resp::Value& value) {
@@ -238,6 +269,9 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain_with_shards(
   const Position after = std::max(request.sent_at, last_);
   // A coordinator refuses what a group has no room for, and commits nothing.
   if (value.is_error() && value.text.starts_with("OOM")) return Span{after, latest()};
+  // A seal leaves no command in any log. Its workload judges it.
+  if (std::ranges::count(request.words, "coterie_no_such_function") > 0)
+    return Span{after, latest()};
   const std::optional<Span> in_one_group = explain(request, value);
   const bool is_aborted = request.words[0] == "EXEC" && value.is_null();
   const bool any_reply = request.any_reply_across_groups && !is_aborted;
@@ -262,6 +296,7 @@ void ConnectionCheck::follow_reply(const Request& request, const resp::Value& va
     watched_.try_emplace({request.command.db, words[i]}, latest());
   if (!changes_subscriptions(words)) return;
   --subscriptions_changing_;
+  received_.clear();
   if (value.is_error()) return;
   const bool plain = words[0] == "SUBSCRIBE" || words[0] == "UNSUBSCRIBE";
   std::set<std::string>& names = subscriptions_[plain                ? "message"

@@ -67,6 +67,7 @@ class ConnectionCheck final : public Wiretap {
   Position latest() const;  // at which what has arrived can have taken effect
   void look_at_watched(const Request& request, Position executed);
   void look_at_backlog();
+  void find_in_groups(const Words& message);
   void fail(const std::string& what);
 
   Oracle& oracle_;
@@ -92,6 +93,8 @@ class ConnectionCheck final : public Wiretap {
   std::map<std::string, std::set<std::string>> subscriptions_;  // by the kind of message
   bool awaits_ = false;                                         // `awaited_` is complete
   std::deque<Awaited> awaited_;
+  // With shards: by subscription and by group, the rank of the last message.
+  std::map<std::pair<std::string, std::string>, std::map<size_t, size_t>> received_;
 };
 
 }  // namespace coterie::trial

@@ -52,8 +52,9 @@ RecipeClients::RecipeClients(sim::Simulation& simulation, const Plan& plan, Orac
                                                       plan.dependent_jobs, edit));
   }
   oracle_.follow_transactions(std::bind_front(&RecipeClients::committed, this));
-  oracle_.follow([this](const workload::model::Command& command, const resp::Value& reply,
-                        int64_t now_ms) { executed(command, reply, now_ms); });
+  oracle_.follow_all_groups([this](const workload::model::Command& command,
+                                   const resp::Value& reply,
+                                   int64_t now_ms) { executed(command, reply, now_ms); });
 }
 
 RecipeClients::~RecipeClients() = default;
@@ -96,7 +97,7 @@ void RecipeClients::executed(const workload::model::Command& command, const resp
   if (call.verb == "ack" && !reply.is_error()) ++acknowledged_jobs_;
 }
 
-// With shards, each call is a transaction. It leaves its writes in the logs, and the reply that ONCE keeps.
+// A call across groups leaves its writes in the logs, and the reply that ONCE keeps.
 void RecipeClients::committed(const LoggedTransaction& transaction) {
   // The time of a rehearsal follows the first three rounds of locks, and no step has an earlier one.
   const std::vector<int64_t>& times_ms = transaction.times_ms;

@@ -140,10 +140,19 @@ uint64_t counted_bytes(const StateData& state, const Record& record) {
 uint64_t counted_table_bytes(const StateData& state) {
   if (!checks_at_apply(state) || (state.once.clients() == 0 && state.fences.size() == 0)) return 0;
   const uint64_t once = state.once.memory_bytes(), fences = state.fences.memory_bytes();
-  const uint64_t limit = data_limit_bytes(state);
+  const uint64_t limit = limit_for_names(state);
   if (limit == 0) return once + fences;
   // A table's empty buckets take up to 8 MiB whatever its share, and must not crowd out the keys.
   return std::min(once, limit / 8 * 5) + std::min(fences, limit / 8);
+}
+
+// All groups share maxmemory, but only the few on one node share its ceiling.
+uint64_t limit_for_names(const StateData& state) {
+  constexpr uint64_t groups_of_a_node = 4;
+  const uint64_t groups = state.settings.maxmemory > 0
+                              ? state.groups_with_names
+                              : std::min(state.groups_with_names, groups_of_a_node);
+  return groups == 1 ? data_limit_bytes(state) : (data_limit_bytes(state) + groups - 1) / groups;
 }
 
 uint64_t data_limit_bytes(const StateData& state) {

@@ -32,6 +32,8 @@ uint64_t counted_bytes(const StateData& state, const Record& record);  // its sh
 uint64_t counted_table_bytes(const StateData& state);
 // The limit of the data: maxmemory, or else the cluster's memory ceiling. 0: there is none.
 uint64_t data_limit_bytes(const StateData& state);
+// This group's part of that, of which its tables of ONCE and FENCE get their shares.
+uint64_t limit_for_names(const StateData& state);
 // What other groups and reservations leave of the limits (group_room.h). Without shards it is the same.
 uint64_t own_limit_bytes(const StateData& state);
 

@@ -12,7 +12,7 @@
 namespace coterie::state {
 
 inline uint64_t within_share(const StateData& state, int64_t setting_bytes, uint64_t parts) {
-  const uint64_t limit = data_limit_bytes(state);
+  const uint64_t limit = limit_for_names(state);
   const auto bytes = static_cast<uint64_t>(setting_bytes);
   return limit == 0 ? bytes : std::min(bytes, limit / parts);
 }

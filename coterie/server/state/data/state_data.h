@@ -53,6 +53,7 @@ struct StateData {
   Waiters waiters;
   OnceTable once;
   FenceTable fences;
+  uint64_t groups_with_names = 1;  // for name_limits.h. Each entry takes it from `shard`
   std::shared_ptr<const EventualMarks> eventual;  // from feature level 7 on; null: never used
   std::shared_ptr<const Quotas> quotas;  // both from feature level 6 on; null: there are none
   std::shared_ptr<const UserLimits> user_limits;

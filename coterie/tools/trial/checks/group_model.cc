@@ -119,10 +119,12 @@ void GroupModel::follow_step(const state::Step& step, const Payload& reply) {
     model_.adopt({result->db, "result", {}, {result->key}});
     expired_.erase({result->db, result->key});
   } else if (const auto* once = std::get_if<state::OnceStep>(&step)) {
-    if (!once_.emplace(once->client, once->number).second)
+    if (!others_.guards.once
+             .try_emplace({once->client, once->number}, as_received(once->reply.view()))
+             .second)
       judge_.fail(fmt::format("number {} of a client of ONCE is executed again", once->number));
   } else if (const auto* fence = std::get_if<state::FenceStep>(&step)) {
-    if (fence->token < std::exchange(fences_[fence->resource], fence->token))
+    if (fence->token < std::exchange(others_.guards.fences[fence->resource], fence->token))
       judge_.fail(
           fmt::format("{} takes token {} after a higher one", fence->resource, fence->token));
   } else if (const auto* leaving = std::get_if<state::GiveUpStep>(&step)) {

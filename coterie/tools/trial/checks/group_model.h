@@ -31,6 +31,13 @@ struct ModelsOfGroups {
   // Is told each step of any group, with the state before its part and the log time of that part.
   using Follower = std::function<void(const state::Step&, const state::State&, int64_t now_ms)>;
 
+  // What ONCE and FENCE have let through, in whichever group.
+  struct Guards {
+    std::map<std::pair<std::string, uint64_t>, resp::Value> once;  // by user and client, and number
+    std::map<std::string, uint64_t> fences;
+  };
+
+  Guards guards;
   std::vector<const GroupModel*> all;
   std::map<state::TransactionId, Slots> given_up;
   std::vector<Follower> followers;
@@ -88,8 +95,6 @@ class GroupModel {
   std::map<workload::model::Key, Expired> expired_;  // wholly or in part, while they were locked
   state::TransactionId transaction_;                 // whose part is followed
   std::vector<state::Step> steps_;                   // of that part, up to the one that is judged
-  std::set<std::pair<std::string, uint64_t>> once_;
-  std::map<std::string, uint64_t> fences_;
 };
 
 }  // namespace coterie::trial

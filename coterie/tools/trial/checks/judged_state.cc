@@ -11,6 +11,7 @@
 #include "coterie/server/state/eviction.h"
 #include "coterie/server/state/execution/command_table.h"
 #include "coterie/server/state/requests/fence.h"
+#include "coterie/server/state/requests/once.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
@@ -106,7 +107,8 @@ JudgedState::JudgedState(ModelsOfGroups& others, Listener listener)
       group_(others, state_, model_,
              {std::bind_front(&JudgedState::judge_step, this),
               [this](const model::Key& key) { named_.insert(key); },
-              std::bind_front(&JudgedState::fail, this)}) {
+              std::bind_front(&JudgedState::fail, this)}),
+      guards_(others.guards) {
   all_nodes = true;
   replace(state::State());
 }
@@ -171,7 +173,6 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
 }
 
 void JudgedState::note_requests(const Entry& entry) {
-  users_.clear();
   coming_.clear();
   cancellations_.clear();
   if (entry.kind != EntryKind::commands) return;
@@ -179,8 +180,6 @@ void JudgedState::note_requests(const Entry& entry) {
   std::set<Request> seen;
   const auto visit = [&](const state::BlockView& block) {
     block.each([&](uint64_t number, const state::CommandView& command) {
-      if (const uint32_t user = command.caller().user)
-        users_[{block.header().session, number}] = user;
       // What is sent again under a number that was applied is passed over.
       const auto session = state_.session(block.header().session);
       const bool is_new = session && number > session->last_applied;
@@ -326,7 +325,7 @@ void JudgedState::judge_read(const Command& command, std::string_view reply) {
 void JudgedState::compare_all() { fail(model_.compare_all()); }
 
 void JudgedState::undo(Frame& frame) {
-  model_.data() = *std::move(frame.before);
+  if (frame.before) model_.data() = *std::move(frame.before);
   for (; guard_undo_.size() > frame.guard_changes; guard_undo_.pop_back()) guard_undo_.back()();
 }
 
@@ -378,8 +377,11 @@ void JudgedState::judge_quotas(const state::CommandDefinition& command, const Fr
 
 void JudgedState::judge_once(const Frame& frame, const resp::Value& reply) {
   count(frame.command, reply, true);
-  const uint32_t user = users_[{activity_.origin.session, activity_.origin.number}];
-  const std::pair name(fmt::format("{} {}", user, frame.command.args[0]), frame.command.args[1]);
+  std::string client = frame.command.args[0];
+  if (origin().user != 0)
+    client = fmt::format("{}{}:{}", state::once_user_mark, origin().user, client);
+  const std::pair<std::string, uint64_t> name(
+      client, std::strtoull(frame.command.args[1].c_str(), nullptr, 10));
   const auto kept = guards_.once.find(name);
   if (frame.inner.empty()) {
     if (kept == guards_.once.end() ? !reply.is_error() : !reply.is_error() && reply != kept->second)

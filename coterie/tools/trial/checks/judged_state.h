@@ -79,11 +79,6 @@ class JudgedState final : private state::Observer {
   const CommandCounts& counts() const { return counts_; }
 
  private:
-  struct Guards {
-    std::map<std::pair<std::string, std::string>, resp::Value>
-        once;  // by user and client, and number
-    std::map<std::string, uint64_t> fences;
-  };
   // A command that is being executed.
   struct Frame {
     Command command;
@@ -149,12 +144,11 @@ class JudgedState final : private state::Observer {
   state::ApplyEffects effects_;
   workload::model::Model model_;
   GroupModel group_;
-  Guards guards_;
+  ModelsOfGroups::Guards& guards_;
   std::vector<std::function<void()>> guard_undo_;  // within the request that is executed
   std::vector<Frame> frames_;
   std::optional<Frame> trial_;  // of a Stage. Its commands are judged, and so are its steps later
-  std::map<Request, uint32_t> users_;               // of this entry
-  std::deque<Coming> coming_;                       // likewise
+  std::deque<Coming> coming_;   // of this entry
   std::set<Request> cancellations_;                 // likewise
   Request last_request_;                            // of this entry, that was executed
   std::vector<Waiter> waiters_;                     // in the order in which they came

@@ -89,6 +89,9 @@ Oracle::Oracle(Shared& shared)
                                    }}),
       digests_{judged_.state().digest()} {
   shared.oracles_.push_back(this);
+  follow([this](const JudgedState::Command& command, const resp::Value& reply, int64_t now_ms) {
+    for (const auto& follower : shared_.command_followers_) follower(command, reply, now_ms);
+  });
 }
 
 void Oracle::fail(std::string reason, bool states_differ) {
@@ -112,7 +115,8 @@ void Oracle::look(const raft::Raft& machine, const state::State& state) {
     progress = {machine.incarnation(), {}, {}};
   if (broken_ || state.applied() == progress.applied) return;
   if (machine.snapshot().index > progress.applied)
-    progress.skipped.emplace_back(progress.applied, machine.snapshot().index);
+    ever_skipped_.push_back(
+        progress.skipped.emplace_back(progress.applied, machine.snapshot().index));
   progress.applied = state.applied();
   if (state.applied() <= judged_.state().applied() &&
       state.digest() == digests_[state.applied().value])
@@ -371,6 +375,11 @@ bool Oracle::changed(const workload::model::Key& key, Position after, Position u
 
 std::span<const Oracle::Published> Oracle::published_after(Index index) const {
   return {std::ranges::upper_bound(published_, index, {}, &Published::index), published_.end()};
+}
+
+bool Oracle::skipped_by_any(Index index) const {
+  return std::ranges::any_of(
+      ever_skipped_, [&](auto range) { return range.first < index && index <= range.second; });
 }
 
 bool Oracle::skipped(NodeId node, Index index) const {

@@ -7,6 +7,7 @@
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
 #include "coterie/tools/trial/checks/data_commands.h"
 
@@ -76,7 +77,11 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   without_keys.scripts = control.scripts;
   without_keys.libraries = control.libraries;
   without_keys.feeds = control.feeds;
-  if (lock.names.empty()) return;
+  without_keys.now_ms = granted.time_ms;
+  for (size_t i = 0; i < lock.questions.size(); ++i)
+    state::assume_verdict(without_keys, lock.questions[i], granted.verdicts.at(i));
+  without_keys.now_ms = 0;
+  if (lock.names.empty() || group.shard->keeps_names) return;
   without_keys.once = control.once;
   without_keys.fences = control.fences;
 }

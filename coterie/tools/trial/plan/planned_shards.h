@@ -34,6 +34,8 @@ enum class ShardClientKind : uint8_t {
   crossings,
   chains,
   points,
+  retries,
+  messages,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

@@ -61,7 +61,7 @@ class TokensWorkload final : public Workload {
     const size_t age = talk.random().below(std::min<size_t>(given_.size(), 3));
     const int64_t token = given_[given_.size() - 1 - age];
     shown_ = std::max(shown_, token);
-    talk.ask({{"FENCE", "guard", std::to_string(token), "INCR", tagged(tag, "guarded")}},
+    talk.ask({{"FENCE", tagged(1, "guard"), std::to_string(token), "INCR", tagged(tag, "guarded")}},
              [this, &talk, token, before = accepted_](const Told& told) {
                if (!told.ok()) return;
                if (told.value.is_error()) {

@@ -17,8 +17,8 @@ constexpr Duration talk_patience = seconds(12);  // above the node's own request
 constexpr uint32_t second_connections = 200;     // have the number of their client plus this
 
 bool is_expected_error(std::string_view error) {
-  constexpr std::string_view starts[] = {"STALETOKEN", "NOPERM", "WRONGPASS", "ERR no such key",
-                                         "ERR Function not found"};
+  constexpr std::string_view starts[] = {"STALETOKEN", "ONCEEXPIRED",     "NOPERM",
+                                         "WRONGPASS",  "ERR no such key", "ERR Function not found"};
   return std::ranges::any_of(starts, [&](auto start) { return error.starts_with(start); });
 }
 
@@ -114,7 +114,8 @@ void Talk::ask_all(const Pipeline& pipeline, How how, ThenAll then) {
 }
 
 Told Talk::told(const Words& words, const workload::Answer& answer, Instant called) {
-  Told result{checker::Outcome::failed, answer.value.value_or(resp::Value()), called, now()};
+  Told result{checker::Outcome::failed, answer.value.value_or(resp::Value()), called, now(),
+              answer.pushed};
   if (!answer.sent) return result;
   const std::string& text = result.value.text;
   if (!answer.value || (result.value.is_error() && text.starts_with("UNKNOWN"))) {

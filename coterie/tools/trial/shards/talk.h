@@ -31,6 +31,7 @@ struct Told {
   checker::Outcome outcome = checker::Outcome::unknown;
   resp::Value value;
   Instant called, returned;
+  std::vector<resp::Value> pushed = {};  // the messages that came before it
 
   bool ok() const { return outcome == checker::Outcome::ok; }
   bool failed() const { return outcome == checker::Outcome::failed; }

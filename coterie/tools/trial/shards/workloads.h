@@ -31,6 +31,9 @@ std::unique_ptr<Workload> creations_workload();
 std::unique_ptr<Workload> crossings_workload();
 // points_workload.cc
 std::unique_ptr<Workload> points_workload();
+// name_workloads.cc
+std::unique_ptr<Workload> retries_workload();
+std::unique_ptr<Workload> messages_workload();
 // feed_workload.cc
 std::unique_ptr<Workload> feeds_workload();
 
