@@ -293,6 +293,11 @@ void add_shards(Families& out, const node::ShardHealth& shards) {
               counts.restarts);
   out.counter("shard_escalations_total", "Transactions that had to lock all groups.",
               counts.escalations);
+  out.counter("shard_reads_total", "Reads across groups. A pipeline counts once.", counts.reads);
+  out.counter("shard_read_rounds_total", "Rounds that reads across groups have taken.",
+              counts.read_rounds);
+  out.counter("shard_locking_reads_total", "Reads across groups that had to take shared locks.",
+              counts.locking_reads);
   out.counter("shard_resolved_total", "Abandoned transactions that this node has ended.",
               counts.resolved);
   out.counter("shard_fetched_bytes_total", "Values that transactions have fetched from groups.",

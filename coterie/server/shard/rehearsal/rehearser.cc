@@ -44,6 +44,7 @@ Rehearser::Rehearser(const state::StateData& control, const Knowledge& knowledge
     : known_(knowledge), wait_(std::move(wait)), tracer_(reporting.clock, activity_) {
   tracer_.keep_words_from(reporting.words_from);
   activity_.lists_accesses = reporting.reads;
+  activity_.now_ms = knowledge.estimated_ms;
   scratch_.activity = &activity_;
   scratch_.observer = &tracer_;
   scratch_.applied = Index(knowledge.seed);

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "coterie/server/shard/router/rehearsed_read_run.h"
 #include "coterie/server/shard/router/seal_run.h"
+#include "coterie/server/shard/router/split_read_run.h"
 #include "coterie/server/shard/router/staged_run.h"
 #include "coterie/server/shard/router/transaction_run.h"
 
@@ -15,6 +17,13 @@ std::unique_ptr<Run> choose_run(Routing& routing, std::span<const Request* const
                                 std::function<void()> changed) {
   if (requests[0]->is_seal && routing.has(Feature::names_in_slots))
     return std::make_unique<SealRun>(routing, plan, std::move(done), std::move(changed));
+  if (std::ranges::all_of(requests, [&](auto* one) { return one->reads_without_locks(routing); })) {
+    if (SplitReadRun::can_carry(*requests[0], routing))
+      return std::make_unique<SplitReadRun>(routing, std::move(plan), std::move(done),
+                                            std::move(changed));
+    return std::make_unique<RehearsedReadRun>(routing, std::move(plan), std::move(done),
+                                              std::move(changed));
+  }
   const auto plain = static_cast<size_t>(std::ranges::find(requests, false, &Request::is_plain) -
                                          requests.begin());
   if (routing.has(Feature::staged_commits) && routing.coordinator.catalog() != 0) {

@@ -19,6 +19,10 @@ namespace coterie::shard {
 using state::Failure;
 using state::failure_of;
 
+inline bool is_timeout(Failure failure) {
+  return failure == Failure::unreachable || failure == Failure::unknown;
+}
+
 // `Answer` is what the request expects: one of the answers in operations.h, or uint64_t.
 template <class Answer>
 struct GroupReply {

@@ -34,9 +34,8 @@ class Lane {
   Lane(const Lane&) = delete;
   Lane& operator=(const Lane&) = delete;
 
-  // An empty lane can serve another connection. `ordered`: otherwise commands keep their order only
-  // within a group.
-  void begin(uint64_t key, bool ordered);
+  // An empty lane can serve another connection.
+  void begin(uint64_t key);
   void add(Request&& request) { queue_.push_back(std::move(request)); }
   void cancel(node::Ticket ticket);
   std::optional<node::Recalled> recall(node::Ticket ticket);
@@ -64,20 +63,26 @@ class Lane {
   };
 
   Instant deadline_of(const Request& request) const;
+  Instant too_stale_at(const Request& request) const;  // if its group has no leader then
+  void note_progress(Instant now);
+  void look_at_overdue(Instant now);
   void drop_finished(Instant now);
   void begin_round(Instant now);
   bool prepare_scripts(Request& request);
   void await_feeds(Request& request);
   void read_view(Request& request);
-  bool knows_scripts(Request& request) const;
-  bool may_share_run(Request& request) const;
-  size_t requests_for_one_run();
+  void await_writes(Request& request);
+  void await_leader(GroupId group);
+  // In lane_batches.cc.
   void gather_batches();
   void send_through_log(size_t batch);
   void send_reads(size_t batch);
   void on_routed(Batch& batch, RoutedReply reply);
   void on_read(Batch& batch, size_t position, Reply reply);
   void on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome);
+  void on_lock(Request& request, uint64_t holder);
+  void give_up_stale_reads(const Batch& batch);
+
   void begin_run(size_t count);
   void on_run(size_t count, Run::Outcome outcome);
   void answer_after_catalog(uint64_t catalog_before,
@@ -85,23 +90,36 @@ class Lane {
   void answer(Request& request, Reply reply);
   // A callback of this round, which ends when all of them have been called.
   template <class Callback>
-  Done of_round(Callback done);
-  void end_call();
+  Done of_round(Callback done) {
+    ++open_;
+    return [this, alive = alive_, done = std::move(done)](Reply reply) {
+      if (!*alive) return;
+      done(std::move(reply));
+      end_call();
+    };
+  }
+  void end_call() {
+    if (--open_ == 0) end_round();
+  }
+  void end_round();
 
   Routing& routing_;
   Owner& owner_;
   uint64_t key_ = 0;
-  bool ordered_ = true;
   std::deque<Request> queue_;
   std::vector<Batch> batches_;
   std::unique_ptr<Run> run_;
   size_t reach_ = 1;    // so many requests from the front have taken part in the last round
   size_t open_ = 0;     // calls of this round
   Instant look_at_{0};  // during a round for requests that wait for a lock, else for the next round
-  Instant progress_{0};    // when a group has last executed something for it
-  unsigned refusals_ = 0;  // since then
-  GroupId obstacle_;       // the group that has last refused or failed
-  uint64_t catalog_ = 0;   // when the round began
+  Instant progress_{0};     // when a group has last executed something for it
+  Duration busy_before_;    // Groups::busy_time() then
+  bool has_moved_ = false;  // the next turn sets those two
+  bool abandoned_ = false;  // nothing more is sent for a client that has left
+  CallId probe_ = 0;        // of a group without a leader
+  unsigned refusals_ = 0;   // since then
+  GroupId obstacle_;        // the group that has last refused or failed
+  uint64_t catalog_ = 0;    // when the round began
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

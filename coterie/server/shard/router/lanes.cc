@@ -56,6 +56,7 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
     if (!state::same_word(args[0], "step")) imports_.expect(request.ticket);
   }
   request.blocking = class_of_request(*request.command, args) == state::CommandClass::blocking;
+  request.order_per_group = asker.order_per_group;
   request.awaits_feeds = names_a_feed(request);
   request.locate(scope_, routing_);
   if (asker.direct && !scope_.all_groups && (scope_.everything || scope_.cursor_slot)) {
@@ -73,7 +74,7 @@ void Lanes::submit(Request&& request, node::Asker asker, std::span<const std::st
       spare_.push_back(std::make_unique<Lane>(routing_, static_cast<Lane::Owner&>(*this)));
     lane = std::move(spare_.back());
     spare_.pop_back();
-    lane->begin(asker.connection, !asker.direct);
+    lane->begin(asker.connection);
   }
   by_ticket_.emplace(request.ticket, lane.get());
   lane->add(std::move(request));
@@ -166,6 +167,7 @@ void Lanes::read(node::Ticket ticket, node::Asker asker, const state::CommandDef
   Request request = request_of(ticket, command, db, args, caller);
   request.past_log = true;
   request.stale = stale;
+  if (stale && asker.bounds != nullptr) request.bounds = *asker.bounds;
   submit(std::move(request), asker, args);
 }
 

@@ -1,9 +1,9 @@
 // The requests that the router (router.h) has under way in a sharded cluster. Each goes to the group
-// that owns its keys, follows slots that have moved, or becomes a transaction (transaction_run.h) if it
+// that owns its keys, follows slots that have moved, or becomes a run (choose_run.h) if it
 // has keys in several groups. Clients see none of that.
 //
 // The commands of one connection form a *lane*, and take effect in their order. A lane has one request
-// under way: the longest run of its commands that go to one group, or one transaction.
+// under way: the longest series of its commands that go to one group, or one run.
 #pragma once
 
 #include <memory>

@@ -8,12 +8,34 @@
 #include "coterie/server/state/data/activity.h"
 #include "coterie/server/state/data/state_data.h"
 #include "coterie/server/state/keyspace/scan_cursor.h"
+#include "coterie/server/state/sharding/slot_keys.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/numbers.h"
 
 namespace coterie::shard {
 
 namespace {
+
+bool only_reads_keys(const state::CommandDefinition& command) {
+  using state::Reach;
+  if (command.kind == state::CommandClass::internal)
+    return command.number == state::number::revisions;
+  return command.has(state::flag_readonly) && !command.has(state::trait_of_views) &&
+         !command.has(state::trait_of_feeds) &&
+         (command.reach == Reach::keys || command.reach == Reach::script ||
+          command.reach == Reach::everything || command.reach == Reach::cursor);
+}
+
+bool all_only_read_keys(std::string_view commands) {
+  while (!commands.empty()) {
+    const auto view = state::CommandView::check(commands);
+    const state::CommandDefinition* command =
+        view ? state::command_by_number(view->command()) : nullptr;
+    if (command == nullptr || !only_reads_keys(*command)) return false;
+    commands.remove_prefix(view->size_bytes());
+  }
+  return true;
+}
 
 // `uses`: as Routing::slot_uses, or nullptr.
 void find_slots(Request& request, const state::Scope& scope, const state::PrefixRules* rules,
@@ -53,6 +75,11 @@ void Request::locate(const state::Scope& scope, Routing& routing) {
                arity_fits(*command, view().argc() + command->name_words);
   // The id of a view does not tell whether a replica has applied its opening.
   if (command->has(state::trait_of_views)) stale = false;
+  only_reads = command->number == state::number::exec ? all_only_read_keys(view().arg(1))
+                                                      : !blocking && only_reads_keys(*command);
+  awaits_writes = (!stale || bounds != nullptr) &&
+                  (scope.cursor_slot || command->number == state::number::keys_in_slot ||
+                   command->number == state::number::key_usage);
   has_scripts = !scope.sources.empty() || !scope.digests.empty();
   is_plain = command->reach == state::Reach::keys && !needs_transaction && !blocking && !stale &&
              !awaits_feeds && command->kind != state::CommandClass::internal;
@@ -72,6 +99,25 @@ GroupId Request::group(Routing& routing) const {
   const GroupId owner = routing.owner_of(slot.value_or(0));
   const auto is_there = [&](uint16_t other) { return routing.owner_of(other) == owner; };
   return std::ranges::all_of(other_slots, is_there) ? owner : GroupId();
+}
+
+GroupId Request::group_without_leader(Routing& routing) const {
+  for (const GroupId lost : routing.leaderless()) {
+    const auto is_there = [&](uint16_t own) { return routing.owner_of(own) == lost; };
+    if ((slot && is_there(*slot)) || std::ranges::any_of(other_slots, is_there)) return lost;
+  }
+  return {};
+}
+
+bool Request::reads_without_locks(const Routing& routing) const {
+  return only_reads && !needs_rehearsal && routing.has(Feature::reads_without_locks);
+}
+
+bool Request::knows_scripts(const Routing& routing) {
+  if (!has_scripts || scripts_known) return true;
+  const ScriptSources sources =
+      script_sources(*this, routing.groups.local_state(state::control_group));
+  return scripts_known = sources.new_ones.empty() && !sources.some_unknown;
 }
 
 void Request::list_reads(state::Activity& tracking) const {

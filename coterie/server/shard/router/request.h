@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
 #include "coterie/server/node/messages/gateway.h"
+#include "coterie/server/shard/router/lock_wait.h"
 #include "coterie/server/shard/router/routing.h"
 #include "coterie/server/state/sharding/scope.h"
 
@@ -20,6 +22,9 @@ struct Request {
   bool past_log = false;       // a read that needs no entry
   bool stale = false;
   bool blocking = false;
+  bool only_reads = false;       // keys; also a script or an EXEC that can do nothing else
+  bool order_per_group = false;  // both as in node::Asker
+  std::shared_ptr<const node::ReadBounds> bounds = {};
 
   // What decides where it goes.
   std::optional<uint16_t> slot = {};       // of its first key, or of its cursor
@@ -37,8 +42,10 @@ struct Request {
   std::vector<GroupId> shown = {};  // node::Asker::shown, for a command about all keys
   bool awaits_feeds =
       false;  // it names the stream of a feed, which is to be brought up to date first
-  bool reads_view = false;   // view_route.h
-  bool view_sought = false;  // this node has caught up with the control group for it
+  bool stays_apart = false;    // a run with its neighbours has failed
+  bool awaits_writes = false;  // no lock refuses it, so it needs earlier_writes.h
+  bool reads_view = false;     // view_route.h
+  bool view_sought = false;    // this node has caught up with the control group for it
   bool has_scripts = false;
   bool scripts_known = false;  // the control group has been told of its sources, or asked for them
   bool sends_scripts = false;
@@ -47,6 +54,7 @@ struct Request {
 
   bool wanted = true;  // its client is still there
   bool answered = false;
+  LockWait lock_wait = {};
   CallId read_call = 0;                   // while a group is asked past the log
   std::optional<Reply> early_reply = {};  // of a read, until those before it have theirs
 
@@ -56,6 +64,11 @@ struct Request {
   void locate(const state::Scope& scope, Routing& routing);
   // The one group that can execute it, by the newest map and rules. 0: it needs a transaction.
   GroupId group(Routing& routing) const;
+  // One of those that it names, as the routing has last looked. 0: there is none.
+  GroupId group_without_leader(Routing& routing) const;
+  bool reads_without_locks(const Routing& routing) const;  // it is fit for a ReadRun
+  // Whether the control group has no script to learn of it, nor to be asked for.
+  bool knows_scripts(const Routing& routing);
   // Has its keys tracked before it is sent. That is for the control group, which reports reads only under
   // the tickets of the router's own calls.
   void list_reads(state::Activity& tracking) const;

@@ -74,8 +74,38 @@ void Routing::spread_catalog(Done done) {
 std::string Routing::trouble_with(GroupId group) const {
   if (!group) return "the request has timed out";
   if (!groups.leader(group)) return fmt::format("group {} has no majority", group);
+  const state::ShardMap& map = *groups.map();
+  for (const state::GroupRecord& other : map.groups) {
+    // Without slots, the control group decides only handovers.
+    if (groups.leader(other.id) || (other.slots.empty() && map.moves.empty())) continue;
+    return fmt::format(
+        "keys in group {} are locked or moving, and may be waiting for group {}, which has no "
+        "majority",
+        group, other.id);
+  }
+  const bool moves = std::ranges::any_of(map.moves, [&](const state::SlotMove& move) {
+    return move.from == group || move.to == group;
+  });
   return fmt::format(
-      "keys in group {} are locked or moving, and wait for a group that has no majority", group);
+      "group {} has a leader, but it is overloaded, or the keys have stayed locked by {}. Try "
+      "again",
+      group, moves ? "transactions or a move of slots" : "other transactions");
+}
+
+const std::vector<GroupId>& Routing::leaderless() {
+  if (leaderless_) return *leaderless_;
+  leaderless_.emplace();
+  for (const state::GroupRecord& group : groups.map()->groups) {
+    if (!groups.leader(group.id) && !COTERIE_MUTANT("shard-run-ignores-lost-group"))
+      leaderless_->push_back(group.id);
+  }
+  return *leaderless_;
+}
+
+// A group that has been recovered may have lost the state that a mark names.
+state::ReadMark& Routing::mark_of(GroupId group) {
+  if (std::exchange(marks_version_, groups.map()->version) != groups.map()->version) marks_.clear();
+  return marks_[group];
 }
 
 void Routing::catch_up(Done done) {
@@ -90,6 +120,7 @@ Done Routing::unless_control_is_down(Done done) {
 }
 
 void Routing::observe_outages(Instant now) {
+  leaderless_.reset();
   outages.observe(groups, now);
   std::erase_if(dispensable_, [](const auto& once) { return !*once; });
   if (!outages.is_down(state::control_group)) return;
@@ -138,6 +169,13 @@ Reply not_executed_because_of(const Reply& error_of_group) {
   const std::string_view name =
       text.substr(group, text.find_first_not_of("0123456789", group + 6) - group);
   return not_executed(fmt::format("{} does not answer", name));
+}
+
+Reply too_stale_error(GroupId group, const node::ReadBounds& bounds) {
+  return reply_error(
+      fmt::format("STALE not executed: after {} ms, this node reaches no leader of group {}, and "
+                  "no replica that is recent enough. Ask another node",
+                  bounds.timeout.ms(), group));
 }
 
 }  // namespace coterie::shard

@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@
 #include "coterie/server/shard/room/surveyor.h"
 #include "coterie/server/shard/router/coordinator.h"
 #include "coterie/server/state/keyspace/prefix_rules.h"
+#include "coterie/server/state/read_part.h"
 
 namespace coterie::shard {
 
@@ -52,6 +55,9 @@ class Routing {
   uint64_t prefix_rules_version() const;
   // Also those that have had slots, and may still have entries for feeds, and the control group.
   std::vector<GroupId> founded_groups() const;
+  const std::vector<GroupId>& leaderless();  // it looks once in a turn
+  // The newest that is good for any keys of the group (read_run.h).
+  state::ReadMark& mark_of(GroupId group);
   // Calls `done` when each group with slots has this node's catalog, or cannot be reached.
   void spread_catalog(Done done);
   // Why a request that has last been held up by this group is given up. 0: no group is known.
@@ -85,6 +91,9 @@ class Routing {
 
   std::vector<GroupId> owners_;
   uint64_t owners_version_ = 0;
+  std::optional<std::vector<GroupId>> leaderless_;
+  std::map<GroupId, state::ReadMark> marks_;
+  uint64_t marks_version_ = 0;  // of the map
   Payload usual_header_;
   uint64_t catalog_of_header_ = 0;
   std::vector<Done> catching_up_, catch_up_next_;
@@ -94,5 +103,6 @@ class Routing {
 // Errors for requests that have had no effect.
 Reply not_executed(std::string_view reason);
 Reply not_executed_because_of(const Reply& error_of_group);
+Reply too_stale_error(GroupId group, const node::ReadBounds& bounds);
 
 }  // namespace coterie::shard

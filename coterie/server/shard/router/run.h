@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -28,6 +29,9 @@ class Run {
     std::optional<int64_t> wait_until_ms = {};
     // Instead of requests: these entries are to be brought into the stream of their feed.
     std::optional<state::WaitingEntries> collects = {};
+    bool stale = false;  // these three as in Request
+    std::shared_ptr<const node::ReadBounds> bounds = {};
+    Instant too_stale_at = Instant::never();
   };
   struct Outcome {
     // For the first requests. The lane sends the others again. Empty: `error` holds for all.

@@ -1,0 +1,214 @@
+// See lane.h: the rounds in which single groups execute requests.
+#include <algorithm>
+#include <utility>
+
+#include "coterie/base/mutant.h"
+#include "coterie/server/shard/router/lane.h"
+#include "coterie/server/shard/router/merging.h"
+#include "coterie/server/state/all_commands.h"
+
+namespace coterie::shard {
+
+using state::Refusal;
+
+void Lane::gather_batches() {
+  const Request& first = queue_.front();
+  const auto stands_alone = [](const Request& request) {
+    return request.blocking || request.sends_scripts || !request.shown.empty() ||
+           request.awaits_writes;
+  };
+  size_t count = 0, bytes = 0;
+  for (Request& request : queue_) {
+    const GroupId group = request.group(routing_);
+    bytes += request.bytes.size();
+    if (count > 0) {
+      if (!group || stands_alone(first) || stands_alone(request) || count == round_requests_max ||
+          bytes > round_bytes_max || request.past_log != first.past_log)
+        return;
+      // What the control group executes, such as FUNCTION LOAD, concerns all groups.
+      const bool may_overtake =
+          first.order_per_group && request.order_per_group && !first.control && !request.control;
+      if (group != batches_[0].group && !may_overtake &&
+          !COTERIE_MUTANT("shard-pipeline-overtakes"))
+        return;
+      if (!request.knows_scripts(routing_)) return;
+    }
+    auto batch = std::ranges::find(batches_, group, &Batch::group);
+    if (batch == batches_.end()) batch = batches_.insert(batch, Batch{group});
+    batch->requests.push_back(&request);
+    if (group == state::control_group && routing_.tracking() != nullptr)
+      request.list_reads(*routing_.tracking());
+    reach_ = ++count;
+  }
+}
+
+void Lane::send_through_log(size_t number) {
+  Batch& batch = batches_[number];
+  const Request& first = *batch.requests[0];
+  state::RoutedHeader header{.catalog = catalog_, .deadline_ms = first.deadline_ms};
+  header.surveyed = first.surveyed;
+  if (first.sends_scripts) {
+    header.scripts = script_sources(first, routing_.groups.local_state(state::control_group)).found;
+    header.scripts_complete = true;
+  }
+  PayloadBuilder commands;
+  std::vector<uint64_t> tickets;
+  const bool alone = batch.requests.size() == 1;
+  if (!alone) {
+    tickets.reserve(batch.requests.size());
+    for (const Request* request : batch.requests) {
+      commands.append(request->bytes.view());
+      tickets.push_back(request->ticket);
+    }
+  }
+  const Payload encoded = routing_.encoded(header);
+  const std::string_view args[] = {encoded.view(), alone ? first.bytes.view() : commands.view()};
+  batch.call = routing_.groups.write(
+      batch.group, *state::command_by_number(state::number::routed), args,
+      of_round([this, number](Reply reply) {
+        on_routed(batches_[number], RoutedReply(std::move(reply)));
+      }),
+      alone ? std::span(&first.ticket, 1) : std::span<const uint64_t>(tickets));
+}
+
+void Lane::on_routed(Batch& batch, RoutedReply reply) {
+  batch.call = 0;
+  Request& first = *batch.requests[0];
+  std::optional<state::RoutedOutcome>& outcome = reply.answer;
+  // A failure is about the request as a whole, unless it is a blocking command's.
+  if (reply.failure != Failure::none) {
+    obstacle_ = batch.group;
+    if (reply.failure == Failure::withdrawn && !first.blocking) return;
+    for (Request* request : batch.requests) answer(*request, reply.bytes);
+    return;
+  }
+  if (!outcome && batch.group != state::control_group) {
+    ++routing_.counters.routed;
+    return answer(first, std::move(reply.bytes));
+  }
+  if (!outcome) outcome.emplace().replies.push_back(std::move(reply.bytes));
+  const size_t executed = std::min(outcome->replies.size(), batch.requests.size());
+  routing_.counters.routed += executed;
+  std::vector<std::pair<Request*, Reply>> replies;
+  replies.reserve(executed);
+  for (size_t i = 0; i < executed; ++i)
+    replies.emplace_back(batch.requests[i], std::move(outcome->replies[i]));
+  answer_after_catalog(batch.group == state::control_group ? catalog_ : UINT64_MAX,
+                       std::move(replies));
+  if (executed < batch.requests.size())
+    on_refusal(*batch.requests[executed], batch.group, *outcome);
+}
+
+// A change of users, functions or settings is acknowledged when every group that can be reached has it.
+void Lane::answer_after_catalog(uint64_t catalog_before,
+                                std::vector<std::pair<Request*, Reply>> replies) {
+  if (catalog_before == UINT64_MAX || routing_.coordinator.catalog() <= catalog_before ||
+      COTERIE_MUTANT("shard-catalog-not-spread")) {
+    for (auto& [request, reply] : replies) answer(*request, std::move(reply));
+    return;
+  }
+  routing_.spread_catalog(of_round([this, replies = std::move(replies)](const Reply& /*reply*/) {
+    for (const auto& [request, reply] : replies) answer(*request, reply);
+  }));
+}
+
+void Lane::send_reads(size_t number) {
+  const Batch& batch = batches_[number];
+  // A replica that was made after a view was opened has no copy for it.
+  const bool at_any_replica = std::ranges::none_of(batch.requests, [](const Request* request) {
+    return request->command->has(state::trait_of_views);
+  });
+  std::vector<std::string_view> args;
+  for (size_t i = 0; i < batch.requests.size(); ++i) {
+    Request& request = *batch.requests[i];
+    const state::CommandView view = request.view();
+    view.args(args);
+    request.read_call =
+        routing_.groups.read(batch.group,
+                             {request.command, view.db(), args, view.caller(), request.stale,
+                              catalog_, request.ticket, at_any_replica, request.bounds.get()},
+                             of_round([this, number, i](Reply reply) {
+                               on_read(batches_[number], i, std::move(reply));
+                             }));
+  }
+}
+
+void Lane::on_read(Batch& batch, size_t position, Reply reply) {
+  batch.requests[position]->read_call = 0;
+  if (batch.stopped) return;
+  batch.requests[position]->early_reply = std::move(reply);
+  for (; batch.answered < batch.requests.size(); ++batch.answered) {
+    Request& request = *batch.requests[batch.answered];
+    if (!request.early_reply) return;
+    RoutedReply own(*std::exchange(request.early_reply, std::nullopt));
+    if (!own.answer) {
+      ++routing_.counters.routed;
+      if (is_timeout(own.failure)) obstacle_ = batch.group;
+      answer(request, std::move(own.bytes));
+      continue;
+    }
+    batch.stopped = true;
+    for (Request* later : batch.requests) later->early_reply.reset();
+    return on_refusal(request, batch.group, *own.answer);
+  }
+}
+
+void Lane::on_refusal(Request& request, GroupId group, const state::RoutedOutcome& outcome) {
+  obstacle_ = group;
+  switch (outcome.refusal) {
+    case Refusal::none:
+    case Refusal::unrouted:
+      return;
+    case Refusal::moved:
+      ++routing_.counters.redirected;
+      if (refusals_++ == 0) routing_.catch_up([](const Reply& /*reply*/) {});
+      return;
+    case Refusal::locked:
+      return on_lock(request, outcome.holder);
+    case Refusal::spans:
+      request.needs_transaction = true;
+      return;
+    case Refusal::behind:
+      ++refusals_;
+      return routing_.coordinator.send_catalog(group, of_round([](const Reply& /*reply*/) {}));
+    case Refusal::needs_survey:
+      if (std::exchange(request.surveyed, true)) ++refusals_;
+      return routing_.surveyor.survey(of_round([](const Reply& /*reply*/) {}));
+    case Refusal::needs_script:
+      request.past_log = false;
+      request.sends_scripts = true;
+      return;
+    case Refusal::interrupted:
+      request.bytes = outcome.command;
+      request.deadline_ms = outcome.deadline_ms;
+      request.arrived = routing_.groups.now().monotonic;
+      return;
+  }
+}
+
+// In the log a read waits in line. A stale one must not depend on the log.
+void Lane::on_lock(Request& request, uint64_t holder) {
+  constexpr unsigned tries_max = 20;
+  if (request.stale && request.reads_without_locks(routing_)) {
+    request.needs_transaction = true;
+  } else if (request.lock_wait.meets(holder) && request.lock_wait.tries() <= tries_max) {
+    refusals_ = request.lock_wait.tries();
+  } else {
+    request.past_log = false;
+  }
+}
+
+void Lane::give_up_stale_reads(const Batch& batch) {
+  for (Request* request : batch.requests) {
+    const bool is_open = request->read_call != 0 || request->early_reply;
+    if (request->read_call != 0) {
+      routing_.groups.cancel(std::exchange(request->read_call, 0));
+      --open_;
+    }
+    request->early_reply.reset();
+    if (is_open && !batch.stopped && request->bounds != nullptr)
+      answer(*request, too_stale_error(batch.group, *request->bounds));
+  }
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,79 @@
+// See merging.h.
+#include "coterie/server/shard/router/merging.h"
+
+#include <algorithm>
+
+#include "coterie/server/shard/router/split_read_run.h"
+
+namespace coterie::shard {
+
+namespace {
+
+// A pipeline is rehearsed if it would otherwise need more rounds than that takes. A round of reads needs
+// no entry, and is quicker.
+constexpr size_t shared_requests_max = 256, write_rounds_max = 3, read_rounds_max = 12;
+
+struct Stretch {
+  size_t requests = 0;
+  size_t rounds = 0;  // that they would take without a run
+  bool only_reads = true, only_writes = true;
+};
+
+template <class MayJoin>
+Stretch longest_stretch(std::deque<Request>& queue, Routing& routing, MayJoin may_join) {
+  Stretch stretch;
+  GroupId previous;
+  size_t bytes = 0;
+  for (Request& request : queue) {
+    if (stretch.requests == shared_requests_max ||
+        (bytes += request.bytes.size()) > round_bytes_max || request.stays_apart ||
+        !may_join(request) || request.group_without_leader(routing))
+      break;
+    const GroupId group = request.group(routing);
+    ++stretch.requests;
+    stretch.rounds += !group ? write_rounds_max : group != previous ? 1 : 0;
+    stretch.only_reads &= request.only_reads;
+    stretch.only_writes &= request.command->kind != state::CommandClass::read;
+    previous = group;
+  }
+  return stretch;
+}
+
+size_t reads_for_one_run(std::deque<Request>& queue, Routing& routing) {
+  const Stretch reads = longest_stretch(queue, routing, [&](const Request& request) {
+    return request.command->reach == state::Reach::keys &&
+           request.command->kind != state::CommandClass::internal && !request.awaits_feeds &&
+           request.stale == queue.front().stale && request.reads_without_locks(routing) &&
+           SplitReadRun::can_carry(request, routing);
+  });
+  return reads.rounds > 1 ? reads.requests : 0;
+}
+
+}  // namespace
+
+size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing) {
+  const Request& first = queue.front();
+  if (first.is_seal && routing.has(Feature::names_in_slots)) {
+    size_t seals = 1;
+    while (seals < std::min(queue.size(), shared_requests_max) && queue[seals].is_seal) ++seals;
+    return seals;
+  }
+  const size_t alone = first.group(routing) ? 0 : 1;
+  if (queue.size() == 1 || (alone == 0 && first.order_per_group)) return alone;
+  const bool needs_no_locks = first.reads_without_locks(routing);
+  if (needs_no_locks && first.past_log) return std::max(alone, reads_for_one_run(queue, routing));
+  const bool stages = routing.has(Feature::staged_commits);
+  const Stretch stretch = longest_stretch(queue, routing, [&](Request& request) {
+    return request.is_plain || (stages && request.may_be_staged && !request.needs_rehearsal &&
+                                !request.sends_scripts && request.knows_scripts(routing));
+  });
+  if (needs_no_locks && stretch.only_reads)
+    return std::max(alone, reads_for_one_run(queue, routing));
+  // One commit beats two, but a few reads are better off without locks.
+  const size_t rounds_max = stretch.only_writes && stages && !first.needs_rehearsal ? 1
+                            : first.past_log && alone == 0 ? read_rounds_max
+                                                           : write_rounds_max;
+  return stretch.rounds > rounds_max ? stretch.requests : alone;
+}
+
+}  // namespace coterie::shard

@@ -1,0 +1,19 @@
+// How many requests from the front of a lane go into one run (run.h). Without a run, a pipeline takes a
+// round for each change of its group.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+
+#include "coterie/server/shard/router/request.h"
+
+namespace coterie::shard {
+
+// Of one round. A single request may be larger.
+inline constexpr size_t round_requests_max = 1'024, round_bytes_max = 1u << 20;
+
+// 0: the next round goes to single groups. A request for a group without a leader is never merged.
+// REQUIRES: !queue.empty()
+size_t requests_for_one_run(std::deque<Request>& queue, Routing& routing);
+
+}  // namespace coterie::shard
