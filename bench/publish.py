@@ -25,6 +25,7 @@ PAGES = ("README.md", "docs/performance.md", "docs/concepts/sharding.md")
 BLOCK = re.compile(r"(<!-- generated: (\S+) -->\n).*?(<!-- end -->)", re.DOTALL)
 HEADLINE_ROWS = ("set", "get", "eval", "set-16k")  # the weakest load is added to these
 OTHERS = {"redis-always": "Redis, `appendfsync always`", "redis": "Redis, no files", "redis-wait": "Redis, 2 replicas, `WAIT 2`", "etcd": "etcd, 3 members"}
+SHARDED_RATE = " a second at one node: not sharded, 4 groups on 6 nodes"
 SHARDED_LOADS = ("GET", "SET", "SET, pipelines of 16")
 
 
@@ -107,7 +108,12 @@ def failover_table(killed: Run, frozen: Run) -> str:
 
 
 def sharded_ratio(run: Run, load: str) -> str:
-    return ratio(run["plain"], f"{load} a second at one node: not sharded, 4 groups on 6 nodes")
+    return ratio(run["plain"], load + SHARDED_RATE)
+
+
+def shards_table(run: Run) -> str:
+    loads = [name.removesuffix(SHARDED_RATE) for name in run["plain"] if name.endswith(SHARDED_RATE)]
+    return table(["load", "sharded ÷ unsharded"], [[load, sharded_ratio(run, load)] for load in loads])
 
 
 def sharding_cost(run: Run) -> str:
@@ -139,7 +145,7 @@ def blocks(runs: list[Run]) -> dict[str, list[str]]:
         "throughput": [throughput_table(compared), method(compared)],
         "latency": [latency_table(compared)],
         "failover": [failover_table(killed, frozen), method(killed)],
-        "shards": [table(["load", "sharded ÷ unsharded"], [[load, sharded_ratio(shards, load)] for load in SHARDED_LOADS]), method(shards)],
+        "shards": [shards_table(shards), method(shards)],
         "sharding-cost": [sharding_cost(shards)],
         "published": [f"<!-- runs until {max(run['when'] for run in chosen)} -->"],
     }

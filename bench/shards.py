@@ -6,6 +6,7 @@ import contextlib
 import csv
 import json
 import pathlib
+import socket
 import statistics
 import sys
 
@@ -20,6 +21,17 @@ from tables import print_table
 SMALL, THREE_SMALL, LARGE = "3 nodes, 3 groups", "three such clusters", "9 nodes, 9 groups"
 SHAPES = {"3 nodes, not sharded": (1, 3, 0), SMALL: (1, 3, 3), THREE_SMALL: (3, 3, 3), LARGE: (1, 9, 9)}
 DIRECT_LOADS = {"SET": ("set", 1), "SET, pipelines of 16": ("set", 16), "GET": ("get", 1)}
+# The command, the length of a pipeline, and the order that the client asks for. Each ONCE has a new name, so none is a repetition.
+PLAIN_LOADS = {
+    "GET": ("GET {key}", 1, "STRICT"),
+    "SET": ("SET {key} {value}", 1, "STRICT"),
+    "SET, pipelines of 16": ("SET {key} {value}", 16, "STRICT"),
+    "SET, pipelines of 16, order within groups": ("SET {key} {value}", 16, "GROUP"),
+    "GET, pipelines of 16": ("GET {key}", 16, "STRICT"),
+    "MGET of 10 keys": ("MGET" + " {key}" * 10, 1, "STRICT"),
+    "MGET of the same two keys": ("MGET b c", 1, "STRICT"),
+    "SET under ONCE": ("ONCE {number:1000000000000} 1 SET {key} {value}", 1, "STRICT"),
+}
 Figures = dict[str, float]
 
 
@@ -115,6 +127,26 @@ def memory(keys: int) -> Figures:
     return figures
 
 
+def beside_lost_group(cluster: Cluster, rounds: int, duration: tuple[str, str]) -> list[tuple[float, float]]:
+    """Kills the majority of a group, but not that of the first one, which has the key b."""
+    healthy, *others = cluster[1].shard_list()["groups"]
+    lost = next(group for group in others if len(set(group["members"]) - set(healthy["members"])) >= 2)
+    for number in sorted(set(lost["members"]) - set(healthy["members"]))[:2]:
+        cluster[number].kill()
+    node = cluster[healthy["leader"]]
+    wait_until(lambda: any(group["leader"] is None for group in node.shard_list()["groups"]), "the loss of the group")
+
+    def disturbed() -> float:
+        with contextlib.ExitStack() as stack:
+            for request in (b"MGET a b c d\r\n", b"MSET a x b x c x d x\r\n", b"DBSIZE\r\n") * 10:
+                stack.enter_context(socket.create_connection(("127.0.0.1", node.resp_port))).sendall(request)
+            return bench(node, "GET b", *duration)["per_s"]
+
+    # Requests outlast their connections, so the quiet rounds come first.
+    quiet = [bench(node, "GET b", *duration)["per_s"] for _ in range(rounds)]
+    return [(rate, disturbed()) for rate in quiet]
+
+
 def plain_clients(arguments: argparse.Namespace) -> dict[str, Figures]:
     """Each pair in the same round. With four groups, the tag b is in the first and c in the second."""
     duration = ("--duration", f"{arguments.seconds * 1000:.0f}ms")
@@ -125,14 +157,19 @@ def plain_clients(arguments: argparse.Namespace) -> dict[str, Figures]:
         leaders = [group["leader"] for group in sharded[1].shard_list()["groups"][:2]]
         places = {"the leader of the first group": leaders[0], "the leader of the second": leaders[1],
                   "another node": min(set(range(1, 7)) - set(leaders))}
-        for _ in range(arguments.rounds):
+        for cluster in whole, sharded:
+            bench(cluster.leader(), "SET {key} {value}", "--distribution", "sequential", "--requests", 100_000, "--pipeline", 16)
+            cluster.leader().client().mset({"b": "x", "c": "x"})
+        for seed in range(1, arguments.rounds + 1):
             for place, number in places.items():
                 within, across = (bench(sharded[number], f"MULTI; INCR {{{{b}}{{key}}; INCR {{{{{tag}}}{{key}}; EXEC", "--clients", 1, *duration)["p50_ms"]
                                   for tag in "bc")
                 pairs.setdefault(f"ms of a transaction at {place}: in the first group, in both", []).append((within, across))
-            for name, command, pipeline in (("SET", "SET {key} {value}", 1), ("SET, pipelines of 16", "SET {key} {value}", 16), ("GET", "GET {key}", 1)):
-                rates = [bench(node, command, "--pipeline", pipeline, *duration)["per_s"] for node in (whole.leader(), sharded[1])]
+            for name, (command, pipeline, order) in PLAIN_LOADS.items():
+                sharded[1].client().execute_command("COTERIE", "SETLIMITS", "default", "ORDER", order)
+                rates = [bench(node, command, "--pipeline", pipeline, "--seed", seed, *duration)["per_s"] for node in (whole.leader(), sharded[1])]
                 pairs.setdefault(f"{name} a second at one node: not sharded, 4 groups on 6 nodes", []).append((rates[0], rates[1]))
+        pairs["GET a second in a healthy group: alone, while clients ask for a lost group"] = beside_lost_group(sharded, arguments.rounds, duration)
     return {name: {"first": statistics.median(a for a, _ in both), "second": statistics.median(b for _, b in both),
                    "ratio": statistics.median(b / a for a, b in both)} for name, both in pairs.items()}
 
