@@ -102,6 +102,7 @@ shard_bug(recovered-catalog-stays-behind AfterALoss.TheGroupsTakeTheCatalogOfARe
 shard_bug(recovery-without-repair AfterALoss.ACopyThatMissedHandoversDropsAndClaimsSlots)
 shard_bug(repair-believes-the-map AfterALoss.ASlotStaysWithTheOnlyCopyOfItsKeys)
 shard_bug(restart-waits-for-control ControlVoters.ANodeIsReadyWithoutTheirMajorityEvenAfterARestart)
+shard_bug(skipped-steps-return AfterALoss.NoResolverRepeatsTheSkippedStepsOfATransaction)
 shard_bug(wait-asks-only-control ShardedWait.CountsTheCopiesOfTheWeakestGroupAndSyncsThem)
 
 # Backups and imports

@@ -101,10 +101,11 @@ class AfterALoss : public ::testing::Test {
     return node::testing::files_of(disk);
   }
   // Node 1 goes on from these copies. Node 3 has given its replicas up, and node 2 still runs its own.
+  // `skipped`: an entry of group 2.
   void go_on_from(std::map<uint64_t, Files> copies, Index skipped = {}) {
     std::map<uint64_t, Files> given_up;
     for (auto& [group, files] : copies) {
-      files = recovered(group, files, skipped);
+      files = recovered(group, files, group == 2 ? skipped : Index());
       given_up[group] = copy_of(group, 3);
       std::erase_if(given_up[group], [](const auto& one) { return one.first.ends_with("state"); });
     }
@@ -244,6 +245,18 @@ TEST_F(AfterALoss, ASkippedEntryLeavesTheOtherWritesOfItsGroup) {
   pass(seconds(1));
   ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}}, index));
   EXPECT_EQ(run({"mget", "{b}poison", "{b}later"}), "*2\r\n$-1\r\n$1\r\nx\r\n");
+}
+
+TEST_F(AfterALoss, NoResolverRepeatsTheSkippedStepsOfATransaction) {
+  // Both votes stand in the logs, and the entry that applies the steps is the last one of group 2.
+  cluster->simulation.poke(NodeId(1), [this] {
+    cluster->at(1).write(9, {"mset", "{a}poison", "x", "{b}poison", "x"}, [](const auto&) {});
+  });
+  const state::State& own = *groups().local_state(GroupId(2));
+  const uint64_t keys = own.keys();
+  ASSERT_TRUE(cluster->until([&] { return own.keys() > keys; }));
+  ASSERT_NO_FATAL_FAILURE(go_on_from({{2, copy_of(2)}, {3, copy_of(3)}}, own.applied()));
+  EXPECT_EQ(run({"mget", "{a}poison", "{b}poison"}), "*2\r\n$1\r\nx\r\n$-1\r\n");
 }
 
 TEST_F(AfterALoss, ANeedlessRecoveryStopsOnlyItsOwnNode) {

@@ -5,11 +5,50 @@
 
 #include <fmt/format.h>
 
+#include "coterie/base/mutant.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/execution/command.h"
 #include "coterie/server/state/format/batch.h"
+#include "coterie/server/state/sharding/staging.h"
 
 namespace coterie::node {
+
+namespace {
+
+// A request for a data group holds the commands of a client, and the operator needs their names.
+void count_skipped(const state::CommandView& request, std::map<std::string, uint64_t>& counts) {
+  const uint16_t number = request.command();
+  const bool wraps = number == state::number::routed || number == state::number::staging;
+  std::string_view rest = wraps && request.argc() == 2 ? request.arg(1) : std::string_view();
+  if (!state::CommandView::check(rest)) ++counts[command_name(number)];
+  while (const auto inner = state::CommandView::check(rest)) {
+    ++counts[command_name(inner->command())];
+    rest.remove_prefix(inner->size_bytes());
+  }
+}
+
+// A decided transaction must end here without its steps, or a resolver would send them again.
+void encode_substitute(const state::CommandView& request, PayloadBuilder& commands) {
+  Payload ending;
+  std::optional<state::Operation> operation = state::operation_of(request);
+  if (auto* finish = operation ? std::get_if<state::Finish>(&*operation) : nullptr) {
+    finish->part.steps.clear();
+    ending = state::encode(*operation);
+  }
+  std::optional<state::StagingOperation> staging = state::staging_operation_of(request);
+  if (auto* settle = staging ? std::get_if<state::Settle>(&*staging) : nullptr) {
+    for (state::Verdict& verdict : settle->verdicts) verdict.commits = false;
+    ending = state::encode(*staging);
+  }
+  if (ending.empty() || COTERIE_MUTANT("shard-skipped-steps-return")) {
+    state::encode_command(commands, state::number::revisions, 0, {});
+    return;
+  }
+  const std::string_view argument = ending.view();
+  state::encode_command(commands, request.command(), 0, {&argument, 1});
+}
+
+}  // namespace
 
 std::string command_name(uint16_t number) {
   if (number == state::number::exec) return "EXEC";
@@ -35,8 +74,8 @@ Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index) {
     if (!block.header().session) return body.append(block.bytes());
     PayloadBuilder commands;
     block.each([&](uint64_t, const state::CommandView& request) {
-      ++skipped.requests[command_name(request.command())];
-      state::encode_command(commands, state::number::revisions, 0, {});
+      count_skipped(request, skipped.requests);
+      encode_substitute(request, commands);
     });
     state::encode_block_header(body, block.header(), commands.size());
     body.append(commands.view());

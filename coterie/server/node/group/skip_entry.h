@@ -20,7 +20,7 @@ struct SkippedEntry {
       requests;  // how many were taken out, by the name of their command
 };
 
-// Each request is replaced by one that does nothing, so that the numbers of its session have no gap
+// Each request is replaced by one that changes no key, so that the numbers of its session have no gap
 // and later requests are applied. Fault::invalid: `log` has no such entry with requests.
 Result<SkippedEntry> skip_entry(std::span<const Entry> log, Index index);
 
