@@ -105,6 +105,17 @@ shard_bug(restart-waits-for-control ControlVoters.ANodeIsReadyWithoutTheirMajori
 shard_bug(skipped-steps-return AfterALoss.NoResolverRepeatsTheSkippedStepsOfATransaction)
 shard_bug(wait-asks-only-control ShardedWait.CountsTheCopiesOfTheWeakestGroupAndSyncsThem)
 
+# Prefix rules and load
+shard_bug(balance-follows-noise Rebalance.ASecondRunMovesNothing)
+shard_bug(load-of-one-node PrefixRule.TheLoadOfAllNodesCountsForItsSlot)
+shard_bug(missed-rules-not-spread AfterALoss.AGroupThatHasMissedAPrefixRuleCatchesUp)
+shard_bug(prefix-rules-stay-behind PrefixRule.ThatIsOlderThanTheShardsHoldsInEveryLaterGroup)
+shard_bug(rehash-leaves-keys RuleSteps.AreBoundedAndCanTurnBackAtAnyPoint)
+shard_bug(rehash-without-lock PrefixRule.LosesNoWriteWhileItComesAndGoes)
+shard_bug(scan-misses-rehash PrefixRule.AScanMissesNoKey)
+shard_bug(snapshot-without-prefixes RuleSteps.ASnapshotKeepsARuleThatIsHalfDone)
+shard_bug(watch-misses-rehash PrefixRule.WaitersWatchesAndOnceFollowTheirKeys)
+
 # Backups and imports
 shard_bug(backup-misses-new-group ShardedChain.EachGroupIsRestoredOnOneNode)
 shard_bug(import-loses-expired-keys ShardedImport.StepsSeeExpiredKeysAlsoAfterTheirSlotsHaveMoved)

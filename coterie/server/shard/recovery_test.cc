@@ -144,6 +144,19 @@ class AfterALoss : public ::testing::Test {
   uint64_t recoveries_ = 0;
 };
 
+TEST_F(AfterALoss, AGroupThatHasMissedAPrefixRuleCatchesUp) {
+  std::vector<std::string> exists{"exists"};
+  for (int i = 0; i < 10; ++i) run({"set", exists.emplace_back(fmt::format("a{}", i)), "x"});
+  pass(seconds(1));
+  const Files control = copy_of(1), source = copy_of(2);
+  cluster->change({.kind = Change::add_prefix, .tag = "a"});
+  ASSERT_TRUE(cluster->settles());
+  go_on_from({{2, source}});
+  EXPECT_EQ(run({"dbsize"}), ":15\r\n");  // its old copies of the keys are gone
+  go_on_from({{1, control}});
+  EXPECT_EQ(run(exists), ":10\r\n");
+}
+
 TEST_F(AfterALoss, ADataGroupGoesOnFromOneCopyWithHigherTokens) {
   const Files copy = copy_of(2);
   for (int i = 0; i < 3; ++i) {  // node 2 sees terms that the copy lacks

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "coterie/base/random.h"
+#include "coterie/server/state/testing/log_driver.h"
 
 namespace coterie::shard {
 namespace {
@@ -52,7 +53,8 @@ class RuleSteps : public ::testing::Test {
     return !HasFailure();
   }
 
-  state::StateData data;
+  state::LogDriver log;
+  state::StateData& data = const_cast<state::StateData&>(log.state.data());
   state::ShardMap map;
   std::vector<GroupId> owners;
   std::map<std::string, uint16_t> slots;
@@ -92,6 +94,16 @@ TEST_F(RuleSteps, KeysOfACrowdedSlotStillExpire) {
   step(1'000);
   EXPECT_EQ(data.keyspace.remove_expired(keys, UINT64_MAX), uint64_t{keys});
   EXPECT_EQ(data.keyspace.records(0), 0u);
+}
+
+TEST_F(RuleSteps, ASnapshotKeepsARuleThatIsHalfDone) {
+  log.run(log.open(1), {"set", "first", "1"});
+  for (int i = 0; i < 50; ++i) put("q:" + std::to_string(i));
+  want("add", "q:");
+  step(20);
+  Random random(1);
+  EXPECT_EQ(state::load(state::snapshot_of(log.state, random), random)->digest(),
+            log.state.digest());
 }
 
 TEST_F(RuleSteps, OverlappingRulesAndTooManyAreRefused) {

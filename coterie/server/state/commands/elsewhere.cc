@@ -60,13 +60,31 @@ std::span<const CommandDefinition> commands_about_node() {
     return CommandDefinition{.name = name, .feature_level = level};
   };
   constexpr uint16_t later = first_level_of(Feature::eventual);
-  static const CommandDefinition all[] = {
-      named("acl"),       named("asking"),  named("bgrewriteaof"),    named("bgsave"),
-      named("cluster"),   named("debug"),   named("failover"),        named("lastsave"),
-      named("latency"),   named("memory"),  named("module"),          named("monitor"),
-      named("replicaof"), named("save"),    named("sentinel"),        named("shutdown"),
-      named("slaveof"),   named("slowlog"), named("ssubscribe"),      named("sunsubscribe"),
-      named("wait"),      named("waitaof"), named("eventual", later), named("waiteventual", later)};
+  static const CommandDefinition all[] = {named("acl"),
+                                          named("asking"),
+                                          named("bgrewriteaof"),
+                                          named("bgsave"),
+                                          named("cluster"),
+                                          named("debug"),
+                                          named("failover"),
+                                          named("lastsave"),
+                                          named("latency"),
+                                          named("memory"),
+                                          named("module"),
+                                          named("monitor"),
+                                          named("replicaof"),
+                                          named("save"),
+                                          named("sentinel"),
+                                          named("shutdown"),
+                                          named("slaveof"),
+                                          named("slowlog"),
+                                          named("ssubscribe"),
+                                          named("sunsubscribe"),
+                                          named("wait"),
+                                          named("waitaof"),
+                                          named("eventual", later),
+                                          named("waiteventual", later),
+                                          named("hotkeys", first_level_of(Feature::slot_loads))};
   return all;
 }
 

@@ -25,10 +25,10 @@ struct ShardChangeSyntax {
   size_t numbers;
 };
 constexpr ShardChangeSyntax shard_change_syntax[] = {
-    {"add", "COPIES", 1},      {"remove", "GROUP", 1},    {"move", "GROUP FIRST LAST", 3},
-    {"move-used", "GROUP", 1}, {"rebalance", "BYTES", 1}, {"copies", "GROUP COPIES", 2},
-    {"pin", "GROUP TAG", 2},   {"unpin", "TAG", 1},       {"replace-after", "SECONDS", 1},
-    {"zone", "GROUP", 1}};
+    {"add", "COPIES", 1},      {"remove", "GROUP", 1},      {"move", "GROUP FIRST LAST", 3},
+    {"move-used", "GROUP", 1}, {"rebalance", "BYTES", 1},   {"copies", "GROUP COPIES", 2},
+    {"pin", "GROUP TAG", 2},   {"unpin", "TAG", 1},         {"replace-after", "SECONDS", 1},
+    {"zone", "GROUP", 1},      {"add-prefix", "PREFIX", 1}, {"drop-prefix", "PREFIX", 1}};
 
 bool destroys_data(const PlannedFault& fault) {
   return fault.kind >= FaultKind::wipe && fault.kind <= FaultKind::misdirect;
@@ -96,6 +96,22 @@ PlannedShardChange draw_shard_change(Random& random, const Plan& plan, uint32_t 
   return {{}, Kind::replace_after, {1}};
 }
 
+// In half of the runs, every third change concerns one of two prefix rules. The first change only shards.
+void draw_prefix_rules(Plan& plan) {
+  using Kind = PlannedShardChange::Kind;
+  Random random(mix_seed(plan.seed, 90));
+  if (random.chance(0.5)) return;
+  const uint32_t first_prefix = has_generated_clients(plan) ? 2 : 0;
+  bool is_wanted[2] = {};
+  for (size_t i = 1; i < plan.shard_changes.size(); ++i) {
+    if (random.below(3) != 0) continue;
+    const auto which = static_cast<uint32_t>(random.below(2));
+    is_wanted[which] = !is_wanted[which];
+    plan.shard_changes[i].kind = is_wanted[which] ? Kind::add_prefix : Kind::drop_prefix;
+    plan.shard_changes[i].numbers = {first_prefix + which};
+  }
+}
+
 }  // namespace
 
 std::string_view shard_client_name(ShardClientKind kind) {
@@ -111,6 +127,12 @@ std::optional<ShardClientKind> shard_client_of(std::string_view name) {
 std::string all_shard_clients() { return fmt::format("{}", fmt::join(shard_client_names, ", ")); }
 
 std::string shared_tag(uint64_t number) { return fmt::format("t{}", number % shared_tags); }
+
+std::string used_prefix(uint64_t number) {
+  // Lists and locks; then the strings, sets, streams and hashes of generated commands.
+  const std::string prefixes[] = {shared_tag(tag_without_braces), "l", "s", "h"};
+  return prefixes[number % std::size(prefixes)];
+}
 
 std::string describe(const PlannedShardChange& change) {
   const ShardChangeSyntax& syntax = shard_change_syntax[static_cast<size_t>(change.kind)];
@@ -178,6 +200,7 @@ void draw_shards(Plan& plan, const PlanOptions& options) {
     plan.shard_changes.push_back(draw_shard_change(random, plan, copies_least));
     plan.shard_changes.back().at = at;
   }
+  draw_prefix_rules(plan);
 }
 
 }  // namespace coterie::trial

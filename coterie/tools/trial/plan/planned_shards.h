@@ -48,6 +48,11 @@ std::string all_shard_clients();  // their names, with commas
 inline constexpr uint64_t shared_tags = 6;
 std::string shared_tag(uint64_t number);  // modulo shared_tags
 
+// This one is written without braces, so its keys share a slot only under a prefix rule.
+inline constexpr uint64_t tag_without_braces = 1;
+// One of the prefixes that the keys of clients have, modulo their number.
+std::string used_prefix(uint64_t number);
+
 // All nodes but the first are in this zone.
 inline constexpr std::string_view near_zone = "near";
 
@@ -65,6 +70,8 @@ struct PlannedShardChange {
     unpin,          // tag
     replace_after,  // seconds
     zone,           // group: it is kept in near_zone
+    add_prefix,     // prefix
+    drop_prefix,    // prefix
   };
   Duration at;  // since the clients began
   Kind kind = Kind::add;

@@ -69,6 +69,10 @@ Talk::Words ShardOperator::words_for(const PlannedShardChange& change,
       return {"PIN", shared_tag(numbers[1]), group};
     case Kind::unpin:
       return {"UNPIN", shared_tag(numbers[0])};
+    case Kind::add_prefix:
+      return {"PREFIX", "ADD", used_prefix(numbers[0])};
+    case Kind::drop_prefix:
+      return {"PREFIX", "DROP", used_prefix(numbers[0])};
     case Kind::zone:
       return {"SET", group, "ZONES", std::string(near_zone)};
     case Kind::replace_after:

@@ -160,6 +160,7 @@ std::string Talk::describe() const {
 std::string Talk::unique() { return fmt::format("{}-{}-{}", number_, conversation_, ++values_); }
 
 std::string tagged(uint64_t tag, std::string_view name) {
+  if (tag % shared_tags == tag_without_braces) return fmt::format("{}:{}", shared_tag(tag), name);
   return fmt::format("{{{}}}{}", shared_tag(tag), name);
 }
 

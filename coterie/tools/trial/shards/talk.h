@@ -99,7 +99,7 @@ class Talk final : public Runner {
   std::string last_asked_;
 };
 
-// "{t3}name": a key under one of the shared tags.
+// "{t3}name": a key under one of the shared tags. With tag_without_braces it is "t1:name".
 std::string tagged(uint64_t tag, std::string_view name);
 // `command` followed by the keys "{t0}name" to "{t<count - 1>}name".
 Talk::Words on_tagged(std::string command, uint64_t count, std::string_view name);
