@@ -35,11 +35,12 @@ void ignore_reply(const Reply& /*reply*/) {}
 
 }  // namespace
 
-CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done) {
+CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
+                      uint64_t ticket) {
   const Payload bytes = state::encode(operation);
   const std::string_view argument = bytes.view();
   return groups.write(group, *state::command_by_number(state::number::shard_operation),
-                      {&argument, 1}, std::move(done));
+                      {&argument, 1}, std::move(done), {&ticket, 1});
 }
 
 CallId catch_up_with(Groups& groups, GroupId group, Done done) {
@@ -221,9 +222,12 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
   others_ = commit.others;
   may_be_committed_ = true;
   asked_ = {home_};
-  send_operation(groups_, home_, commit, [this, alive = alive_](const Reply& reply) {
-    if (*alive) on_decision(GroupReply<state::Decision>(reply));
-  });
+  send_operation(
+      groups_, home_, commit,
+      [this, alive = alive_](const Reply& reply) {
+        if (*alive) on_decision(GroupReply<state::Decision>(reply));
+      },
+      ticket_);
 }
 
 void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
@@ -244,9 +248,12 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
     settlements.finish(id_, home_, std::move(others_), has_waited_ || locks_slots_);
     return end_commit(Fate::committed, {});
   }
-  settlements.finish(id_, home_, std::move(others_), true, [this, alive = alive_] {
-    if (*alive) end_commit(Fate::committed, {});
-  });
+  settlements.finish(
+      id_, home_, std::move(others_), true,
+      [this, alive = alive_] {
+        if (*alive) end_commit(Fate::committed, {});
+      },
+      ticket_);
 }
 
 void Attempt::end_commit(Fate fate, Reply error) {

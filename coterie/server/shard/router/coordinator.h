@@ -20,7 +20,9 @@
 
 namespace coterie::shard {
 
-CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done);
+// `ticket`: as in GroupRead.
+CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
+                      uint64_t ticket = 0);
 
 // A read that tells nothing, except that the group has a majority. If it is the control group, this node's
 // replica has then applied all that was committed before the call.
@@ -113,6 +115,8 @@ class Attempt {
   // Has commit() call `done` as soon as the home has decided, if locks hide all that the other groups have
   // yet to apply. Readers must then know of earlier_writes.h, as all do from feature level 13 on.
   void answer_early() { answers_early_ = true; }
+  // Tracking then knows whose changes these are, as NOLOOP needs it.
+  void commit_for(uint64_t ticket) { ticket_ = ticket; }
 
   const state::TransactionId& id() const { return id_; }
   bool holds_locks_in(GroupId group) const { return locks_in(group) > 0; }
@@ -147,6 +151,7 @@ class Attempt {
   Revision revision_;
   uint64_t feed_clock_ = 0;
   Payload feed_rules_;  // of the group whose slots are locked, for the one that adopts them
+  uint64_t ticket_ = 0;
   bool may_be_committed_ = false;
   bool answers_early_ = false, locks_slots_ = false, has_waited_ = false;
   std::vector<state::Part> others_;

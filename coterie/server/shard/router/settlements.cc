@@ -42,7 +42,8 @@ void Settlements::settle(const state::Verdict& verdict, std::vector<GroupId> par
 }
 
 void Settlements::finish(const state::TransactionId& id, GroupId home,
-                         std::vector<state::Part> others, bool is_urgent, Applied applied) {
+                         std::vector<state::Part> others, bool is_urgent, Applied applied,
+                         uint64_t ticket) {
   const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
   size_t writers = 0;
   for (state::Part& part : others) {
@@ -50,7 +51,7 @@ void Settlements::finish(const state::TransactionId& id, GroupId home,
     Pending& pending = pending_for(part.group, due);
     pending.finishes.push_back({id, std::move(part)});
   }
-  if (writers > 0) open_[id.number] = {{home}, writers, std::move(applied)};
+  if (writers > 0) open_[id.number] = {{home}, writers, std::move(applied), ticket};
   if (COTERIE_MUTANT("shard-forgets-too-early"))
     pending_for(home, due).settle.forgets.push_back(id);
 }
@@ -69,7 +70,9 @@ void Settlements::send(GroupId group) {
     Done done = [this, id = part.id, writes = !part.part.steps.empty()](const Reply& reply) {
       if (writes) on_applied(id, reply, groups_.now().monotonic);
     };
-    send_operation(groups_, group, std::move(part), std::move(done));
+    const auto open = open_.find(part.id.number);
+    send_operation(groups_, group, std::move(part), std::move(done),
+                   open != open_.end() ? open->second.ticket : 0);
   }
   state::Settle& batch = entry.mapped().settle;
   if (!batch.verdicts.empty()) {

@@ -30,7 +30,7 @@ class Settlements {
               Applied applied = {});
   // For a transaction that its home has committed. REQUIRES: with a callback, some part has steps
   void finish(const state::TransactionId& id, GroupId home, std::vector<state::Part> others,
-              bool is_urgent, Applied applied = {});
+              bool is_urgent, Applied applied = {}, uint64_t ticket = 0);
 
   // Sends all that is pending for the group. flush() does so only if that releases locks.
   void send(GroupId group);
@@ -49,6 +49,7 @@ class Settlements {
     std::vector<GroupId> keepers;  // of its record; empty once a group has not been reached
     size_t missing = 0;
     Applied applied;
+    uint64_t ticket = 0;  // as in GroupRead
   };
 
   Pending& pending_for(GroupId group, Instant due);
