@@ -75,6 +75,7 @@ void ConnectionCheck::sent(const Words& words) {
   if (words[0] == "EXEC" && transaction_) {
     request.name = transaction_->name;
     request.any_reply = transaction_->any_reply;
+    request.may_write = transaction_->may_write;
     request.encoded = exec_request(db_, transaction_->encoded).text();
     request.any_reply_across_groups = transaction_->any_reply_across_groups;
   } else if (command != nullptr && is_data_command(*command) &&
@@ -86,6 +87,7 @@ void ConnectionCheck::sent(const Words& words) {
     state::encode_command(encoded, command->number, db_, args);
     Request& whole = transaction_ ? *transaction_ : request;
     whole.encoded += encoded.view();
+    whole.may_write |= !command->has(state::flag_readonly);
     whole.any_reply_across_groups |= has_free_reply_across_groups(words);
     if (transaction_) {
       transaction_->name += name;
@@ -102,6 +104,7 @@ void ConnectionCheck::sent(const Words& words) {
     }
   }
   request.command.db = db_;
+  if (!request.name.empty() && !request.may_write) request.moments = oracle_.begin_moments();
   requests_.push_back(std::move(request));
   follow_request(words);
 }
@@ -223,7 +226,7 @@ void ConnectionCheck::answered(const resp::Value& value) {
                               resp::describe(value),
                               other.empty() ? "" : "; one server answers " + other));
     }
-    last_ = span->earliest;
+    if (!order_per_group_) last_ = span->earliest;
     if (request.words[0] == "EXEC" && !value.is_null()) look_at_watched(request, span->earliest);
     // A command need not look at its later keys.
     const bool all_keys = request.words[0] == "MGET" || request.words[0] == "EXISTS";
@@ -267,6 +270,19 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain(const Request& req
 std::optional<ConnectionCheck::Span> ConnectionCheck::explain_with_shards(
     const Request& request, const resp::Value& value) {
   const Position after = std::max(request.sent_at, last_);
+  const std::optional<Span> logged = explain_by_logs(request, value);
+  if (request.moments == nullptr || (logged && logged->earliest == after)) return logged;
+  if (request.words[0] == "EXEC" && value.is_null() && !watched_.empty())
+    return Span{after, latest()};
+  const std::optional<Position> read =
+      explain_read(*request.moments, Payload::copy_of(request.encoded),
+                   request.any_reply_across_groups ? nullptr : &value, protocol_, after);
+  return read && (!logged || *read < logged->earliest) ? Span{*read, latest()} : logged;
+}
+
+std::optional<ConnectionCheck::Span> ConnectionCheck::explain_by_logs(const Request& request,
+                                                                      const resp::Value& value) {
+  const Position after = std::max(request.sent_at, last_);
   // A coordinator refuses what a group has no room for, and commits nothing.
   if (value.is_error() && value.text.starts_with("OOM")) return Span{after, latest()};
   // A seal leaves no command in any log. Its workload judges it.
@@ -284,6 +300,8 @@ std::optional<ConnectionCheck::Span> ConnectionCheck::explain_with_shards(
 
 void ConnectionCheck::follow_reply(const Request& request, const resp::Value& value) {
   const Words& words = request.words;
+  if (words.size() == 3 && words[0] == "COTERIE" && words[1] == "ORDER" && !value.is_error())
+    order_per_group_ = words[2] == "GROUP";
   if (words[0] == "HELLO" && !value.is_error())
     protocol_ = words[1] == "3" ? resp::Protocol::resp3 : resp::Protocol::resp2;
   // A node that has just started may refuse to track, and then serve the reads behind that request.

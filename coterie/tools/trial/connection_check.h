@@ -7,7 +7,8 @@
 // - a subscriber receives the messages that its node applies: all, once, and in the order of the log;
 // - a tracking client is told when a key that it has read changes.
 //
-// In a sharded cluster a reply may also be that of a transaction across groups (checks/transactions.h).
+// In a sharded cluster a reply may also be that of a transaction across groups (checks/transactions.h),
+// or of a read across groups (checks/moments.h).
 // Keyspace events and invalidations then come from other nodes at any time, and are not checked.
 #pragma once
 
@@ -51,6 +52,8 @@ class ConnectionCheck final : public Wiretap {
     bool cached = false;
     std::string encoded = {};  // batch.h; while a transaction is queued, its commands
     bool any_reply_across_groups = false;
+    bool may_write = false;
+    std::shared_ptr<const Moments> moments = {};  // unless it may write
   };
   struct Span {
     Position earliest = 0, latest = 0;
@@ -64,6 +67,7 @@ class ConnectionCheck final : public Wiretap {
   void follow_reply(const Request& request, const resp::Value& value);
   std::optional<Span> explain(const Request& request, const resp::Value& value) const;
   std::optional<Span> explain_with_shards(const Request& request, const resp::Value& value);
+  std::optional<Span> explain_by_logs(const Request& request, const resp::Value& value);
   Position latest() const;  // at which what has arrived can have taken effect
   void look_at_watched(const Request& request, Position executed);
   void look_at_backlog();
@@ -85,6 +89,7 @@ class ConnectionCheck final : public Wiretap {
   size_t subscriptions_changing_ = 0;
   // As of the last reply.
   resp::Protocol protocol_ = resp::Protocol::resp2;
+  bool order_per_group_ = false;
   Position last_ = 0;  // where the last request took effect, at the earliest
   Index applied_;      // at the node, when it sent the bytes that are being read
   Index settled_;      // likewise when it sent an earlier reply: all that it had to tell has come

@@ -137,6 +137,7 @@ void Oracle::finish() {
 }
 
 void Oracle::apply(const Entry& entry) {
+  frozen_ = nullptr;
   name_requests(entry);
   shared_.position_ += 2;
   request_begun_ = shared_.position_ - 1;
@@ -145,6 +146,7 @@ void Oracle::apply(const Entry& entry) {
   ends_.push_back(shared_.position_);
   digests_.push_back(judged_.state().digest());
   execute_reads();
+  note_moment();
   if (!judged_.broken()) continue_snapshot();
   if (judged_.broken()) fail(*judged_.broken());
 }
@@ -280,6 +282,34 @@ void Oracle::execute_reads() {
   for (const std::weak_ptr<Read>& read : shared_.reads_) execute(*read.lock());
 }
 
+std::shared_ptr<const Moment> Oracle::present_moment() {
+  Moment moment{shared_.position_, {}};
+  for (Oracle* oracle : shared_.oracles_) {
+    if (oracle->frozen_ == nullptr) {
+      const auto copy = std::make_shared<state::StateData>(oracle->state().data());
+      copy->activity = nullptr;
+      copy->view_copies = nullptr;
+      oracle->frozen_ = copy;
+    }
+    moment.groups.push_back(oracle->frozen_);
+  }
+  return std::make_shared<const Moment>(std::move(moment));
+}
+
+std::shared_ptr<const Moments> Oracle::begin_moments() {
+  auto held = std::make_shared<Moments>();
+  if (is_sharded()) held->push_back(present_moment());
+  shared_.moments_.push_back(held);
+  return held;
+}
+
+void Oracle::note_moment() {
+  std::erase_if(shared_.moments_, [](const auto& moments) { return moments.expired(); });
+  if (shared_.moments_.empty() || !is_sharded()) return;
+  const std::shared_ptr<const Moment> moment = present_moment();
+  for (const auto& moments : shared_.moments_) moments.lock()->push_back(moment);
+}
+
 bool Oracle::can_answer(const Read& read) const {
   const auto& shard = state().data().shard;
   if (shard == nullptr) return this == shared_.oracles_[0];
@@ -287,7 +317,7 @@ bool Oracle::can_answer(const Read& read) const {
     const state::KeyPlace place(key);
     const state::Keyspace& keys = state().data().keyspace;
     return shard->owned[keys.slot_of(place)] &&
-           shard->locks.holder_of(state::lock_of_key(keys, place)) == nullptr;
+           shard->locks.writer_of(state::lock_of_key(keys, place)) == nullptr;
   };
   const std::vector<std::string_view> words(read.words.begin(), read.words.end());
   const state::CommandDefinition& command = *state::command_table().find(words);

@@ -21,6 +21,7 @@
 #include "coterie/server/raft/raft.h"
 #include "coterie/server/state/snapshot/snapshot.h"
 #include "coterie/tools/trial/checks/judged_state.h"
+#include "coterie/tools/trial/checks/moments.h"
 #include "coterie/tools/trial/checks/transactions.h"
 
 namespace coterie::trial {
@@ -64,6 +65,7 @@ class Oracle {
     std::map<workload::model::Key, std::vector<Position>> changes_;
     std::string last_changed_;
     std::vector<std::weak_ptr<Read>> reads_;
+    std::vector<std::weak_ptr<Moments>> moments_;
     std::map<state::TransactionId, LoggedTransaction> undecided_;
     std::vector<std::weak_ptr<TransactionReplay>> replays_;
     std::vector<TransactionFollower> followers_;
@@ -100,6 +102,8 @@ class Oracle {
   Position position() const { return shared_.position_; }
   Position end_of(Index index) const;
   std::shared_ptr<const Read> begin_read(Read read);
+  // The present moment, and every later one for as long as somebody holds the result.
+  std::shared_ptr<const Moments> begin_moments();
   // Names a request, to find it in the log. A transaction is named by its commands in a row.
   static std::string request_name(const state::CommandDefinition& command, uint8_t db,
                                   std::span<const std::string_view> args);
@@ -145,6 +149,8 @@ class Oracle {
   bool can_answer(const Read& read) const;
   void execute(Read& read);
   void execute_reads();
+  std::shared_ptr<const Moment> present_moment();
+  void note_moment();
   void continue_snapshot();
   Snapshot begin_snapshot() const;
   std::optional<state::State> load(Snapshot& snapshot);
@@ -161,6 +167,7 @@ class Oracle {
   // An entry may have left every node's memory by the time that it is committed.
   std::map<std::pair<Index, Term>, Entry> proposed_;
   std::optional<Snapshot> snapshot_;
+  std::shared_ptr<const state::StateData> frozen_;  // the present state, if a moment has it
   std::optional<Broken> broken_;
 };
 

@@ -15,6 +15,16 @@ namespace coterie::trial {
 
 namespace {
 
+// Groups have their own limits, and a coordinator's scripts and libraries may be older than the log's.
+bool depends_on_node(const resp::Value& reply) {
+  constexpr std::string_view errors[] = {"OOM", "NOSCRIPT", "Function not found", "ONCEEXPIRED"};
+  return reply.is_error() && std::ranges::any_of(errors, [&](std::string_view part) {
+           return reply.text.find(part) != std::string::npos;
+         });
+}
+
+}  // namespace
+
 // A blocking command does not wait within EXEC.
 resp::Value reply_of_one_server(state::StateData& data, const state::CommandView& request,
                                 resp::Protocol protocol) {
@@ -29,14 +39,6 @@ resp::Value reply_of_one_server(state::StateData& data, const state::CommandView
   return blocks && !value.elements.empty() ? value.elements[0] : value;
 }
 
-// Groups have their own limits, and a coordinator's scripts and libraries may be older than the log's.
-bool depends_on_node(const resp::Value& reply) {
-  constexpr std::string_view errors[] = {"OOM", "NOSCRIPT", "Function not found", "ONCEEXPIRED"};
-  return reply.is_error() && std::ranges::any_of(errors, [&](std::string_view part) {
-           return reply.text.find(part) != std::string::npos;
-         });
-}
-
 // KEYS lists one group after the other, so that order counts only if `ordered`.
 bool replies_agree(const resp::Value& a, const resp::Value& b, bool ordered) {
   if (a == b || (a.is_null() && b.is_null()) || depends_on_node(a) || depends_on_node(b))
@@ -47,8 +49,6 @@ bool replies_agree(const resp::Value& a, const resp::Value& b, bool ordered) {
          (!ordered && std::is_permutation(a.elements.begin(), a.elements.end(), b.elements.begin(),
                                           b.elements.end()));
 }
-
-}  // namespace
 
 Payload exec_request(uint8_t db, std::string_view commands) {
   const std::string guards = state::encode_guards({});

@@ -72,6 +72,10 @@ class TransactionReplay {
   std::string other_reply_;
 };
 
+resp::Value reply_of_one_server(state::StateData& data, const state::CommandView& request,
+                                resp::Protocol protocol);
+// Up to what may differ in a sharded cluster.
+bool replies_agree(const resp::Value& a, const resp::Value& b, bool ordered);
 // Encodes an EXEC of these commands (batch.h) without guards.
 Payload exec_request(uint8_t db, std::string_view commands);
 

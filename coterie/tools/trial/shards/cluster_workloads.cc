@@ -1,6 +1,7 @@
 // Commands that concern all groups: counting and flushing a database, and changes of the catalog.
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <map>
 #include <set>
 
@@ -31,9 +32,7 @@ class CensusWorkload final : public Workload {
     const uint64_t what = random.below(10), tag = random.below(shared_tags);
     const std::string& citizen = population_[random.below(population_.size())];
     if (what < 2) return talk.ask({select_, {"SETRANGE", citizen, "0", talk.unique()}});
-    if (what < 4)
-      return talk.ask(
-          {select_, {"RENAME", std::exchange(rover_, tagged(tag, rover)), tagged(tag, rover)}});
+    if (what < 4) return rename(talk, tagged(tag, rover));
     if (what < 6) return scan(talk, "0", {});
     if (what < 8) return count(talk);
     list(talk);
@@ -47,22 +46,40 @@ class CensusWorkload final : public Workload {
  private:
   static constexpr std::string_view rover = "rover";
 
+  void rename(Talk& talk, const std::string& name) {
+    ++renames_begun_;
+    talk.ask({select_, {"RENAME", std::exchange(rover_, name), name}},
+             [this](const Told& told) { renames_ended_ += told.ok() || told.failed() ? 1 : 0; });
+  }
+
+  // Groups answer at different moments, so a key that is renamed meanwhile may count under both names or
+  // under none. `ended`: how many renames had ended at the request.
+  bool may_find(int64_t rovers, int64_t ended) const {
+    return rovers >= 0 && std::abs(rovers - 1) <= renames_begun_ - ended;
+  }
+
+  // Within MULTI the count is exact.
   void count(Talk& talk) {
-    talk.ask({select_, {"DBSIZE"}}, [&talk, keys = population_.size() + 1](const Told& told) {
-      if (told.ok() && told.value.integer != static_cast<int64_t>(keys))
-        talk.wrong(fmt::format("DBSIZE counts {} of {} keys", told.value.integer, keys));
+    const bool exact = talk.random().chance(0.3);
+    Talk::Pipeline pipeline{select_, {"DBSIZE"}};
+    if (exact) pipeline = {select_, {"MULTI"}, {"DBSIZE"}, {"EXEC"}};
+    talk.ask(pipeline, [this, &talk, exact, ended = renames_ended_](const Told& told) {
+      if (!told.ok()) return;
+      const int64_t keys = (exact ? told.value.elements.at(0) : told.value).integer;
+      if (!may_find(keys - std::ssize(population_), exact ? renames_begun_ : ended))
+        talk.wrong(fmt::format("DBSIZE counts {} of {} keys", keys, population_.size() + 1));
     });
   }
 
   void list(Talk& talk) {
-    talk.ask({select_, {"KEYS", "*"}}, [this, &talk](const Told& told) {
+    talk.ask({select_, {"KEYS", "*"}}, [this, &talk, ended = renames_ended_](const Told& told) {
       if (!told.ok()) return;
       std::vector<std::string> found;
       for (const resp::Value& key : told.value.elements)
         (key.text.ends_with(rover) ? rover_ : found.emplace_back()) = key.text;
       const size_t rovers = told.value.elements.size() - found.size();
       std::ranges::sort(found);
-      if (rovers != 1 || found != population_) {
+      if (!may_find(static_cast<int64_t>(rovers), ended) || found != population_) {
         talk.wrong(fmt::format("KEYS lists {} of {} fixed keys, and the renamed key {} times",
                                found.size(), population_.size(), rovers));
       }
@@ -88,6 +105,7 @@ class CensusWorkload final : public Workload {
   const Talk::Words select_{"SELECT", "3"};
   std::vector<std::string> population_;   // ascending
   std::string rover_ = tagged(0, rover);  // its name, as far as it is known
+  int64_t renames_begun_ = 0, renames_ended_ = 0;
 };
 
 // A database of its own is written and flushed. What a flush has removed does not come back, and nothing

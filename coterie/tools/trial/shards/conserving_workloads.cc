@@ -65,6 +65,10 @@ class AccountsWorkload final : public Workload {
   void oracle(Talk& talk, bool insist) {
     Talk::Words read = on_tagged("MGET", accounts, "account");
     read.push_back(ledger_);
+    if (talk.random().chance(0.3)) {
+      read[0] = "EVAL_RO";
+      read.insert(read.begin() + 1, {"return redis.call('MGET', unpack(ARGV))", "0"});
+    }
     const auto judge = [this, &talk, least = certain_](const Told& told) {
       if (!told.ok()) return;
       int64_t sum = 0;

@@ -126,6 +126,7 @@ class DeadlinesWorkload final : public Workload {
 class OrderWorkload final : public Workload {
  public:
   void converse(Talk& talk) override {
+    if (talk.random().chance(0.2)) return append_per_group(talk);
     const int64_t round = talk.random().chance(0.5) ? ++rounds_ : 0;
     Talk::Pipeline pipeline;
     for (uint64_t tag = 0; round != 0 && tag < keys; ++tag)
@@ -156,6 +157,27 @@ class OrderWorkload final : public Workload {
 
  private:
   static constexpr uint64_t keys = 3;
+
+  // With order per group, the commands on each key still keep theirs, and MGET follows them all.
+  static void append_per_group(Talk& talk) {
+    const std::string name = "loose" + talk.unique();
+    Talk::Pipeline pipeline{{"COTERIE", "ORDER", "GROUP"}};
+    for (const char* letter : {"a", "b", "c"}) {
+      for (uint64_t tag = 0; tag < keys; ++tag)
+        pipeline.push_back({"APPEND", tagged(tag, name), letter});
+    }
+    const size_t read = pipeline.size();
+    pipeline.push_back(on_tagged("MGET", keys, name));
+    pipeline.push_back(on_tagged("DEL", keys, name));
+    pipeline.push_back({"COTERIE", "ORDER", "STRICT"});
+    talk.ask_all(pipeline, {}, [read, &talk](const std::vector<Told>& all) {
+      if (!std::ranges::all_of(all, &Told::ok)) return;
+      for (const resp::Value& value : all[read].value.elements) {
+        if (value.text != "abc")
+          talk.wrong("with order per group, three appends give " + resp::describe(value));
+      }
+    });
+  }
 
   int64_t rounds_ = 0;
   std::set<int64_t> whole_rounds_, seen_early_;

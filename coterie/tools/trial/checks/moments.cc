@@ -1,0 +1,145 @@
+// See moments.h.
+#include "coterie/tools/trial/checks/moments.h"
+
+#include <algorithm>
+#include <map>
+#include <span>
+
+#include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/activity.h"
+#include "coterie/server/state/executor.h"
+#include "coterie/server/state/sharding/shard_state.h"
+#include "coterie/tools/trial/checks/data_commands.h"
+#include "coterie/tools/trial/checks/transactions.h"
+
+namespace coterie::trial {
+
+namespace {
+
+using MomentSpan = std::span<const std::shared_ptr<const Moment>>;
+
+const state::StateData* owner_at(const Moment& moment, std::string_view key) {
+  for (const auto& group : moment.groups) {
+    if (group->shard != nullptr && group->shard->owned[group->keyspace.slot_of(key)])
+      return group.get();
+  }
+  return nullptr;
+}
+
+// A locked key may be outdated by a committed transaction, unless it is unlocked later without a change.
+bool is_current(MomentSpan from, const std::string& key) {
+  const state::KeyPlace place(key);
+  const state::StateData* first = owner_at(*from[0], key);
+  for (const auto& moment : from) {
+    const state::StateData* owner = owner_at(*moment, key);
+    if (owner == nullptr) return false;
+    for (uint8_t db = 0; db < state::databases; ++db) {
+      if (owner->keyspace.revision(db, place, owner->now_ms) !=
+          first->keyspace.revision(db, place, first->now_ms))
+        return false;
+    }
+    if (owner->shard->locks.writer_of(state::lock_of_key(owner->keyspace, place)) == nullptr)
+      return true;
+  }
+  return false;
+}
+
+std::set<std::string> keys_at(const Moment& moment, uint8_t db, std::string_view pattern) {
+  std::set<std::string> keys;
+  for (const auto& group : moment.groups) {
+    if (group->keyspace.records(db) == 0) continue;
+    ReplyBuilder reply;
+    state::run_read(*group, 0, *state::find_command("keys"), db, {&pattern, 1}, reply);
+    for (const resp::Value& key : as_received(reply.view()).elements) keys.insert(key.text);
+  }
+  return keys;
+}
+
+// It has each key that was there throughout, none that was never there, and none twice.
+bool is_census(MomentSpan moments, const state::CommandView& request, const resp::Value& reply) {
+  std::map<std::string, size_t> times;
+  for (const auto& moment : moments) {
+    for (const std::string& key :
+         keys_at(*moment, request.db(), request.argc() > 0 ? request.arg(0) : "*"))
+      ++times[key];
+  }
+  const auto always = [&](const auto& one) { return one.second == moments.size(); };
+  if (request.argc() == 0)
+    return reply.integer >= std::ranges::count_if(times, always) &&
+           reply.integer <= std::ssize(times);
+  for (const resp::Value& key : reply.elements) {
+    if (times.erase(key.text) == 0) return false;
+  }
+  return std::ranges::none_of(times, always);
+}
+
+// None: one of the keys is not current.
+std::optional<state::StateData> server_with(MomentSpan from, const std::set<std::string>& keys) {
+  const state::StateData& control = *from.back()->groups[0];
+  state::StateData data;
+  data.feature_level = control.feature_level;
+  data.settings = control.settings;
+  data.scripts = control.scripts;
+  data.libraries = control.libraries;
+  data.feeds = control.feeds;
+  for (const std::string& key : keys) {
+    if (!is_current(from, key)) return std::nullopt;
+    const state::StateData& owner = *owner_at(*from[0], key);
+    const state::KeyPlace place(key);
+    data.now_ms = std::max(data.now_ms, owner.now_ms);
+    for (uint8_t db = 0; db < state::databases; ++db) {
+      if (const state::Record* record = owner.keyspace.find(db, place, owner.now_ms))
+        data.keyspace.put(db, place, record->value, record->revision, record->deadline_ms());
+    }
+  }
+  return data;
+}
+
+// It is executed again for as long as it comes upon further keys.
+std::optional<resp::Value> reply_at(MomentSpan from, const state::CommandView& request,
+                                    std::set<std::string> keys, resp::Protocol protocol) {
+  for (;;) {
+    std::optional<state::StateData> data = server_with(from, keys);
+    if (!data) return std::nullopt;
+    state::Activity activity;
+    activity.lists_accesses = true;
+    data->activity = &activity;
+    resp::Value reply = reply_of_one_server(*data, request, protocol);
+    const size_t known = keys.size();
+    for (const state::KeyAccess& access : activity.accesses) keys.insert(access.key);
+    if (keys.size() == known)
+      return data->revision ? std::nullopt : std::optional(std::move(reply));
+  }
+}
+
+}  // namespace
+
+std::optional<uint64_t> explain_read(const Moments& moments, const Payload& request,
+                                     const resp::Value* reply, resp::Protocol protocol,
+                                     uint64_t least) {
+  const auto view = state::CommandView::trusted(request.view());
+  const state::CommandDefinition& command = *state::command_by_number(view.command());
+  MomentSpan from = moments;
+  while (from.size() > 1 && from[1]->position <= least) from = from.subspan(1);
+  if (command.reach == state::Reach::everything)
+    return reply == nullptr || is_census(from, view, *reply) ? std::optional(least) : std::nullopt;
+  std::vector<std::string_view> args;
+  view.args(args);
+  state::Scope scope;
+  scope.assign(state::command_table(), command, args);
+  const auto explains = [&](bool with_all) {
+    std::set<std::string> keys(scope.keys.begin(), scope.keys.end());
+    for (uint8_t db = 0; with_all && db < state::databases; ++db)
+      keys.merge(keys_at(*from[0], db, "*"));
+    const std::optional<resp::Value> expected = reply_at(from, view, std::move(keys), protocol);
+    return expected && (reply == nullptr || replies_agree(*expected, *reply, !with_all));
+  };
+  const bool has_scripts = command.reach == state::Reach::script || !scope.sources.empty();
+  for (; !from.empty() && !scope.cursor_slot; from = from.subspan(1)) {
+    if (explains(scope.everything) || (has_scripts && explains(true)))
+      return std::max(least, from[0]->position);
+  }
+  return std::nullopt;
+}
+
+}  // namespace coterie::trial
