@@ -35,13 +35,8 @@ void ignore_reply(const Reply& /*reply*/) {}
 
 }  // namespace
 
-<<<<<<< Updated upstream
 CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
                       uint64_t ticket) {
-=======
-CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
-                      uint64_t ticket) {
->>>>>>> Stashed changes
   const Payload bytes = state::encode(operation);
   const std::string_view argument = bytes.view();
   return groups.write(group, *state::command_by_number(state::number::shard_operation),
@@ -227,21 +222,12 @@ void Attempt::commit(std::map<GroupId, std::vector<state::Step>> parts,
   others_ = commit.others;
   may_be_committed_ = true;
   asked_ = {home_};
-<<<<<<< Updated upstream
   send_operation(
       groups_, home_, commit,
       [this, alive = alive_](const Reply& reply) {
         if (*alive) on_decision(GroupReply<state::Decision>(reply));
       },
       ticket_);
-=======
-  send_operation(
-      groups_, home_, commit,
-      [this, alive = alive_](const Reply& reply) {
-        if (*alive) on_decision(GroupReply<state::Decision>(reply));
-      },
-      ticket_);
->>>>>>> Stashed changes
 }
 
 void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
@@ -262,21 +248,12 @@ void Attempt::on_decision(const GroupReply<state::Decision>& reply) {
     settlements.finish(id_, home_, std::move(others_), has_waited_ || locks_slots_);
     return end_commit(Fate::committed, {});
   }
-<<<<<<< Updated upstream
   settlements.finish(
       id_, home_, std::move(others_), true,
       [this, alive = alive_] {
         if (*alive) end_commit(Fate::committed, {});
       },
       ticket_);
-=======
-  settlements.finish(
-      id_, home_, std::move(others_), true,
-      [this, alive = alive_] {
-        if (*alive) end_commit(Fate::committed, {});
-      },
-      ticket_);
->>>>>>> Stashed changes
 }
 
 void Attempt::end_commit(Fate fate, Reply error) {

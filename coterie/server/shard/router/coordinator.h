@@ -21,13 +21,8 @@
 namespace coterie::shard {
 
 // `ticket`: as in GroupRead.
-<<<<<<< Updated upstream
 CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
                       uint64_t ticket = 0);
-=======
-CallId send_operation(Groups& groups, GroupId group, const state::Operation& operation, Done done,
-                      uint64_t ticket = 0);
->>>>>>> Stashed changes
 
 // A read that tells nothing, except that the group has a majority. If it is the control group, this node's
 // replica has then applied all that was committed before the call.

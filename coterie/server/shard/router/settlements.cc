@@ -42,13 +42,8 @@ void Settlements::settle(const state::Verdict& verdict, std::vector<GroupId> par
 }
 
 void Settlements::finish(const state::TransactionId& id, GroupId home,
-<<<<<<< Updated upstream
                          std::vector<state::Part> others, bool is_urgent, Applied applied,
                          uint64_t ticket) {
-=======
-                         std::vector<state::Part> others, bool is_urgent, Applied applied,
-                         uint64_t ticket) {
->>>>>>> Stashed changes
   const Instant due = groups_.now().monotonic + (is_urgent || applied ? Duration() : linger_);
   size_t writers = 0;
   for (state::Part& part : others) {
@@ -76,13 +71,8 @@ void Settlements::send(GroupId group) {
       if (writes) on_applied(id, reply, groups_.now().monotonic);
     };
     const auto open = open_.find(part.id.number);
-<<<<<<< Updated upstream
     send_operation(groups_, group, std::move(part), std::move(done),
                    open != open_.end() ? open->second.ticket : 0);
-=======
-    send_operation(groups_, group, std::move(part), std::move(done),
-                   open != open_.end() ? open->second.ticket : 0);
->>>>>>> Stashed changes
   }
   state::Settle& batch = entry.mapped().settle;
   if (!batch.verdicts.empty()) {

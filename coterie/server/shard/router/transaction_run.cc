@@ -187,13 +187,8 @@ void TransactionRun::commit(Rehearsed rehearsed) {
   // A client must hear that its cached keys have changed before it can read them again.
   if (routing_.has(Feature::staged_commits) && routing_.tracking() == nullptr)
     attempt_->answer_early();
-<<<<<<< Updated upstream
   if (routing_.tracking() != nullptr && !plan_.tickets.empty())
     attempt_->commit_for(plan_.tickets.back());
-=======
-  if (routing_.tracking() != nullptr && !plan_.tickets.empty())
-    attempt_->commit_for(plan_.tickets.back());
->>>>>>> Stashed changes
   attempt_->commit(std::move(steps),
                    [this, result = std::move(rehearsed)](Attempt::Fate fate, const Reply& error) {
                      if (fate == Attempt::Fate::unknown) return fail(error);
