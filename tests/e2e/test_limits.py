@@ -108,7 +108,7 @@ class Limits(ClusterTest):
         follower.start()
         cluster.wait_ready().wait_same_state()
         other = follower.client()
-        self.assertEqual(other.info("limits")["quota_a"], {"limit": 102400, "used": 2000 * size, "status": "full"})
+        wait_until(lambda: other.info("limits")["quota_a"] == {"limit": 102400, "used": 2000 * size, "status": "full"}, "the restarted node to show the use")
         self.assertEqual(rows(other, "LIMITS")[0]["rate"], 5)
         with self.assertRaisesRegex(redis.ResponseError, "OOM .* the quota 'a' of 102400 bytes"):
             other.set("a:new", "v")

@@ -111,5 +111,10 @@ class Rehash(ModelTest, unittest.TestCase):
     }
 
 
+class Room(ModelTest, unittest.TestCase):
+    model = "room.pml"
+    anomalies = dict.fromkeys(["ignores-other-claims", "reads-before-the-claim", "grants-a-later-claim"], "node_overfilled")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -47,6 +47,21 @@ shard_bug(trial-copy-older-than-lock LongScripts.SeeWhatWasWrittenToAKeyBeforeTh
 shard_bug(trial-keeps-guesses LongScripts.LeaveNoGuessInTheOwnersCopy)
 shard_bug(undo-loses-late-key LongScripts.KeepALateKeyWhenTheyAreUndone)
 
+# Shared limits
+shard_bug(commits-without-room SharedLimits.ManyTransactionsAtOnceDoNotOverfillTheNode)
+shard_bug(evicts-in-first-group SharedLimits.TheGroupWithTheColdestKeysIsToldToEvict)
+shard_bug(grants-ignored SharedLimits.OneTagOrAllGroupsCanFillMaxmemory)
+shard_bug(grows-without-claim SharedLimits.LargeWritesToAllGroupsAtOnceDoNotOverfillTheNode)
+shard_bug(growth-not-reserved SharedLimits.ManyStagedWritesAtOnceKeepToAQuota)
+shard_bug(lock-stops-all-expiry SharedLimits.AStuckLockKeepsOnlyItsOwnKeysFromExpiring)
+shard_bug(moving-keys-count-twice SharePlan.EvictsNothingForKeysThatAreChangingHands)
+shard_bug(quota-for-each-group SharedLimits.AQuotaIsSharedAndADeletionAnywhereMakesRoomAtOnce)
+shard_bug(refuses-on-old-news SharedLimits.AQuotaIsSharedAndADeletionAnywhereMakesRoomAtOnce)
+shard_bug(reservation-stays SharedLimits.SurviveASnapshotAtEveryStep)
+shard_bug(snapshot-without-shares SharedLimits.SurviveASnapshotAtEveryStep)
+shard_bug(sweep-takes-locked-key SharedLimits.AStuckLockKeepsOnlyItsOwnKeysFromExpiring)
+shard_bug(trial-not-judged SharedLimits.AStepThatIsTooLargeIsRefusedByItself)
+
 # Replicas and links
 shard_bug(only-first-group-defragmented GovernedNode.DefragmentsAllGroupsInOnePass)
 shard_bug(deletion-not-finished Replicas.WhatIsLeftOfOneThatWasBeingDeletedNeverRunsAgain)

@@ -12,4 +12,8 @@ endforeach()
 # Its first run builds the earlier release from the git history, which takes minutes.
 set_tests_properties(pairs.part_1 PROPERTIES TIMEOUT 3600)
 
+add_test(NAME pairs.limits_on_shards COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_limits_on_shards.py)
+set_tests_properties(pairs.limits_on_shards PROPERTIES LABELS "e2e;slow" TIMEOUT 600
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/e2e:${PROJECT_SOURCE_DIR}/tests/e2e/sharded;COTERIE_BINARY=$<TARGET_FILE:coterie>;COTERIE_NO_BUILD=1")
+
 add_test(NAME pairs.page COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_pairs.py Page)

@@ -26,9 +26,7 @@ REFUSALS = [
 ]
 
 # The check of `feature` fails with this message. The test fails if that check passes.
-KNOWN_FAULTS = [
-    Gap(Quotas, Shards, "the quota shows no use", "A known fault: `COTERIE QUOTAS` shows a use of 0, because it counts only the control group."),
-]
+KNOWN_FAULTS: list[Gap] = []
 
 
 def among(gaps, features):

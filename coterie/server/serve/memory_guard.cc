@@ -8,7 +8,9 @@
 
 #include "coterie/base/out_of_memory.h"
 #include "coterie/server/script/interpreter.h"
+#include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/data/memory_limits.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::server {
 
@@ -64,10 +66,18 @@ void MemoryGuard::start(world::World& world, const std::string& data_directory) 
     world.log(death->times < 2 ? world::LogLevel::info : world::LogLevel::error, describe(*death));
 }
 
-void MemoryGuard::look(world::World& world, const node::ControlGroup& node, Instant now) {
+void MemoryGuard::look(world::World& world, const shard::NodeGroups& groups, Instant now) {
+  const node::ControlGroup& node = groups.control();
   const state::State* state = node.local_state();
   if (state == nullptr) return;
   next_look_ = now + look_interval;
+  // In a sharded cluster the fullest replica speaks for the node.
+  for (const GroupId group : groups.held_here()) {
+    const state::State* replica = groups.local_state(group);
+    if (replica != nullptr && !replica->keys_dropped() &&
+        state::memory_level(replica->data()) >= state::memory_level(state->data()))
+      state = replica;
+  }
   if (const std::string line = warnings_.observe(*state); !line.empty())
     world.log(world::LogLevel::warning, line);
   if (looks_while_ready_ < looks_of_a_start && node.not_ready_reason().empty() &&

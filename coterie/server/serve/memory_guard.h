@@ -16,6 +16,10 @@
 #include "coterie/server/serve/system_memory.h"
 #include "coterie/server/world/world.h"
 
+namespace coterie::shard {
+class NodeGroups;
+}  // namespace coterie::shard
+
 namespace coterie::server {
 
 class MemoryGuard {
@@ -31,12 +35,12 @@ class MemoryGuard {
   // When the node has accepted its data directory, before its first turn. At every start.
   void start(world::World& world, const std::string& data_directory);
   // Between turns.
-  void watch(world::World& world, const node::ControlGroup& node, Instant now) {
-    if (now >= next_look_) look(world, node, now);
+  void watch(world::World& world, const shard::NodeGroups& groups, Instant now) {
+    if (now >= next_look_) look(world, groups, now);
   }
 
  private:
-  void look(world::World& world, const node::ControlGroup& node, Instant now);
+  void look(world::World& world, const shard::NodeGroups& groups, Instant now);
 
   const MemoryLimit limit_;
   const node::MemoryPlan plan_;

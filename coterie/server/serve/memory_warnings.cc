@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "coterie/server/state/data/cluster_settings.h"
+#include "coterie/server/state/data/group_room.h"
+#include "coterie/server/state/data/state_data.h"
 
 namespace coterie::server {
 
@@ -15,7 +17,11 @@ std::string MemoryWarnings::observe(const state::State& state) {
   const uint64_t ceiling = state.settings().memory_ceiling;
   const uint64_t credit =
       state.settings().ceiling_is_nominal ? 0 : state::credit_bytes(state.data());
-  if (ceiling > 0 && maxmemory + credit > ceiling &&
+  // A node of a sharded cluster has only a part of maxmemory.
+  const auto& room = state.data().room;
+  const bool concerns_node =
+      state.data().shard == nullptr || (room != nullptr && room->shares.node.limit > ceiling);
+  if (concerns_node && ceiling > 0 && maxmemory + credit > ceiling &&
       std::exchange(told_maxmemory_, maxmemory) != maxmemory) {
     return fmt::format(
         "maxmemory{} ({} MiB) is above the {} MiB that the smallest node can safely hold: it may "
@@ -23,8 +29,8 @@ std::string MemoryWarnings::observe(const state::State& state) {
         credit > 0 ? " with its memory-credit" : "", (maxmemory + credit) >> 20, ceiling >> 20);
   }
   const MemoryLevel level = state::memory_level(state.data());
-  const uint64_t counted = state::counted_bytes(state.data());
-  const uint64_t limit = state::data_limit_bytes(state.data());
+  const auto [limit, beside, is_ceiling] = state::nearest_limit(state.data());
+  const uint64_t counted = state::counted_bytes(state.data()) + beside;
   // Only well below the limit, so that data that hover around a threshold do not fill the log.
   const bool relieved = level == MemoryLevel::ok && (limit == 0 || counted < limit / 10 * 7);
   if (level <= told_ && (!relieved || told_ == MemoryLevel::ok)) return {};
@@ -33,8 +39,8 @@ std::string MemoryWarnings::observe(const state::State& state) {
   return fmt::format("{}: the data take {} MiB of the {} MiB that {} allows. Delete keys, or {}",
                      level == MemoryLevel::full ? "out of memory, writes that add data are refused"
                                                 : "memory is nearly full",
-                     counted >> 20, limit >> 20, maxmemory > 0 ? "maxmemory" : "the memory ceiling",
-                     maxmemory > 0 ? "raise maxmemory" : "give the smallest node more memory");
+                     counted >> 20, limit >> 20, is_ceiling ? "the memory ceiling" : "maxmemory",
+                     is_ceiling ? "give the smallest node more memory" : "raise maxmemory");
 }
 
 }  // namespace coterie::server

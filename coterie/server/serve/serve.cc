@@ -309,7 +309,7 @@ class Server {
     if (monitor_) monitor_->after_turn();
     if (audit_) audit_->watch_members(node_->control());
     memory_.sample(turns_->turn_time());
-    guard_.watch(*world_, node_->control(), turns_->turn_time());
+    guard_.watch(*world_, node_->groups(), turns_->turn_time());
   }
 
   // Those that were refused before they had a connection of the hub.

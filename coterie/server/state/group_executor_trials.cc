@@ -56,7 +56,7 @@ Reply GroupExecutor::try_steps(const Rehearse& asked, TrialCopies& copies, Rehea
   auto crossing = asked.crossings.begin();
   uint64_t reply_bytes = 0;
   bool lacks_a_step = false;
-  is_trial_ = true;
+  is_trial_ = !asked.budget || state_.room != nullptr;
   RoomCheck check(state_, {.budget = asked.budget, .only_budget = true});
   // A copy with much growth is not kept, because the commit needs that memory again.
   const uint64_t kept_bytes_max = counted_bytes(state_) + working_bytes(state_) / 4;

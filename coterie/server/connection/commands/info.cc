@@ -153,7 +153,7 @@ void add_views(Fields& out, const state::ViewFigures& views) {
 }
 
 // Monitors compare used_memory with maxmemory, so it is never lower than what decides about writes. In
-// a sharded cluster that is the fullest group, which may not be on this node.
+// a sharded cluster that includes the groups on other nodes.
 uint64_t used_of_maxmemory(const Facts& facts) {
   const int64_t maxmemory = facts.services.cluster_settings().maxmemory;
   const state::State* local = facts.services.view().local_state();
@@ -199,8 +199,10 @@ std::string memory_section(const Facts& facts) {
   }
   if (memory.resident_bytes > 0) compare("mem_fragmentation", memory.resident_bytes, used);
   const state::State* local = facts.services.view().local_state();
-  const uint64_t counted =
+  uint64_t counted =
       facts.status.data_bytes + (local == nullptr ? 0 : state::counted_table_bytes(local->data()));
+  for (size_t i = 1; facts.shards != nullptr && i < facts.shards->groups.size(); ++i)
+    counted += facts.shards->groups[i].status.table_bytes;
   if (local != nullptr) add_views(out, state::view_figures(local->data()));
   const uint64_t credit = facts.shards != nullptr ? facts.shards->credit_bytes()
                           : local != nullptr      ? state::credit_bytes(local->data())

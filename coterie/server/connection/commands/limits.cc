@@ -11,10 +11,12 @@
 #include "coterie/server/connection/clients/errors.h"
 #include "coterie/server/connection/commands/node_facts.h"
 #include "coterie/server/connection/services/services.h"
+#include "coterie/server/node/messages/shards.h"
 #include "coterie/server/state/all_commands.h"
 #include "coterie/server/state/commands/admin/limit_changes.h"
 #include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/data/user_limits.h"
+#include "coterie/server/state/sharding/room_report.h"
 #include "coterie/server/state/state.h"
 #include "coterie/server/state/text/replies.h"
 
@@ -37,9 +39,37 @@ std::vector<const state::Quota*> quotas_by_name(const state::StateData& data) {
   return quotas;
 }
 
-std::string_view quota_status(const state::StateData& data, const state::Quota& quota) {
-  if (used_bytes(data, quota) > quota.bytes_max) return "full";
-  return is_counted(data.keyspace, quota) ? "ok" : "counting";
+// What the data groups have last announced.
+std::vector<state::RoomReport> reports_of_groups(Services& services) {
+  std::vector<state::RoomReport> reports;
+  const node::Shards* shards = services.administration().shards();
+  if (shards == nullptr || shards->map() == nullptr) return reports;
+  for (const state::GroupRecord& group : shards->map()->groups) {
+    if (group.id == state::control_group || group.slots.empty()) continue;
+    reports.push_back(state::decode_room_report(shards->group_status(group.id).room)
+                          .value_or(state::RoomReport()));
+  }
+  return reports;
+}
+
+struct QuotaFigures {
+  uint64_t used = 0, credit = 0;
+  std::string_view status;
+};
+
+QuotaFigures figures_of_quota(const state::StateData& data, const state::Quota& quota,
+                              const std::vector<state::RoomReport>& groups) {
+  uint64_t used = used_bytes(data, quota);
+  uint64_t credit = footprint_of(data.keyspace, quota).at(data.feature_level) - used;
+  bool counted = is_counted(data.keyspace, quota);
+  for (const state::RoomReport& group : groups) {
+    const state::QuotaReport* there = group.quota(quota.name);
+    counted = counted && there != nullptr && there->counted;
+    if (there == nullptr) continue;
+    used += there->own - there->reserved;
+    credit += there->credit;
+  }
+  return {used, credit, used > quota.bytes_max ? "full" : counted ? "ok" : "counting"};
 }
 
 void reply_named_number(ReplyBuilder& reply, std::string_view name, uint64_t number) {
@@ -102,15 +132,17 @@ Outcome run_coterie_quotas(LocalCall& call) {
   const state::StateData& data = data_with_limits(call.services);
   const std::vector<const state::Quota*> quotas = quotas_by_name(data);
   call.reply.array(quotas.size());
+  const auto groups = reports_of_groups(call.services);
   for (const state::Quota* quota : quotas) {
+    const QuotaFigures figures = figures_of_quota(data, *quota, groups);
     call.reply.map(6);
     reply_named_text(call.reply, "name", quota->name);
     reply_named_text(call.reply, "prefix", quota->prefix);
     call.reply.bulk("db");
     quota->db ? call.reply.integer(*quota->db) : call.reply.null();
     reply_named_number(call.reply, "limit", quota->bytes_max);
-    reply_named_number(call.reply, "used", used_bytes(data, *quota));
-    reply_named_text(call.reply, "status", quota_status(data, *quota));
+    reply_named_number(call.reply, "used", figures.used);
+    reply_named_text(call.reply, "status", figures.status);
   }
   return Outcome::done;
 }
@@ -144,12 +176,11 @@ std::string limits_section(const NodeFacts& facts) {
       counters.refused_by_allow_list, counters.refused_by_connection_limit,
       counters.rate_limit_waits, counters.login_waits, throttled, services.tenants().addresses());
   const state::StateData& data = data_with_limits(services);
+  const auto groups = reports_of_groups(services);
   for (const state::Quota* quota : quotas_by_name(data)) {
-    const uint64_t used = used_bytes(data, *quota);
-    const uint64_t credit = footprint_of(data.keyspace, *quota).at(data.feature_level) - used;
+    const auto [used, credit, status] = figures_of_quota(data, *quota, groups);
     text += fmt::format("quota_{}:limit={},used={},status={}{}\r\n", quota->name, quota->bytes_max,
-                        used, quota_status(data, *quota),
-                        credit > 0 ? fmt::format(",credit={}", credit) : "");
+                        used, status, credit > 0 ? fmt::format(",credit={}", credit) : "");
   }
   return text;
 }

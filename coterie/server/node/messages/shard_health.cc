@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "coterie/base/readable.h"
+#include "coterie/server/state/sharding/room_report.h"
 
 namespace coterie::node {
 
@@ -51,6 +52,25 @@ std::string move_health_json(const MoveHealth& move) {
                      move.to, move.slots, move.stalled.ms(), health_text(move.error));
 }
 
+// From level 13 on: maxmemory, or the size at which a node is full if all groups grow in proportion.
+uint64_t shared_limit_bytes(const std::vector<GroupHealth>& groups) {
+  uint64_t maxmemory = 0, surveyed = 0;
+  double fullest = 0;
+  for (const GroupHealth& group : groups) {
+    const auto report = state::decode_room_report(group.status.room);
+    if (!report) continue;
+    maxmemory = std::max(maxmemory, report->maxmemory);
+    const state::RoomShare& node = report->room.shares.node;
+    if (node.limit == 0) continue;
+    surveyed += node.base;
+    fullest = std::max(
+        fullest, static_cast<double>(node.base + node.elsewhere) / static_cast<double>(node.limit));
+  }
+  return maxmemory > 0 || fullest == 0
+             ? maxmemory
+             : static_cast<uint64_t>(static_cast<double>(surveyed) / fullest);
+}
+
 }  // namespace
 
 uint64_t GroupHealth::copies_up() const {
@@ -67,6 +87,11 @@ uint8_t ShardHealth::memory_level() const {
 }
 
 double ShardHealth::fullest_share() const {
+  if (const uint64_t limit = shared_limit_bytes(groups); limit > 0) {
+    uint64_t counted = 0;
+    for (const GroupHealth& group : groups) counted += group.status.counted_bytes();
+    return static_cast<double>(counted) / static_cast<double>(limit);
+  }
   double share = 0;
   for (const GroupHealth& group : groups) {
     if (group.status.limit_bytes == 0) continue;
@@ -83,6 +108,7 @@ uint64_t ShardHealth::credit_bytes() const {
 }
 
 uint64_t ShardHealth::limit_bytes() const {
+  if (const uint64_t limit = shared_limit_bytes(groups); limit > 0) return limit;
   uint64_t bytes = 0;
   for (const GroupHealth& group : groups) {
     if (group.slots == 0) continue;

@@ -201,9 +201,7 @@ TEST(GroupLink, EveryNodeHearsHowAGroupIs) {
   ASSERT_TRUE(cluster.run_until([&] { return heard().keys == 1; }, seconds(2)));
   EXPECT_EQ(heard().databases.at(0).expiring, 1);
   EXPECT_EQ(heard().voters, node_ids({1, 2, 3}));
-  EXPECT_EQ(heard().limit_bytes, 31ull << 28);
-  cluster.add_group({3, 4, 5});  // node 3 divides its memory between the two
-  EXPECT_TRUE(cluster.run_until([&] { return heard().limit_bytes == 31ull << 27; }));
+  EXPECT_EQ(heard().limit_bytes, 8ull << 30);
 }
 
 }  // namespace

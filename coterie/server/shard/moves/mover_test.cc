@@ -319,7 +319,7 @@ TEST_F(MoverTest, WaitsLongerWhereCommitsAreSlow) {
 
 TEST_F(MoverTest, ReportsATargetWithoutRoomAndGoesOnWithOthers) {
   fill_source();
-  write_keys("key", 100, 1'000);
+  write_keys("key", 100, 10'000);
   const_cast<state::StateData&>(data(target_group)).settings.memory_ceiling = 20'000;
   plan_move(source_group, target_group, {0, 8'191});
   plan_move(source_group, GroupId(4), {8'192, every_slot.last});
@@ -332,7 +332,7 @@ TEST_F(MoverTest, ReportsATargetWithoutRoomAndGoesOnWithOthers) {
   EXPECT_EQ(data(target_group).shard->owned.count(), 8'192u);
 }
 
-TEST_F(MoverTest, GivesAGroupWithOneSlotAnEqualShareOfMaxmemory) {
+TEST_F(MoverTest, GivesAGroupWithOneSlotAllOfMaxmemory) {
   fill_source();
   plan_move(source_group, GroupId(4), {0, 0});
   run_until_moved();
@@ -340,8 +340,8 @@ TEST_F(MoverTest, GivesAGroupWithOneSlotAnEqualShareOfMaxmemory) {
     data(group).shard->maxmemory_of_cluster = 16'384'000;
   plan_move(source_group, GroupId(4), {1, 1});
   run_until_moved();
-  EXPECT_EQ(data(GroupId(4)).settings.maxmemory, 16'384'000 / 4);
-  EXPECT_EQ(data(source_group).settings.maxmemory, 16'382'000);
+  EXPECT_EQ(data(GroupId(4)).settings.maxmemory, 16'384'000);
+  EXPECT_EQ(data(source_group).settings.maxmemory, 16'384'000);
 }
 
 TEST_F(MoverTest, HandsNothingToAGroupThatLeavesTheMapAtAnyStep) {

@@ -32,7 +32,7 @@ RoomLedger::RoomLedger(state::StateData& scratch, const state::StateData& contro
                        const KnownRoom& known)
     : scratch_(scratch), known_(known) {
   scratch.settings.maxmemory = control.settings.maxmemory;
-  scratch.settings.memory_ceiling = known.limits.ceiling;
+  if (known.limits.ceiling > 0) scratch.settings.memory_ceiling = known.limits.ceiling;
   // The few keys here say nothing about what the groups can evict.
   if (!known.limits.can_evict)
     scratch.settings.maxmemory_policy = static_cast<int64_t>(state::EvictionPolicy::noeviction);

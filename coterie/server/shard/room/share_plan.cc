@@ -59,6 +59,7 @@ class SharePlanner {
   RoomShare share_in(const RoomPool& pool, uint64_t limit, const Use& use) const;
   uint64_t limit_of(const Survey::Node& node) const;
   void share_node(const Survey::Node& node);
+  void limit_claim(const Survey::Node& node, GroupId group, const RoomShare& share);
   void share_maxmemory();
   void share_quotas();
   void evict_among(const std::vector<GroupId>& members, uint64_t excess);
@@ -96,6 +97,7 @@ SharePlanner::SharePlanner(const Survey& survey) : survey_(survey) {
                       .slack = one.report.working,
                       .claim_seen = one.claim_is_known ? room.claim : room.shares.claim_seen,
                       .claim_granted = one.claim_is_known ? room.claim : room.shares.claim_granted,
+                      .claims_ended = room.claims_ended,
                       .partial = !all_answered || !slots_add_up_};
   }
 }
@@ -184,13 +186,29 @@ void SharePlanner::share_node(const Survey::Node& node) {
     const uint64_t claimed = pool.claimed - claimed_bytes(report);
     shares.claimed_elsewhere = std::max(shares.claimed_elsewhere, claimed);
     shares.slack = std::min<uint64_t>(shares.slack, report.working / node.groups.size());
-    // In a cache the node is above its limit until keys have been evicted.
-    const uint64_t most = limit + report.working + (report.evictable ? report.working / 2 : 0);
-    const uint64_t possible = bytes_above(most, share.elsewhere + claimed + report.arriving);
-    shares.claim_granted =
-        std::min(shares.claim_granted, std::max(possible, report.room.shares.claim_granted));
+    limit_claim(node, group, share);
   }
   evict_among(node.groups, bytes_above(pool.used, limit));
+}
+
+// A claim is granted only if it fits beside all others. If it fits beside those of the lower groups, it is
+// not refused either, but waits until the higher ones have been.
+void SharePlanner::limit_claim(const Survey::Node& node, GroupId group, const RoomShare& share) {
+  const RoomReport& report = report_of(group);
+  RoomShares& shares = shares_.at(group);
+  // In a cache the node is above its limit until keys have been evicted.
+  const uint64_t most = share.limit + report.working + (report.evictable ? report.working / 2 : 0);
+  uint64_t taken = share.elsewhere, may_yield = 0;
+  for (const GroupId other : node.groups) {
+    const RoomReport& rival = report_of(other);
+    const bool is_behind = other > group && shares_.contains(other);
+    taken += rival.arriving;
+    if (other != group) (is_behind ? may_yield : taken) += bytes_above(rival.room.claim, rival.own);
+  }
+  const uint64_t possible =
+      std::max(bytes_above(most, taken + may_yield), report.room.shares.claim_granted);
+  shares.claim_granted = std::min(shares.claim_granted, possible);
+  if (may_yield > 0 && report.room.claim <= bytes_above(most, taken)) shares.claim_seen = 0;
 }
 
 // A change of the setting reaches the groups one by one, so each goes by its own.

@@ -13,6 +13,7 @@ namespace coterie::shard {
 namespace {
 
 constexpr Duration room_watch_interval = milliseconds(5);
+constexpr unsigned survey_readings_max = 8;
 
 Duration pause_before_survey(SurveyNeed need) {
   return need == SurveyNeed::now    ? room_watch_interval
@@ -35,10 +36,12 @@ Instant Surveyor::next_deadline() const {
 
 void Surveyor::turn(Instant now) {
   while (stage_ != Stage::idle && (awaited_.empty() || now >= stage_ends_at_)) {
-    enter(stage_ == Stage::writing                      ? Stage::idle
-          : stage_ == Stage::reading && has_new_claim() ? Stage::reading_again
-                                                        : Stage::writing,
-          now);
+    if (stage_ == Stage::writing) return enter(Stage::idle, now);
+    const bool reads_again =
+        readings_ < survey_readings_max &&
+        (std::ranges::any_of(answered_, [&](GroupId group) { return has_new_claim(group); }) ||
+         has_met_a_handover());
+    enter(reads_again ? Stage::reading : Stage::writing, now);
   }
 }
 
@@ -54,6 +57,7 @@ void Surveyor::begin_if_due(Instant now) {
   }
   if (waiting_for_next_.empty() && now < due_at_) return;
   waiting_ = std::exchange(waiting_for_next_, {});
+  readings_ = 0;
   enter(Stage::reading, now);
 }
 
@@ -98,9 +102,11 @@ void Surveyor::remember(GroupId group, std::optional<state::RoomReport> report) 
 }
 
 void Surveyor::read_reports() {
+  ++readings_;
   answered_.clear();
   known_claims_.clear();
-  for (const auto& [group, report] : reports_) known_claims_[group] = report.room.claim;
+  for (const auto& [group, report] : reports_)
+    known_claims_[group] = {report.room.claims_ended, report.room.claim};
   for (const state::GroupRecord& record : groups_.map()->groups) {
     const GroupId group = record.id;
     if (!may_hold_keys(record) || !groups_.leader(group) || !called_.insert(group).second) continue;
@@ -116,11 +122,24 @@ void Surveyor::read_reports() {
 }
 
 // Of two claims, at least one sees the other only if the groups are read after it was made.
-bool Surveyor::has_new_claim() const {
-  return std::ranges::any_of(answered_, [&](GroupId group) {
-    const auto known = known_claims_.find(group);
-    return reports_.at(group).room.claim > (known != known_claims_.end() ? known->second : 0);
-  });
+bool Surveyor::has_new_claim(GroupId group) const {
+  const state::GroupRoom& room = reports_.at(group).room;
+  const auto known = known_claims_.find(group);
+  return room.claim > 0 && (known == known_claims_.end() ||
+                            known->second != std::pair(room.claims_ended, room.claim));
+}
+
+// Then some keys are in two reports or in none, but only for about one commit.
+bool Surveyor::has_met_a_handover() const {
+  size_t owned = 0;
+  for (const state::GroupRecord& record : groups_.map()->groups) {
+    if (answered_.contains(record.id)) {
+      owned += state::slot_set_of(reports_.at(record.id).owned).count();
+    } else if (!record.slots.empty()) {
+      return false;
+    }
+  }
+  return owned != state::slots;
 }
 
 Survey Surveyor::collect() {
@@ -138,8 +157,7 @@ Survey Surveyor::collect() {
       survey.lacks_groups |= !record.slots.empty();
       continue;
     }
-    survey.groups[record.id] = {report->second, answered,
-                                report->second.room.claim <= known_claims_[record.id]};
+    survey.groups[record.id] = {report->second, answered, !has_new_claim(record.id)};
     for (const NodeId node : record.nodes) hosted[node].insert(record.id);
     for (const NodeId node : record.members) hosted[node].insert(record.id);
     // The control group names no nodes, because it is on all.

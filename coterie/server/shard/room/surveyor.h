@@ -28,7 +28,7 @@ class Surveyor {
   Instant next_deadline() const;
 
  private:
-  enum class Stage : uint8_t { idle, reading, reading_again, writing };
+  enum class Stage : uint8_t { idle, reading, writing };
   // A group that this node leads.
   struct Led {
     Index applied;
@@ -41,17 +41,20 @@ class Surveyor {
   void enter(Stage stage, Instant now);
   void read_reports();
   void write_shares();
-  bool has_new_claim() const;
+  bool has_new_claim(GroupId group) const;
+  bool has_met_a_handover() const;
   Survey collect();
   void remember(GroupId group, std::optional<state::RoomReport> report);
 
   Groups& groups_;
   const Duration patience_;
   Stage stage_ = Stage::idle;
+  unsigned readings_ = 0;  // of this survey
   Instant stage_ends_at_ = Instant::never();
   std::vector<Done> waiting_, waiting_for_next_;
   std::map<GroupId, state::RoomReport> reports_;  // the newest of each group
-  std::map<GroupId, uint64_t> known_claims_;      // when the reading began
+  // GroupRoom::claims_ended and ::claim, when the reading began.
+  std::map<GroupId, std::pair<uint64_t, uint64_t>> known_claims_;
   // A group whose call has outlasted its stage is not asked again until that call has ended.
   std::set<GroupId> called_, awaited_, answered_;
   std::map<GroupId, Led> led_;

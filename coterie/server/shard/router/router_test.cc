@@ -269,8 +269,8 @@ TEST_F(Routed, AGroupWithoutAMajorityStopsOnlyItsOwnKeys) {
   EXPECT_EQ(cluster_.await(both), "-CLUSTERDOWN not executed: group 2 has no majority\r\n");
 }
 
-TEST_F(Routed, AFullGroupRefusesTheWholeTransaction) {
-  cluster_.run({"#8", "maxmemory", "400000"});
+TEST_F(Routed, AFullClusterRefusesTheWholeTransaction) {
+  cluster_.run({"#8", "maxmemory", "100000"});
   cluster_.run({"set", "a", std::string(150'000, 'x')});
   EXPECT_THAT(cluster_.run({"mset", "b", "1", "e", "1"}), StartsWith("-OOM"));
   EXPECT_EQ(cluster_.run({"exists", "b"}), ":0\r\n");

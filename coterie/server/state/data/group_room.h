@@ -42,6 +42,7 @@ struct RoomShares {
   uint64_t claimed_elsewhere = 0;              // on that node, by claims and arriving slots
   uint64_t claim_seen = 0, claim_granted = 0;  // of GroupRoom::claim
   uint64_t evict_until = 0;                    // for GroupRoom::evicted
+  uint64_t claims_ended = 0;                   // tells which claim those are about
   bool evictable_elsewhere = false;
   bool partial = false;  // a group did not answer, or slots were changing hands
 };
@@ -74,8 +75,12 @@ struct GroupRoom {
   // granted, so two of them cannot take the same room. 0: none does.
   uint64_t claim = 0;
   int64_t claimed_at_ms = 0;  // steady time
+  uint64_t claims_ended = 0;
 
-  void end_claim() { claim = shares.claim_seen = shares.claim_granted = 0; }
+  void end_claim() {
+    claims_ended += claim > 0 ? 1 : 0;
+    claim = shares.claim_seen = shares.claim_granted = 0;
+  }
 };
 
 constexpr uint64_t bytes_above(uint64_t bytes, uint64_t mark) {

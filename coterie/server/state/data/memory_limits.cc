@@ -52,11 +52,7 @@ uint64_t hard_limit_bytes(const StateData& state) {
          working_bytes(state);
 }
 
-// The limit that leaves the least room, and what counts against it besides counted_bytes().
-struct NearestLimit {
-  uint64_t bytes = 0, beside = 0;
-  bool is_ceiling = false;
-};
+}  // namespace
 
 NearestLimit nearest_limit(const StateData& state) {
   const auto maxmemory = static_cast<uint64_t>(state.settings.maxmemory);
@@ -70,8 +66,6 @@ NearestLimit nearest_limit(const StateData& state) {
              ? of_node
              : of_cluster;
 }
-
-}  // namespace
 
 bool can_evict(const StateData& state) {
   return state.settings.maxmemory > 0 &&

@@ -34,6 +34,12 @@ uint64_t counted_table_bytes(const StateData& state);
 uint64_t data_limit_bytes(const StateData& state);
 // This group's part of that, of which its tables of ONCE and FENCE get their shares.
 uint64_t limit_for_names(const StateData& state);
+// The limit that leaves the least room, and what counts against it besides counted_bytes().
+struct NearestLimit {
+  uint64_t bytes = 0, beside = 0;
+  bool is_ceiling = false;
+};
+NearestLimit nearest_limit(const StateData& state);
 // What other groups and reservations leave of the limits (group_room.h). Without shards it is the same.
 uint64_t own_limit_bytes(const StateData& state);
 

@@ -15,7 +15,7 @@ namespace coterie::state {
 namespace {
 
 // The request that has made a claim may never come back.
-constexpr int64_t claim_lifetime_ms = 10'000;
+constexpr int64_t claim_lifetime_ms = 5'000;
 
 struct StoredReservation {
   TransactionId id;
@@ -85,10 +85,10 @@ Reply set_shares(StateData& state, const RoomShares& shares) {
     return reply_integer(0);
   GroupRoom& room = room_for_write(state);
   room.shares = shares;
-  if (state.steady_ms() - claim_lifetime_ms > room.claimed_at_ms) room.claim = 0;
-  // Other groups see only the claim, which may have ended since the survey.
-  room.shares.claim_seen = std::min(shares.claim_seen, room.claim);
-  room.shares.claim_granted = std::min(shares.claim_granted, room.claim);
+  if (state.steady_ms() - claim_lifetime_ms > room.claimed_at_ms) room.end_claim();
+  // Other groups have been free to take the room of a claim that has ended since the survey.
+  if (shares.claims_ended != room.claims_ended)
+    room.shares.claim_seen = room.shares.claim_granted = 0;
   return reply_integer(1);
 }
 

@@ -16,6 +16,7 @@
 #include "coterie/tools/trial/checks/data_commands.h"
 #include "coterie/tools/trial/checks/memory_rules.h"
 #include "coterie/tools/trial/checks/quota_rules.h"
+#include "coterie/tools/trial/checks/shared_limits.h"
 #include "coterie/tools/workload/command_generator.h"
 
 namespace coterie::trial {
@@ -161,6 +162,7 @@ std::vector<model::Message> JudgedState::apply(const Entry& entry) {
     fail("a step's reply differs from the rehearsal's");
   over_limit_ = over_limit_ || state::exceeds_maxmemory(state_);
   fail(miscounted_quota(state_, false));
+  fail(wrong_reservations(state_));
   constexpr uint64_t recount_period = 16;  // a wrong sum stays wrong
   if (state_.applied().value % recount_period == 0) fail(miscounted_memory(state_));
   std::vector<model::Message> messages;

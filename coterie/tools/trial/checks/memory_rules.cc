@@ -7,6 +7,7 @@
 
 #include "coterie/server/state/data/cluster_settings.h"
 #include "coterie/server/state/data/feeds.h"
+#include "coterie/server/state/data/group_room.h"
 #include "coterie/server/state/data/memory_limits.h"
 #include "coterie/server/state/data/state_data.h"
 
@@ -17,12 +18,18 @@ namespace {
 constexpr uint64_t mebibyte = 1u << 20;
 
 uint64_t used_bytes(const state::State& state) {
-  return 1'024 + state.memory_bytes() - state::credit_bytes(state.data());
+  const uint64_t own = 1'024 + state.memory_bytes() - state::credit_bytes(state.data());
+  const auto& room = state.data().room;
+  if (room == nullptr) return own;
+  return own + static_cast<uint64_t>(room->reserved.bytes) +
+         (state.settings().maxmemory > 0 ? room->shares.memory : room->shares.node).elsewhere;
 }
 
 uint64_t limit_bytes(const state::State& state) {
   const state::ClusterSettings& settings = state.settings();
   if (settings.maxmemory > 0) return static_cast<uint64_t>(settings.maxmemory);
+  if (const auto& room = state.data().room; room != nullptr && room->shares.node.limit > 0)
+    return room->shares.node.limit;
   return settings.memory_ceiling > 0 ? settings.memory_ceiling : UINT64_MAX / 2;
 }
 

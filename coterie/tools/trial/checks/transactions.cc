@@ -6,6 +6,7 @@
 
 #include "coterie/base/random.h"
 #include "coterie/server/state/all_commands.h"
+#include "coterie/server/state/data/quotas.h"
 #include "coterie/server/state/executor.h"
 #include "coterie/server/state/sharding/name_operations.h"
 #include "coterie/server/state/sharding/shard_state.h"
@@ -15,7 +16,7 @@ namespace coterie::trial {
 
 namespace {
 
-// Groups have their own limits, and a coordinator's scripts and libraries may be older than the log's.
+// The replay has no limits (see may_be_refused), and a coordinator's scripts may be older than the log's.
 bool depends_on_node(const resp::Value& reply) {
   constexpr std::string_view errors[] = {"OOM", "NOSCRIPT", "Function not found", "ONCEEXPIRED"};
   return reply.is_error() && std::ranges::any_of(errors, [&](std::string_view part) {
@@ -23,7 +24,38 @@ bool depends_on_node(const resp::Value& reply) {
          });
 }
 
+void note_limits(LoggedTransaction& transaction, const state::Locked& granted,
+                 const state::StateData& group) {
+  const auto offer = state::decode_answer<state::RoomOffer>(granted.room);
+  const auto note = [&](int64_t used, uint64_t limit) {
+    transaction.has_limit |= limit > 0;
+    transaction.is_at_limit |= limit > 0 && static_cast<uint64_t>(used) > limit;
+  };
+  // Under a ceiling, one large command gets the same error as any command of a full cluster.
+  if (!group.has(Feature::limits_in_transactions) || group.settings.memory_ceiling > 0)
+    transaction.has_limit = transaction.is_at_limit = true;
+  if (!offer) return;
+  note(offer->used.bytes, static_cast<uint64_t>(group.settings.maxmemory));
+  if (group.quotas == nullptr) return;
+  for (const state::Quota& quota : group.quotas->all)
+    note(offer->used.of_quota(quota.name), quota.bytes_max);
+}
+
+// A request is refused at its start only if a limit is exceeded. Later its own growth may be the reason.
+bool may_be_refused(const LoggedTransaction& transaction, const resp::Value& reply, bool is_whole) {
+  const auto says = [&](std::string_view part) {
+    return reply.text.find(part) != std::string::npos;
+  };
+  if (reply.is_error() && says("OOM command not allowed"))
+    return is_whole && !says("undone") && !says("rolled back") ? transaction.is_at_limit
+                                                               : transaction.has_limit;
+  return std::ranges::all_of(reply.elements, [&](const resp::Value& one) {
+    return may_be_refused(transaction, one, false);
+  });
+}
+
 }  // namespace
+
 
 // A blocking command does not wait within EXEC.
 resp::Value reply_of_one_server(state::StateData& data, const state::CommandView& request,
@@ -65,6 +97,7 @@ void LoggedTransaction::add(const state::Lock& lock, const state::Locked& grante
   there.keys.insert(lock.keys.begin(), lock.keys.end());
   names.insert(lock.names.begin(), lock.names.end());
   holds_all |= lock.all;
+  note_limits(*this, granted, group);
   guards_hold &= granted.guards_hold;
   first_grants += lock.extends ? 0 : 1;
   times_ms.push_back(std::max(granted.time_ms, times_ms.empty() ? 0 : times_ms.back()));
@@ -150,7 +183,8 @@ std::optional<uint64_t> TransactionReplay::explain(const Payload& request, const
     const resp::Value expected = transaction.guards_hold
                                      ? reply_of_one_server(replay.state, view, protocol)
                                      : as_received("*-1\r\n");
-    if (reply != nullptr && !replies_agree(expected, *reply, !transaction.holds_all)) {
+    if (reply != nullptr && (!replies_agree(expected, *reply, !transaction.holds_all) ||
+                             (expected != *reply && !may_be_refused(transaction, *reply, true)))) {
       other_reply_ = resp::describe(expected);
       continue;
     }

@@ -37,6 +37,8 @@ struct LoggedTransaction {
   std::set<std::string> names;
   bool holds_all = false, guards_hold = true;
   bool is_void = false;  // it was staged, and a vote has been withdrawn
+  // By what its groups have offered. Below level 13 they offer nothing, and any refusal counts as right.
+  bool has_limit = false, is_at_limit = false;
   state::StateData without_keys;
   // After each grant. The coordinator has rehearsed at one of these times.
   std::vector<int64_t> times_ms;

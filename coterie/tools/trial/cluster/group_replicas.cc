@@ -11,6 +11,7 @@
 #include "coterie/server/shard/groups/group_files.h"
 #include "coterie/server/shard/groups/node_groups.h"
 #include "coterie/server/state/sharding/slot_import.h"
+#include "coterie/tools/trial/checks/shared_limits.h"
 
 namespace coterie::trial {
 
@@ -188,7 +189,11 @@ std::optional<std::string> GroupReplicas::unsettled() const {
   }
   const node::ShardWork work = served(nodes_[0])->sharded()->shards()->work();
   if (!work.settled()) return "the map is not settled: " + work.pending[0];
-  return {};
+  std::vector<const state::State*> states;
+  states.reserve(known->groups.size());
+  for (const state::GroupRecord& group : known->groups)
+    states.push_back(&replica(*leader_of(group.id), group.id)->state());
+  return unsettled_limits(states);
 }
 
 std::optional<std::string> GroupReplicas::wrong_at_rest() const {

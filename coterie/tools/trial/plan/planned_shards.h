@@ -36,6 +36,7 @@ enum class ShardClientKind : uint8_t {
   points,
   retries,
   messages,
+  tenants,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

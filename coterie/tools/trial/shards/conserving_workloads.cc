@@ -223,7 +223,12 @@ class EvictionsWorkload final : public Workload {
       const uint64_t key = talk.random().below(2 * shared_tags);
       append = {"APPEND", tagged(key, fmt::format("growing{}", key)), std::string(700, 'x')};
     }
-    talk.ask(talk.random().chance(0.5) ? in_multi(appends) : Talk::Pipeline{appends[0]});
+    talk.ask(talk.random().chance(0.5) ? in_multi(appends) : Talk::Pipeline{appends[0]},
+             [&talk](const Told& told) {
+               if (told.value.text.find("OOM") != std::string::npos && talk.plan().faults.empty() &&
+                   !talk.plan().ambushes)
+                 talk.wrong("a cache refuses a write: " + told.value.text);
+             });
   }
 };
 

@@ -19,10 +19,11 @@ constexpr uint32_t steward_client = 700;
 // REQUIRES: kind != lists
 std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
   constexpr std::unique_ptr<Workload> (*makers[shard_client_kinds - 1])() = {
-      accounts_workload, items_workload,   waiters_workload,   sleepers_workload,  tokens_workload,
-      census_workload,   flushes_workload, deadlines_workload, catalog_workload,   order_workload,
-      room_workload,     feeds_workload,   creations_workload, crossings_workload, chains_workload,
-      points_workload,   retries_workload, messages_workload,  evictions_workload};
+      accounts_workload,  items_workload,     waiters_workload, sleepers_workload,
+      tokens_workload,    census_workload,    flushes_workload, deadlines_workload,
+      catalog_workload,   order_workload,     room_workload,    feeds_workload,
+      creations_workload, crossings_workload, chains_workload,  points_workload,
+      retries_workload,   messages_workload,  tenants_workload, evictions_workload};
   return makers[static_cast<size_t>(kind)]();
 }
 

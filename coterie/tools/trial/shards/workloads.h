@@ -34,6 +34,8 @@ std::unique_ptr<Workload> points_workload();
 // name_workloads.cc
 std::unique_ptr<Workload> retries_workload();
 std::unique_ptr<Workload> messages_workload();
+// tenants_workload.cc
+std::unique_ptr<Workload> tenants_workload();
 // feed_workload.cc
 std::unique_ptr<Workload> feeds_workload();
 

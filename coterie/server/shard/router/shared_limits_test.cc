@@ -1,0 +1,212 @@
+// maxmemory, the ceiling and quotas across the groups of a MemoryCluster, and expiry behind a stuck lock.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "coterie/server/shard/router/testing/memory_cluster.h"
+#include "coterie/server/state/data/memory_limits.h"
+
+namespace coterie::shard {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+// The tags a to d are in four groups, which all share one node. "b" is in group 2, and "c" in group 3.
+class SharedLimits : public ::testing::Test {
+ protected:
+  using Words = MemoryCluster::Words;
+
+  void TearDown() override {
+    cluster_.down = {};
+    cluster_.expect_clean();
+    for (uint64_t group = 2; group <= 5; ++group)
+      EXPECT_TRUE(cluster_.state(GroupId(group)).data().shard->reservations.empty());
+  }
+  static std::string key(int number) {
+    return fmt::format("t:{{{}}}{}", "abcd"[number % 4], number);
+  }
+  void set_ceiling(uint64_t bytes) {
+    for (uint64_t group = 1; group <= 5; ++group)
+      cluster_.log(GroupId(group))
+          .apply(state::block_of({}, {state::encoded({"#12", std::to_string(bytes)})}));
+    cluster_.pass(seconds(1));
+  }
+  void set_quota() {
+    ASSERT_EQ(run({"#15", "setquota", "t", "100000", "PREFIX", "t:"}), "+OK\r\n");
+  }
+  std::string run(const Words& words) { return cluster_.run(words); }
+  std::string multi(const std::vector<Words>& commands) {
+    return cluster_.await(cluster_.submit_encoded(encoded_transaction(commands)));
+  }
+  // Writes every `step`th key until one is refused.
+  void fill(int step, size_t value_bytes = 1'000) {
+    std::string reply = "+OK\r\n";
+    for (int i = 0; i < 500 && reply == "+OK\r\n"; ++i)
+      reply = run({"set", key(i * step), std::string(value_bytes, 'x')});
+    EXPECT_THAT(reply, StartsWith("-OOM command not allowed"));
+  }
+  // Sends them at once, on connections of their own.
+  int count_accepted(int count, const std::function<Words(int)>& request) {
+    std::vector<node::Ticket> tickets;
+    tickets.reserve(static_cast<size_t>(count));
+    for (int i = 0; i < count; ++i)
+      tickets.push_back(cluster_.submit(request(i), 10 + tickets.size(), 1 + tickets.size() % 2));
+    int accepted = 0;
+    for (const node::Ticket ticket : tickets) {
+      const std::string reply = cluster_.await(ticket);
+      EXPECT_THAT(reply, ::testing::ContainsRegex("^([+:]|-OOM)"));
+      accepted += reply.starts_with('-') ? 0 : 1;
+    }
+    return accepted;
+  }
+  double used() {
+    cluster_.pass(milliseconds(10));
+    uint64_t bytes = 0;
+    for (uint64_t group = 2; group <= 5; ++group)
+      bytes += state::counted_bytes(cluster_.state(GroupId(group)).data());
+    return static_cast<double>(bytes);
+  }
+
+  static constexpr const char* grow_all =
+      "for _, key in ipairs(KEYS) do redis.call('setrange', key, ARGV[1], 'x') end return 1";
+  MemoryCluster cluster_{1, 4};
+};
+
+TEST_F(SharedLimits, OneTagOrAllGroupsCanFillMaxmemory) {
+  run({"#8", "maxmemory", "200000"});
+  for (const int step : {4, 1}) {
+    run({"flushall"});
+    fill(step);
+    EXPECT_NEAR(used(), 204'000, 4'000);
+  }
+}
+
+TEST_F(SharedLimits, AQuotaIsSharedAndADeletionAnywhereMakesRoomAtOnce) {
+  set_quota();
+  run({"set", "t:{b}large", std::string(50'000, 'x')});
+  fill(4);
+  EXPECT_NEAR(used(), 106'000, 3'000);
+  run({"del", "t:{b}large"});
+  EXPECT_EQ(run({"set", "t:{a}new", "1"}), "+OK\r\n");
+}
+
+TEST_F(SharedLimits, AFullQuotaRefusesOnlyWhatAddsToIt) {
+  set_quota();
+  EXPECT_THAT(run({"mset", key(0), std::string(90'000, 'x'), key(1), std::string(90'000, 'x')}),
+              StartsWith("-OOM"));
+  run({"set", "t:{b}large", std::string(110'000, 'x')});
+  run({"set", "{a}large", std::string(10'000, 'x')});
+  EXPECT_THAT(multi({{"incr", "a"}, {"incr", "t:{b}"}}), HasSubstr("because of: OOM"));
+  EXPECT_THAT(run({"rename", "{a}large", "t:{c}"}), HasSubstr("the quota 't'"));
+  EXPECT_EQ(multi({{"strlen", "t:{b}large"}, {"incr", "b"}, {"incr", "a"}}),
+            "*3\r\n:110000\r\n:1\r\n:1\r\n");
+  EXPECT_EQ(run({"rename", "t:{b}large", "t:{c}"}), "+OK\r\n");
+  EXPECT_EQ(multi({{"del", "t:{c}"}, {"incr", "c"}, {"incr", "a"}}), "*3\r\n:1\r\n:1\r\n:2\r\n");
+}
+
+TEST_F(SharedLimits, ASwapCannotOverfillADatabase) {
+  run({"#15", "setquota", "one", "100000", "DB", "1"});
+  for (int i = 0; i < 4; ++i) run({"set", key(i), std::string(40'000, 'x')});
+  EXPECT_THAT(run({"swapdb", "0", "1"}), HasSubstr("the quota 'one'"));
+  run({"del", key(0), key(1)});
+  EXPECT_EQ(run({"swapdb", "0", "1"}), "+OK\r\n");
+}
+
+TEST_F(SharedLimits, AStepThatIsTooLargeIsRefusedByItself) {
+  set_ceiling(20'000'000);
+  run({"set", "b", std::string(5'000, 'x')});
+  for (const char* bitmap : {"b", "c"}) {
+    EXPECT_THAT(multi({{"incr", "a"}, {"setbit", bitmap, "400000000", "1"}, {"append", "b", "x"}}),
+                ::testing::MatchesRegex("\\*3\r\n:.\r\n-OOM[^\r]*\r\n:500.\r\n"));
+  }
+  EXPECT_LT(used(), 100'000);
+}
+
+TEST_F(SharedLimits, OneRequestMayTakeMostOfANode) {
+  set_ceiling(20'000'000);
+  const std::string in_pieces =
+      "for i = 1, 15 do redis.call('setrange', KEYS[1 + i % #KEYS] .. i, 999999, 'x') end return 1";
+  for (const Words& request : {Words{"setrange", "a", "15000000", "x"},
+                               {"once", "client", "1", "setrange", "b", "15000000", "x"},
+                               {"eval", grow_all, "2", "c", "d", "8000000"},
+                               {"eval", in_pieces, "1", "{a}"},
+                               {"eval", in_pieces, "2", "{b}", "{c}"}}) {
+    EXPECT_THAT(run(request), StartsWith(":")) << ::testing::PrintToString(request);
+    EXPECT_GT(used(), 15'000'000);
+    run({"flushall"});
+  }
+}
+
+TEST_F(SharedLimits, LargeWritesToAllGroupsAtOnceDoNotOverfillTheNode) {
+  set_ceiling(20'000'000);
+  EXPECT_EQ(count_accepted(4, [](int i) { return Words{"setrange", key(i), "10000000", "x"}; }), 2);
+}
+
+TEST_F(SharedLimits, ManyTransactionsAtOnceDoNotOverfillTheNode) {
+  set_ceiling(8'000'000);
+  count_accepted(
+      60, [](int i) { return Words{"eval", grow_all, "2", key(2 * i), key(2 * i + 1), "250000"}; });
+  EXPECT_NEAR(used(), 8'500'000, 2'000'000);
+}
+
+TEST_F(SharedLimits, ManyStagedWritesAtOnceKeepToAQuota) {
+  set_quota();
+  const std::string value(2'000, 'x');
+  count_accepted(100, [&](int i) {
+    return Words{"mset", key(2 * i), value, key(2 * i + 1), value};
+  });
+  EXPECT_NEAR(used(), 105'000, 20'000);
+}
+
+TEST_F(SharedLimits, AreKeptWhileAGroupIsDown) {
+  run({"#8", "maxmemory", "200000"});
+  run({"set", "b", std::string(100'000, 'x')});
+  cluster_.pass(seconds(1));
+  cluster_.down = GroupId(2);
+  fill(4);
+  EXPECT_NEAR(used(), 204'000, 4'000);
+}
+
+TEST_F(SharedLimits, TheGroupWithTheColdestKeysIsToldToEvict) {
+  run({"#8", "maxmemory", "200000", "maxmemory-policy", "volatile-ttl"});
+  for (const auto& [first, ttl] : {std::pair{2, "100"}, {1, "900"}}) {
+    for (int i = 0; i < 150; ++i)
+      ASSERT_EQ(run({"setex", key(first + 4 * i), ttl, std::string(900, 'x')}), "+OK\r\n");
+  }
+  cluster_.pass(seconds(1));
+  EXPECT_EQ(state::bytes_to_evict(cluster_.state(GroupId(2)).data()), 0u);
+  EXPECT_EQ(static_cast<double>(state::bytes_to_evict(cluster_.state(GroupId(3)).data())),
+            used() - 200'000);
+}
+
+TEST_F(SharedLimits, SurviveASnapshotAtEveryStep) {
+  set_quota();
+  const node::Ticket ticket = cluster_.submit({"eval", grow_all, "2", key(0), key(1), "30000"});
+  Random random(1);
+  while (cluster_.step()) {
+    state::State& state = cluster_.log(GroupId(2)).state;
+    Result<state::State> loaded = state::load(state::snapshot_of(state, random), random);
+    ASSERT_TRUE(loaded) << loaded.error().message;
+    ASSERT_EQ(loaded->digest(), state.digest());
+    state = *std::move(loaded);
+  }
+  EXPECT_EQ(cluster_.await(ticket), ":1\r\n");
+}
+
+TEST_F(SharedLimits, AStuckLockKeepsOnlyItsOwnKeysFromExpiring) {
+  state::Lock lock{.id = {NodeId(9), 1, 1}, .home = GroupId(3)};
+  for (int i = 0; i < 400; ++i) {
+    const std::string name = fmt::format("{{b}}{}", i);
+    run(i % 2 == 0 ? Words{"set", name, "1", "PX", "500"}
+                   : Words{"hsetex", name, "PX", "500", "FIELDS", "1", "f", "1"});
+    if (i < 300) lock.keys.push_back(name);
+  }
+  cluster_.down = lock.home;
+  send_operation(cluster_.node(), GroupId(2), lock, [](const Reply&) {});
+  cluster_.settle();
+  for (int i = 0; i < 40; ++i) cluster_.pass(milliseconds(50));
+  EXPECT_EQ(cluster_.state(GroupId(2)).data().keyspace.records(0), 300u);
+}
+
+}  // namespace
+}  // namespace coterie::shard
