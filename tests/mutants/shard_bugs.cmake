@@ -147,3 +147,16 @@ shard_bug(restore-revision-of-control ShardedBackup.IsOneMomentWhileCoinsAndSlot
 # Backlogs of EVENTUAL
 shard_bug(eventual-not-marked ShardedBacklog.IsAppliedOnceAndInOrder)
 shard_bug(eventual-without-lock ShardedBacklog.IsAppliedOnceIfTwoNodesDeliverIt)
+
+# Reads across groups, and lanes
+shard_bug(fetch-is-no-use UnlockedReads.CountAsUses)
+shard_bug(old-writes-dropped-singly LaneOrder.AClosedConnectionLeavesNoGap)
+shard_bug(read-at-several-times UnlockedReads.KeysWithOneDeadlineExpireTogether)
+shard_bug(read-mark-under-lock UnlockedReads.DoNotTrustAMarkFromWhileTheirKeyWasLocked)
+shard_bug(read-misses-deletion UnlockedReads.AGroupNoticesEveryKindOfChange)
+shard_bug(read-misses-what-came-and-went UnlockedReads.AGroupNoticesEveryKindOfChange)
+shard_bug(read-not-validated UnlockedReads.DoNotTrustAMarkFromWhileTheirKeyWasLocked)
+shard_bug(read-part-ignores-locks UnlockedReads.WaitForALockWithoutAnEntry)
+shard_bug(read-starves UnlockedReads.FinishWithOneMomentWhileAllTheirKeysKeepChanging)
+shard_bug(read-trusts-exploration UnlockedReads.AScriptFollowsAChainOfKeysAndSeesOneMoment)
+shard_bug(run-ignores-lost-group LaneOrder.RequestsForALostGroupLeaveTheOthersAlone)

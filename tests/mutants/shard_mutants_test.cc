@@ -63,6 +63,8 @@ std::vector<Trap> traps() {
           {"shard-source-keeps-keys", census, {}},
           {"shard-restart-keeps-values", accounts, {}},
           {"shard-read-ignores-locks", lists, {F::slow, F::late, F::stall}},
+          {"shard-read-part-ignores-locks", accounts, {}},
+          {"shard-census-misses-moved-slots", census, {}},
           {"shard-revision-not-carried", tokens, {}},
           {"shard-time-not-carried", tokens, {F::step, F::drift}},
           {"shard-once-not-kept", retries, {}},
