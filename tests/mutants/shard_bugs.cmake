@@ -149,6 +149,10 @@ shard_bug(eventual-not-marked ShardedBacklog.IsAppliedOnceAndInOrder)
 shard_bug(eventual-without-lock ShardedBacklog.IsAppliedOnceIfTwoNodesDeliverIt)
 
 # Reads across groups, and lanes
+shard_bug(bound-ignores-groups WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
+shard_bug(stale-read-needs-leader WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
+shard_bug(token-ignores-groups WholeNodes.KeepTheBoundsOfStaleReadsWithoutALeader)
+shard_bug(broadcast-begins-late WholeNodes.HearOfTheFirstChangeAfterTheyHaveAwaitedReports)
 shard_bug(fetch-is-no-use UnlockedReads.CountAsUses)
 shard_bug(old-writes-dropped-singly LaneOrder.AClosedConnectionLeavesNoGap)
 shard_bug(read-at-several-times UnlockedReads.KeysWithOneDeadlineExpireTogether)

@@ -177,6 +177,46 @@ TEST_F(WholeNodes, DoNotReadFromAReplicaThatHasJustBeenCutOff) {
   EXPECT_EQ(await(follower_, read), "$5\r\nnewer\r\n");
 }
 
+TEST_F(WholeNodes, KeepTheBoundsOfStaleReadsWithoutALeader) {
+  shard();
+  const auto token_of = [&](uint64_t id) {
+    node::ReadBounds bounds;
+    bounds.after_in_groups = at(id).node->router().group_indexes().value();
+    return bounds;
+  };
+  const auto read = [&](uint64_t id, const node::ReadBounds& bounds) {
+    return ask(id, [shared = std::make_shared<const node::ReadBounds>(bounds)](node::Node& node) {
+      const std::string_view key = "key";
+      return node.router().read({.connection = 2, .bounds = &shared}, *state::find_command("get"),
+                                0, {&key, 1}, true, {});
+    });
+  };
+  const node::ReadBounds older = token_of(leader_);
+  simulation_.run_for(seconds(1));
+  simulation_.partition({NodeId(follower_), NodeId(outsider_)});
+  ASSERT_EQ(ask(leader_, write("set", {"key", "newer"})), "+OK\r\n");
+  for (const uint64_t id : {outsider_, follower_}) {
+    EXPECT_EQ(read(id, older), "$5\r\nvalue\r\n");
+    EXPECT_TRUE(read(id, token_of(leader_)).starts_with("-STALE"));
+    node::ReadBounds bounds;
+    bounds.staleness = seconds(100);
+    EXPECT_EQ(read(id, bounds), "$5\r\nvalue\r\n");
+    bounds.staleness = milliseconds(500);
+    EXPECT_TRUE(read(id, bounds).starts_with("-STALE"));
+  }
+}
+
+TEST_F(WholeNodes, HearOfTheFirstChangeAfterTheyHaveAwaitedReports) {
+  shard();
+  simulation_.run_for(milliseconds(2'300));
+  at(outsider_).activity.lists_accesses = true;
+  ASSERT_EQ(ask(outsider_, [](node::Node& node) { return node.router().await_reports(); }),
+            "+OK\r\n");
+  ASSERT_EQ(ask(leader_, write("set", {"key", "newer"})), "+OK\r\n");
+  simulation_.run_for(seconds(1));
+  EXPECT_EQ(std::ranges::count(at(outsider_).activity.accesses, "key", &state::KeyAccess::key), 1);
+}
+
 TEST_F(WholeNodes, UseTheLeasesOfFollowers) {
   shard();
   for (uint64_t id = 1; id <= nodes; ++id) {

@@ -427,9 +427,11 @@ TEST(PausedCoordinator, NeitherReadsNorWritesHalfOfATransaction) {
     MemoryCluster cluster(seed, 4);
     cluster.run({"mset", "a", "0", "b", "0"});
     const bool reads = seed % 2 == 0;
+    const std::string source = "return redis.call('mget', 'a', 'b')";  // it takes locks
+    cluster.run({"script", "load", source});
     const std::string raise = encoded_transaction({{"incr", "a"}, {"incr", "b"}});
-    const node::Ticket ticket =
-        cluster.submit_encoded(reads ? state::encoded({"mget", "a", "b"}) : raise, 1, 2);
+    const node::Ticket ticket = cluster.submit_encoded(
+        reads ? state::encoded({"eval", source, "2", "a", "b"}) : raise, 1, 2);
     for (uint64_t i = 0; i < seed % 5; ++i) cluster.step();
     cluster.paused = NodeId(2);
     cluster.await(cluster.submit_encoded(raise));
