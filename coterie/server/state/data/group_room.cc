@@ -12,7 +12,7 @@ namespace coterie::state {
 namespace {
 
 template <class ByName>
-auto place_of_name(ByName& all, std::string_view name) {
+auto place_of_quota(ByName& all, std::string_view name) {
   return std::partition_point(all.begin(), all.end(),
                               [&](const auto& one) { return name.compare(one.name) > 0; });
 }
@@ -25,13 +25,13 @@ uint64_t reserved_of_quota(const StateData& state, const Quota& quota) {
 }  // namespace
 
 int64_t RoomUse::of_quota(std::string_view name) const {
-  const auto found = place_of_name(quotas, name);
+  const auto found = place_of_quota(quotas, name);
   return found != quotas.end() && found->name == name ? found->bytes : 0;
 }
 
 void RoomUse::add_to_quota(std::string_view name, int64_t more) {
   if (more == 0) return;
-  auto found = place_of_name(quotas, name);
+  auto found = place_of_quota(quotas, name);
   if (found == quotas.end() || found->name != name)
     found = quotas.insert(found, QuotaBytes{std::string(name)});
   found->bytes += more;
@@ -77,7 +77,7 @@ uint64_t own_bytes(const StateData& state, const Quota& quota) {
 }
 
 RoomShare share_of_quota(const RoomShares& shares, std::string_view name) {
-  const auto found = place_of_name(shares.quotas, name);
+  const auto found = place_of_quota(shares.quotas, name);
   return found != shares.quotas.end() && found->name == name ? found->share : RoomShare();
 }
 
