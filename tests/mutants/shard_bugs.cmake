@@ -62,6 +62,23 @@ shard_bug(snapshot-without-shares SharedLimits.SurviveASnapshotAtEveryStep)
 shard_bug(sweep-takes-locked-key SharedLimits.AStuckLockKeepsOnlyItsOwnKeysFromExpiring)
 shard_bug(trial-not-judged SharedLimits.AStepThatIsTooLargeIsRefusedByItself)
 
+# Transactions of one commit
+shard_bug(any-set-is-blind Staged.APipelineIsAnsweredAfterOneEntryInEachGroup)
+shard_bug(any-withdrawal-succeeds StagedRace.TheReplyAgreesWithWhatTheResolversHaveDone)
+shard_bug(applied-vote-not-kept DeadCoordinator.LeavesAllOrNothingAtEveryStep)
+shard_bug(counted-vote-withdrawn StagedRace.TheReplyAgreesWithWhatTheResolversHaveDone)
+shard_bug(late-stage-votes StagedRace.TheReplyAgreesWithWhatTheResolversHaveDone)
+shard_bug(pipeline-passes-over-waiter Staged.APipelineDoesNotTakeAnElementPastAClientThatWaits)
+shard_bug(resolver-ignores-closed-link ClosedLink.FreesTheKeysOfItsCoordinatorWithoutAPause)
+shard_bug(scan-misses-acknowledged-write Staged.ReadsThatNameNoKeysSeeAnAcknowledgedWrite)
+shard_bug(stage-ignores-guards Staged.AMultiWithWatchTakesOneCommitAndFailsAfterAChange)
+shard_bug(stage-waits-for-any-rank StagedContention.HotKeysNeitherDeadlockNorLoseAWrite)
+shard_bug(staged-at-several-times Staged.AMultiHasOneTimeInAllGroups)
+shard_bug(staged-part-fails-alone Staged.AnErrorRollsBackAllGroupsIfTheMultiAsksForThat)
+shard_bug(staged-script-keys-unlocked Staged.AScriptLocksTheKeysThatItHasNotDeclared)
+shard_bug(staged-token-used-again Staged.AGroupGivesNoTokenTwice)
+shard_bug(vote-outlives-deadline Staged.AMultiHasOneTimeInAllGroups)
+
 # Replicas and links
 shard_bug(only-first-group-defragmented GovernedNode.DefragmentsAllGroupsInOnePass)
 shard_bug(deletion-not-finished Replicas.WhatIsLeftOfOneThatWasBeingDeletedNeverRunsAgain)

@@ -82,6 +82,8 @@ std::vector<Trap> traps() {
           {"shard-refuses-on-old-news", tenants, {}},
           {"shard-locked-key-evicted", evictions, {}},
           {"shard-snapshot-wants-rising-revisions", creations, {}},
+          {"shard-scan-misses-acknowledged-write", pipelines, {}},
+          {"shard-staged-script-keys-unlocked", pipelines, {}},
           {"shard-pipeline-overtakes", order, {}},
           {"shard-watch-misses-move", creations, {}},
           {"shard-feed-ends-in-halves", feeds, {}}};

@@ -77,7 +77,11 @@ TEST(DeadCoordinator, LeavesAllOrNothingAtEveryStep) {
     for (int steps = 0; steps < 12; ++steps) {
       MemoryCluster cluster(seed, 4);
       cluster.run({"mset", "a", "old", "b", "old", "c", "old"});
-      cluster.submit({"mset", "a", "new", "b", "new", "c", "new"}, 1, 2);
+      // The first takes one commit, and the second two.
+      cluster.submit(seed % 2 == 0
+                         ? MemoryCluster::Words{"mset", "a", "new", "b", "new", "c", "new"}
+                         : MemoryCluster::Words{"msetex", "3", "a", "new", "b", "new", "c", "new"},
+                     1, 2);
       for (int i = 0; i < steps; ++i) cluster.step();
       cluster.kill(2);
       outcomes.insert(cluster.run({"get", "a"}) + cluster.run({"get", "b"}) +
@@ -429,7 +433,9 @@ TEST(PausedCoordinator, NeitherReadsNorWritesHalfOfATransaction) {
     const bool reads = seed % 2 == 0;
     const std::string source = "return redis.call('mget', 'a', 'b')";  // it takes locks
     cluster.run({"script", "load", source});
-    const std::string raise = encoded_transaction({{"incr", "a"}, {"incr", "b"}});
+    const std::string source = "return {redis.call('incr', 'a'), redis.call('incr', 'b')}";
+    cluster.run({"script", "load", source});
+    const std::string raise = state::encoded({"eval", source, "2", "a", "b"});
     const node::Ticket ticket = cluster.submit_encoded(
         reads ? state::encoded({"eval", source, "2", "a", "b"}) : raise, 1, 2);
     for (uint64_t i = 0; i < seed % 5; ++i) cluster.step();
@@ -511,7 +517,7 @@ TEST_F(TracedRouting, ATransactionTracksWhatItReadsAlsoIfTheValueStaysWithItsOwn
   cluster_.run({"set", "a", std::string(10'000, 'x')});
   clients_.activity.lists_accesses = true;
   const node::Ticket ticket = cluster_.submit_encoded(
-      encoded_transaction({{"strlen", "a"}, {"get", "b"}, {"set", "c", "1"}}));
+      encoded_transaction({{"strlen", "a"}, {"get", "b"}, {"rename", "c", "d"}}));
   cluster_.await(ticket);
   std::set<std::string> keys;
   for (const state::KeyAccess& access : clients_.activity.accesses) {
@@ -550,8 +556,15 @@ TEST_F(TracedGroup, EachCommandOfARoutedRequestIsTracedUnderItsPosition) {
   EXPECT_THAT(calls, ElementsAre("0 set", "1 incr"));
 }
 
-TEST_F(TracedGroup, TheStepsOfATransactionInvalidateTheirKeysAndAreNotCountedAgain) {
+TEST_F(TracedGroup, AStagedWriteIsTracedAndInvalidatesItsKeyOnce) {
   cluster_.run({"mset", "a", "1", "b", "2"});
+  ASSERT_EQ(activity_.accesses.size(), 1u);
+  EXPECT_EQ(activity_.accesses[0].key, "a");
+  EXPECT_EQ(tracer_.take().size(), 1u);
+}
+
+TEST_F(TracedGroup, TheStepsOfATransactionInvalidateTheirKeysAndAreNotCountedAgain) {
+  cluster_.run({"msetnx", "a", "1", "b", "2"});
   cluster_.run({"rename", "b", "e"});
   std::set<std::string> changed;
   for (const state::KeyAccess& access : activity_.accesses) {

@@ -37,6 +37,7 @@ enum class ShardClientKind : uint8_t {
   retries,
   messages,
   tenants,
+  pipelines,
   evictions,  // they would evict the keys of other kinds, and so come alone
   lists,      // the list-append workload of tools/workload
 };

@@ -23,7 +23,8 @@ std::unique_ptr<Workload> make_workload(ShardClientKind kind) {
       tokens_workload,    census_workload,    flushes_workload, deadlines_workload,
       catalog_workload,   order_workload,     room_workload,    feeds_workload,
       creations_workload, crossings_workload, chains_workload,  points_workload,
-      retries_workload,   messages_workload,  tenants_workload, evictions_workload};
+      retries_workload,   messages_workload,  tenants_workload, pipelines_workload,
+      evictions_workload};
   return makers[static_cast<size_t>(kind)]();
 }
 

@@ -36,6 +36,8 @@ std::unique_ptr<Workload> retries_workload();
 std::unique_ptr<Workload> messages_workload();
 // tenants_workload.cc
 std::unique_ptr<Workload> tenants_workload();
+// pipelines_workload.cc
+std::unique_ptr<Workload> pipelines_workload();
 // feed_workload.cc
 std::unique_ptr<Workload> feeds_workload();
 
